@@ -112,6 +112,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       releasedBy: new Map(),
       observer,
       isHosted: hostingOf(options) !== undefined,
+      forwardsProposals: options.forwardProposals === true,
       backlog: hostingOf(options)?.backlog ?? null,
       storageStallMs: options.storageStallMs ?? 2 * raft.electionTimeoutMaxMs,
       applyStallMs: options.applyStallMs ?? 10 * raft.electionTimeoutMaxMs,

@@ -416,8 +416,9 @@ export class RaftNode<Command, Result, Query, Answer>
 
   /**
    * Stops the replica and releases its storage, transport and timers. A leader first transfers leadership,
-   * which takes at most `raft.electionTimeoutMaxMs`. Pending requests are rejected, and new ones fail with
-   * `Closed` from the moment of this call. Idempotent.
+   * which takes at most `raft.electionTimeoutMaxMs`. If commands are forwarded, it then answers those in transit for
+   * twice `raft.heartbeatIntervalMs`. Pending requests are rejected, and new ones fail with `Closed` from
+   * the moment of this call. Idempotent.
    *
    * The promise never rejects. A storage or transport that does not close within 10 seconds is abandoned, and
    * the `stopped` event lists it in `leftBehind` (see docs/reference/errors.md).

@@ -28,8 +28,7 @@ export const callsFeature: Feature = {
       'a proposal is held during a leadership transfer': "if (result.reason === 'transferring-leadership')",
     },
     'src/node/requests/forwarding/forwarder.js': {
-      'the leader changes under a forwarded proposal':
-        'if (this.#inFlight !== null && this.#inFlight.term !== term',
+      'the leader changes under a forwarded proposal': 'const hasHandedOver =',
     },
     'src/node/state/pending-requests.js': {
       'a forwarded proposal is applied before its answer arrives':

@@ -1,6 +1,7 @@
 import { BackupFailed, Closed, InvalidOptions, Retired } from '../../common/errors.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { asError } from '../../platform/thrown-value.ts';
+import { sleep } from '../../platform/timer.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import { type DirectoryLoss, localFilesOf } from '../../storage/local-files.ts';
 import { REGISTRY } from '../../storage/log-records.ts';
@@ -77,7 +78,7 @@ export class Lifecycle {
     this.#begin(boot);
   }
 
-  /** Transfers leadership if this replica can, and then stops. Idempotent, and never rejects. */
+  /** Transfers leadership if this replica can, answers the commands that were forwarded to it, and then stops. Idempotent, and never rejects. */
   close(): Promise<void> {
     this.#closing ??= this.#transferLeadershipAndStop();
     this.#replica.isClosing = true;
@@ -209,12 +210,30 @@ export class Lifecycle {
   // ---- shutdown
 
   async #transferLeadershipAndStop(): Promise<void> {
-    const state = this.#replica.running?.state;
-    // A leader that has no contact with a quorum cannot transfer leadership.
-    if (state?.role === 'leader' && state.quorumConfirmedAt !== null) {
-      await this.#parts.leadership.relinquishLeadership(2 * this.#settings.raft.electionTimeoutMaxMs);
+    const { clock, forwardsProposals } = this.#settings;
+    if (this.#mayHandOver) await this.#handOver();
+    // Without an answer, the callers of the commands that are still on their way here would get `OutcomeUnknown`.
+    const { running } = this.#replica;
+    const inTransitMs =
+      running === null || running.state.role === 'leader'
+        ? 0
+        : running.forwarding.remainingInTransitMs(forwardsProposals);
+    if (inTransitMs > 0) {
+      await sleep(clock, inTransitMs, this.#reopener.signal);
+      // The successor may have closed meanwhile, and have chosen this replica.
+      if (this.#mayHandOver) await this.#handOver();
     }
     await this.#stop(null);
+  }
+
+  /** A leader that has no contact with a quorum cannot transfer leadership. */
+  get #mayHandOver(): boolean {
+    const state = this.#replica.running?.state;
+    return state?.role === 'leader' && state.quorumConfirmedAt !== null;
+  }
+
+  #handOver(): Promise<void> {
+    return this.#parts.leadership.relinquishLeadership(2 * this.#settings.raft.electionTimeoutMaxMs);
   }
 
   #stop(cause: Error | null): Promise<void> {

@@ -41,6 +41,7 @@ export interface ReplicaSettings
   readonly transport: Transport;
   readonly observer: Observer | null;
   readonly isHosted: boolean;
+  readonly forwardsProposals: boolean;
   readonly backlog: TurnBacklog | null;
   readonly versionActivation: 'explicit' | 'automatic';
 }
@@ -393,6 +394,7 @@ export class Replica implements ReplicaHandle {
         !this.#parts.queue.isEmpty &&
         mayBeProposed(core.state) &&
         !running.agreement.holdsProposals &&
+        !running.forwarding.holdsProposals &&
         running.trials?.isBusy !== true
       )
         this.wake();
@@ -450,6 +452,7 @@ export class Replica implements ReplicaHandle {
       this.#parts.queue.rejectQueued(new NotLeader(role === 'leader' ? null : this.leader));
       return;
     }
+    if (forwarding.holdsProposals) return;
     if (trials?.holds(core.state.self.id, this.#parts.queue.queued, this.#ownBatch(running))) return;
     this.#parts.queue.flush(
       (proposals, isHighPriority) => reserves.propose(this.#now(core), core, proposals, isHighPriority),

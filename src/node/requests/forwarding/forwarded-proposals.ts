@@ -57,6 +57,8 @@ export interface ForwardedProposalsActions {
  *   restart. The sender gives up when it learns of the next leader.
  */
 export class ForwardedProposals {
+  /** Whether any request has arrived since the storage was opened. */
+  hasReceived = false;
   readonly #state: RaftState;
   readonly #actions: ForwardedProposalsActions;
   /** The latest term in which this replica was the leader since its storage was last opened. */
@@ -80,6 +82,7 @@ export class ForwardedProposals {
   }
 
   receive(from: ReplicaId, request: Request, isHighPriority = false): void {
+    this.hasReceived = true;
     this.trackTerm();
     if (request.leaderTerm !== this.#term || !isMember(currentConfiguration(this.#state), from)) return;
     const last = this.#lastAnswers.find(({ sender }) => sameMember(sender, from));

@@ -12,6 +12,7 @@ import type { OutgoingProposals } from '../outgoing-proposals.ts';
 import { overloadedAt } from '../proposal-refusal.ts';
 import type { QueuedProposal } from '../queued-proposal.ts';
 import { forwardingProbe, parseProbeAnswer } from './capability-probe.ts';
+import { inTransitMs } from './hand-over.ts';
 import { encodePriorityRequest, PRIORITY_TOPIC } from './priority-request.ts';
 
 /** The name under which a replica reports that it accepts forwarded proposals. */
@@ -28,6 +29,10 @@ interface InFlightRequest {
    * them. That is so for the first message, and after the leader answered that it never received them.
    */
   isLost: boolean;
+  /** The core's `leaderHeardAt` before the leader had a successor. */
+  leaderHeardAt: number | null;
+  /** When the request fails. Null until the leader has a successor. */
+  givesUpAt: number | null;
 }
 
 export interface ForwarderActions {
@@ -49,7 +54,7 @@ export interface ForwarderActions {
  * - **The leader changes.** The old leader may never answer, so the outcome of the in-flight request is
  *   unknown once a new leader is known. Until then the old leader is still asked. If it only stepped down, it
  *   reports either the log position or that it never appended the proposals, which then go to the next
- *   leader.
+ *   leader. A leader that has handed over is known to be running, so its answer is awaited a little longer.
  * - **An answer is late.** If its request is no longer in flight, it is ignored. If its entries were already
  *   applied here, the results come from `PendingRequests`, which caches recent results while a request is in
  *   flight.
@@ -62,6 +67,7 @@ export class Forwarder {
   readonly #negotiation: Negotiation;
   readonly #actions: ForwarderActions;
   #inFlight: InFlightRequest | null = null;
+  readonly #clock: Clock;
   #lastSequence = 0;
   /** Whether the leader has just deferred a batch of normal priority. High-priority proposals skip the pause after that. */
   #isNormalRefused = false;
@@ -89,6 +95,7 @@ export class Forwarder {
     actions: ForwarderActions,
   ) {
     this.#timer = new Timer(clock);
+    this.#clock = clock;
     this.#state = state;
     this.#outgoing = outgoing;
     this.#negotiation = negotiation;
@@ -108,12 +115,8 @@ export class Forwarder {
     if (!this.hasWork) return;
     const { term } = this.#state.hardState;
     const leader = leaderOf(this.#state);
-    if (this.#inFlight !== null && this.#inFlight.term !== term && leader !== null) {
-      this.#failAsUnknown(
-        'leader-lost',
-        `${this.#inFlight.to.id} is no longer the leader, and never confirmed the command`,
-      );
-    }
+    if (this.#inFlight !== null)
+      this.#watchLeader(this.#inFlight, this.#inFlight.term !== term && leader !== null);
     if (this.#outgoing.isEmpty) return;
     if (leader === null || this.#state.role === 'leader') {
       this.#outgoing.returnToQueue();
@@ -125,6 +128,25 @@ export class Forwarder {
     }
     const overtakes = this.#isNormalRefused && this.#outgoing.hasHighPriority;
     if ((!this.#timer.isRunning || overtakes) && !this.#leader.isDeposed) this.#forwardNext();
+  }
+
+  /** Gives up on a request once its leader has a successor, and cannot be expected to answer any more. */
+  #watchLeader(inFlight: InFlightRequest, hasSuccessor: boolean): void {
+    const { now, leaderHeardAt, options } = this.#state;
+    if (!hasSuccessor) {
+      inFlight.leaderHeardAt = leaderHeardAt;
+      return;
+    }
+    // A failed leader is replaced only after a report of its loss, or an election timeout of silence. Its followers
+    // must not wait, because their later proposals wait with them.
+    const hasHandedOver =
+      inFlight.leaderHeardAt !== null && now - inFlight.leaderHeardAt < options.electionTimeoutMinMs;
+    inFlight.givesUpAt ??= this.#clock.now() + (hasHandedOver ? inTransitMs(options) : 0);
+    if (this.#clock.now() < inFlight.givesUpAt) return;
+    this.#failAsUnknown(
+      'leader-lost',
+      `${inFlight.to.id} is no longer the leader, and never confirmed the command`,
+    );
   }
 
   /** @param count - How many of the proposals the leader has accepted, if not all. */
@@ -210,7 +232,15 @@ export class Forwarder {
       if (proposals.length === 0) return;
       this.#lastSequence += 1;
       const requestId = { boot: self.boot, sequence: this.#lastSequence };
-      this.#inFlight = { requestId, to, term: hardState.term, proposals, isLost: true };
+      this.#inFlight = {
+        requestId,
+        to,
+        term: hardState.term,
+        proposals,
+        isLost: true,
+        leaderHeardAt: this.#state.leaderHeardAt,
+        givesUpAt: null,
+      };
       this.#sendInFlight(this.#inFlight);
     }
     this.#arm();
@@ -233,12 +263,15 @@ export class Forwarder {
     this.#actions.send(to, request);
   }
 
-  #onRefused({ to, proposals }: InFlightRequest, { reason }: ProposalsRefused): void {
+  #onRefused({ to, term, proposals }: InFlightRequest, { reason }: ProposalsRefused): void {
+    // The refusal of a former leader must not keep the proposals from its successor.
+    const isCurrent = term === this.#leader.term;
     if (reason === 'not-leader') {
-      this.#leader = { ...this.#leader, isDeposed: true };
+      if (isCurrent) this.#leader = { ...this.#leader, isDeposed: true };
       this.#outgoing.requeue(proposals);
     } else if (reason === 'transferring-leadership') {
       this.#outgoing.requeue(proposals);
+      if (!isCurrent) return;
       this.#isNormalRefused = proposals[0]?.isHighPriority === false;
       this.#arm();
     } else if (reason !== 'not-received') {
@@ -262,6 +295,7 @@ export class Forwarder {
         this.#actions.wake();
         return;
       }
+      if (this.#inFlight.givesUpAt !== null) this.#actions.wake();
       this.#sendInFlight(this.#inFlight);
       this.#arm();
     });

@@ -3,6 +3,7 @@ import { envelopeOf } from '../../../raft/context.ts';
 import type { ReplicaId } from '../../../raft/identity.ts';
 import type { Envelope, Message } from '../../../raft/message.ts';
 import type { Raft } from '../../../raft/raft.ts';
+import type { RaftState } from '../../../raft/state.ts';
 import type { Boot, BootActions } from '../../base/boot.ts';
 import type { Instruments } from '../../base/instruments.ts';
 import { type BootService, Change } from '../../base/service.ts';
@@ -15,6 +16,7 @@ import type { ProposalGate } from '../proposal-gate.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
+import { inTransitMs } from './hand-over.ts';
 import { encodePartialAnswer, PARTIAL_TOPIC, parsePartialAnswer } from './partial-answer.ts';
 import { PRIORITY_TOPIC, parsePriorityRequest } from './priority-request.ts';
 
@@ -39,6 +41,9 @@ export class Forwarding implements BootService {
   readonly #actions: BootActions;
   readonly #forwarder: Forwarder;
   readonly #forwarded: ForwardedProposals;
+  readonly #clock: Clock;
+  /** When this replica last stopped leading. It is infinite while it leads. */
+  #ledUntil = Number.NEGATIVE_INFINITY;
 
   constructor(
     boot: Boot,
@@ -50,6 +55,7 @@ export class Forwarding implements BootService {
     const { state } = boot.core;
     const send = (to: ReplicaId, message: Message): void => this.#send(to, message);
     this.#boot = boot;
+    this.#clock = clock;
     this.#actions = actions;
     this.#forwarder = new Forwarder(state, clock, outgoing, negotiation, { send, wake: actions.wake });
     this.#forwarded = new ForwardedProposals(state, {
@@ -86,7 +92,28 @@ export class Forwarding implements BootService {
     });
   }
 
-  afterDrain(): boolean {
+  /**
+   * Whether a new leader must not append its own proposals yet. It has forwarded earlier ones to its predecessor, which may
+   * return them, and they must keep their place.
+   */
+  get holdsProposals(): boolean {
+    return this.#boot.core.state.role === 'leader' && this.#forwarder.hasWork;
+  }
+
+  /**
+   * Returns for how long requests that were forwarded to this replica as the leader may still arrive.
+   *
+   * @param areExpected - Whether members are likely to forward, even if none has yet.
+   */
+  remainingInTransitMs(areExpected: boolean): number {
+    if (!areExpected && !this.#forwarded.hasReceived) return 0;
+    const limitMs = inTransitMs(this.#boot.core.state.options);
+    return Math.max(0, Math.min(limitMs, this.#ledUntil + limitMs - this.#clock.now()));
+  }
+
+  afterDrain({ role }: RaftState): boolean {
+    if (role === 'leader') this.#ledUntil = Number.POSITIVE_INFINITY;
+    else if (this.#ledUntil === Number.POSITIVE_INFINITY) this.#ledUntil = this.#clock.now();
     this.#forwarded.trackTerm();
     this.#forwarder.afterDrain();
     return this.#forwarder.hasWork;
