@@ -49,7 +49,7 @@ it('the programs of the README and the guide compile under `strict`', () => {
     ...Object.fromEntries(pages.flatMap(scriptsOf)),
     // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs Payload.
     'others.d.ts':
-      "declare module 'node:sqlite'; declare module '*/websocket-transport.mjs'; declare module '@payloadcms/*';",
+      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '@payloadcms/*';",
   };
   expect(typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false })).toBe('');
 });

@@ -20,7 +20,7 @@ function folderWithExample(): string {
 
 it('the example storage is certified', async () => {
   const { oneFileStorage } = await import(join(folderWithExample(), 'storage.mjs'));
-  const result = await certify((platform) => oneFileStorage('/data', platform), {
+  const result = await certify((platform) => oneFileStorage('/var/lib/data', platform), {
     crashStates: 1000,
     damagedStates: 1000,
   });

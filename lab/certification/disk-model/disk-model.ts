@@ -112,15 +112,19 @@ export class DiskModel {
     return file;
   }
 
+  /** Missing parents become durable at once, as on the real `Disk`. So a storage may be certified at any depth. */
   makeFolder(path: string): void {
+    const names = segments(path);
     let made = '';
-    for (const name of segments(path)) {
+    for (const [at, name] of names.entries()) {
+      const parent = made || '/';
       made += `/${name}`;
       const location = this.#locate(made);
       const node = location.folder.names.get(name);
       if (node instanceof ModelFile) throw modelError('ENOTDIR', `mkdir '${path}'`);
       if (node !== undefined) continue;
       this.#changeNames({ kind: 'make folder', path: made }, [{ ...location, node: new ModelFolder() }]);
+      if (at < names.length - 1) this.syncFolder(parent, this.lastChange);
     }
   }
 
