@@ -18,6 +18,7 @@ import {
   type UnderFaultsOptions,
   type UnderFaultsReport,
 } from './options.ts';
+import { proposable } from './proposable-commands.ts';
 import { realNow } from './real-clock.ts';
 import { clusterReplay, parseReplay } from './replay.ts';
 import { faultOf, firstTrial, longTrial, searchStandalone } from './standalone/search-standalone.ts';
@@ -120,7 +121,7 @@ class Trials {
     const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;
     this.#search = {
       subject: this.#subject,
-      commands: commands as unknown as fc.Arbitrary<unknown>,
+      commands: proposable(commands as unknown as fc.Arbitrary<unknown>, subject.codec),
       queries: (queries ?? noArguments) as unknown as fc.Arbitrary<unknown> | null,
       replicas,
       families: faults,

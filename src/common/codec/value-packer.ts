@@ -84,7 +84,11 @@ export class ValuePacker {
 
   #text(text: string, depth: number): void {
     if (losesMark(text))
-      this.#refuse(depth, 'is a string that begins with a byte order mark', 'Pass bytes or text.slice(1)');
+      this.#refuseText(
+        depth,
+        'is a string that begins with a byte order mark',
+        'Pass bytes or text.slice(1)',
+      );
     // Lone surrogates are common, because programs truncate user input in the middle of an emoji. Replace
     // them with U+FFFD, as any UTF-8 encoder does, instead of refusing the value.
     this.#writer.text(text.isWellFormed() ? text : text.toWellFormed());
@@ -132,7 +136,7 @@ export class ValuePacker {
     if (keys.length <= 0xffff) this.#writer.tagged16(0xde, keys.length);
     else this.#writer.tagged32(0xdf, keys.length);
     if (!staysDistinct(keys)) {
-      this.#refuse(
+      this.#refuseText(
         depth,
         'has keys that differ only in lone surrogates',
         'Split strings at character boundaries',
@@ -140,7 +144,7 @@ export class ValuePacker {
     }
     for (const key of keys) {
       this.#keys[depth] = key;
-      if (key === '__proto__') this.#refuse(depth + 1, 'would set a prototype', 'Rename the key');
+      if (key === '__proto__') this.#refuseText(depth + 1, 'would set a prototype', 'Rename the key');
       this.#text(key, depth + 1);
       this.#pack((value as Record<string, unknown>)[key], depth + 1);
     }
@@ -222,7 +226,7 @@ export class ValuePacker {
   #beginSet(set: Set<unknown>, depth: number): unknown[] {
     const members = [...set];
     if (!staysDistinct(members.filter((member) => typeof member === 'string'))) {
-      this.#refuse(
+      this.#refuseText(
         depth,
         'has members that differ only in lone surrogates',
         'Split strings at character boundaries',
@@ -288,12 +292,29 @@ export class ValuePacker {
   }
 
   #refuse(depth: number, problem: string, advice: string): never {
-    throw new ValueRefused(
+    throw this.#refusal(depth, problem, advice);
+  }
+
+  #refuseText(depth: number, problem: string, advice: string): never {
+    const refusal = this.#refusal(depth, problem, advice);
+    refusalsOfText.add(refusal);
+    throw refusal;
+  }
+
+  #refusal(depth: number, problem: string, advice: string): ValueRefused {
+    return new ValueRefused(
       formatPath(this.#keys.slice(0, depth).filter((key) => key !== null)),
       problem,
       advice,
     );
   }
+}
+
+const refusalsOfText = new WeakSet<object>();
+
+/** Returns whether a value was refused for the content of a string or key, which any end user can type, and not for its type. */
+export function isRefusalOfText(error: unknown): boolean {
+  return refusalsOfText.has(Object(error));
 }
 
 /**
