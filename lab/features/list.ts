@@ -1,4 +1,5 @@
 import { withMemoryBounds } from '../generators/generate-limits.ts';
+import { burstsFeature } from './bursts/feature.ts';
 import { adminFeature, callsFeature } from './calls/feature.ts';
 import type { Feature } from './contract.ts';
 import { coordinationFeature } from './coordination/feature.ts';
@@ -9,9 +10,11 @@ import { failoverFeature } from './failover/feature.ts';
 import { hostsFeature } from './hosts/feature.ts';
 import { jobsFeature } from './jobs/feature.ts';
 import { longQueriesFeature } from './long-queries/feature.ts';
+import { membersFeature } from './members/feature.ts';
 import { overloadFeature } from './overload/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
+import { progressFeature, refusalsFeature } from './progress/feature.ts';
 import { readsFeature } from './reads/feature.ts';
 import { serviceFeature } from './service/feature.ts';
 import { slicesFeature } from './slices/feature.ts';
@@ -52,4 +55,8 @@ export const features: readonly Feature[] = [
   slicesFeature,
   readsFeature,
   distanceFeature,
+  progressFeature,
+  refusalsFeature,
+  membersFeature,
+  burstsFeature,
 ];

@@ -146,7 +146,9 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
       mayLose &&
       !('every' in fault) &&
       !(isMove && (changes.length > 0 || recreates)) &&
-      !(isWipe && hasLateMessages);
+      !(isWipe && hasLateMessages) &&
+      // An old volume would bring back a replica of the group's former cluster, which the checkers cannot follow.
+      !('old-volume' in fault && recreates);
     if (isTolerated) mayLose = false;
     return isTolerated;
   });

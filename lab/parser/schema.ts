@@ -414,6 +414,16 @@ export const sections = {
       .describe(
         'If the rate of `workload.overload` or `workload.service.load` was served before the faults, it must be served again within two timeouts of their end. Only in the simulator.',
       ),
+    'majority-serves-within': duration({ positive: true })
+      .optional()
+      .describe(
+        'Keeps the faults without `for` after the others have ended, under a light load. After at most this long, a healthy majority must serve every call, and keep its leader. Only in the simulator.',
+      ),
+    'refusals-have-causes': flag()
+      .default(false)
+      .describe(
+        'A call may fail with `Overloaded`, `SQLITE_FULL` or `SQLITE_BUSY`, and a member may be unready, only for a documented cause. Only in the simulator.',
+      ),
     'membership-within': duration({ positive: true })
       .optional()
       .describe('The maximum time from requesting a membership change until it completes. Default: 20s.'),
@@ -444,6 +454,8 @@ export const sections = {
       ...(expect.telemetry ? { telemetry: true } : {}),
       overloadRefused: expect['overload-refused'],
       ...(expect['rate-recovers'] ? { rateRecovers: true as const } : {}),
+      ...(expect['majority-serves-within'] && { majorityServesWithinMs: expect['majority-serves-within'] }),
+      ...(expect['refusals-have-causes'] ? { refusalsHaveCauses: true as const } : {}),
       membershipWithinMs: expect['membership-within'] ?? null,
       logAtMost: expect['log-at-most'] ?? null,
       ...(expect['events-at-most'] === undefined ? {} : { eventsAtMost: expect['events-at-most'] }),

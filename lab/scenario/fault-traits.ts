@@ -80,6 +80,7 @@ export function isBaselineCalm({ cluster, network, disk, workload }: Scenario): 
     2 * (cluster.heartbeatMs + network.latency.toMs) < fromMs &&
     disk.latency.toMs * 10 <= fromMs &&
     (cluster.applyLatency?.toMs ?? 0) === 0 &&
+    cluster.members === undefined &&
     workload.overload === null
   );
 }

@@ -30,6 +30,17 @@ export interface CallsSpec {
   readonly admin?: boolean | undefined;
 }
 
+/** The settings in which one member differs from the others. */
+export interface MemberSpec {
+  readonly applyLatency?: DurationRange | undefined;
+  readonly priority?: number | undefined;
+}
+
+export interface BurstsSpec {
+  /** The mean interval between the bursts of each workload. */
+  readonly everyMs: number;
+}
+
 /** How the databases of persistent state machines behave. The chances are in thousandths. */
 export interface PersistenceSpec {
   readonly syncLatency: DurationRange;

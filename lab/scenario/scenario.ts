@@ -1,11 +1,13 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type {
+  BurstsSpec,
   CallsSpec,
   CoordinationSpec,
   Drill,
   FailoverSpec,
   GroupAction,
   HooksSpec,
+  MemberSpec,
   PersistenceSpec,
   PlacementSpec,
   ServiceRelease,
@@ -69,6 +71,8 @@ export interface ClusterSpec {
   readonly snapshots: SnapshotSpec;
   readonly sessions: SessionSpec;
   readonly limits: LimitSpec;
+  /** The settings in which n1, n2 and so on differ from the other members. */
+  readonly members?: readonly MemberSpec[] | undefined;
   readonly failover?: FailoverSpec | undefined;
   readonly slices?: { readonly steps: number } | undefined;
   readonly hooks?: HooksSpec | undefined;
@@ -178,6 +182,8 @@ export interface WorkloadSpec {
   readonly longQueries?: 'some' | 'all';
   /** The periods in which clients only read. Null or undefined means that there are none. */
   readonly quiet?: QuietSpec | null;
+  /** The bursts of concurrent calls that each workload makes. Default: none. */
+  readonly bursts?: BurstsSpec | undefined;
   /** The additional calls that cover the rest of the public API. Default: none. */
   readonly calls?: CallsSpec | undefined;
   /** The participants that use `kontiki/coordination`. Default: none. */
@@ -522,6 +528,13 @@ export interface Expectations {
   readonly overloadRefused: boolean;
   /** Whether a fixed rate of calls must be served again within two timeouts of the last fault. */
   readonly rateRecovers?: true;
+  /**
+   * If set, the faults without a duration stay after the others have ended. A healthy majority must then serve every
+   * call, and keep its leader, after at most this long.
+   */
+  readonly majorityServesWithinMs?: number | undefined;
+  /** Whether each refused call and each unready member needs a documented cause. */
+  readonly refusalsHaveCauses?: true;
   /**
    * The maximum time from requesting a membership change until it completes. If null, a default bound
    * applies.

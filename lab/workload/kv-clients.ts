@@ -4,6 +4,7 @@ import type { Clock, TimerHandle } from '../../src/platform/clock.ts';
 import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { OverloadSpec, WorkloadSpec } from '../scenario/scenario.ts';
+import type { Bursts } from './bursts.ts';
 import { type ExternalClient, isExternal } from './external-clients.ts';
 import { History, type KvCall, type KvResult, type Operation } from './history.ts';
 import type { KvCommand, KvQuery } from './kv.ts';
@@ -56,6 +57,7 @@ export interface KvClientsOptions {
    * The history in which the clients record each operation's call and outcome. Default: a new, empty history.
    */
   readonly history?: History;
+  readonly bursts?: Bursts;
 }
 
 /**
@@ -107,6 +109,8 @@ export class KvClients {
   readonly #calls: KvCalls;
   #startedAt = 0;
   #state: 'new' | 'running' | 'stopping' = 'new';
+  /** While this is true, the regular clients skip their operations. */
+  isPaused = false;
   #drained: (() => void) | null = null;
 
   constructor(options: KvClientsOptions) {
@@ -196,11 +200,16 @@ export class KvClients {
     return this.#calls.nextWrite();
   }
 
-  #startOneShot(purpose: OneShotPurpose, replica: number, call: KvCall): void {
+  #startOneShot(
+    purpose: OneShotPurpose,
+    replica: number,
+    call: KvCall,
+    external: ExternalClient | null = null,
+  ): void {
     const number = this.newClientNumber();
     if (purpose === 'overload') this.#overloadClients.add(number);
     const dueAt = this.#options.clock.now();
-    const oneShot = newClient({ number, replica, dueAt, external: null, purpose });
+    const oneShot = newClient({ number, replica, dueAt, external, purpose });
     this.#oneShotClients.add(oneShot);
     this.#begin(oneShot, call);
   }
@@ -228,7 +237,18 @@ export class KvClients {
     // If a slow operation has put the client behind its schedule, skip the missed operations instead of
     // sending them in a burst.
     if (client.dueAt < now) client.dueAt = now;
-    client.timer = clock.setTimer(client.dueAt - now, () => this.#begin(client, this.#nextCallOf(client)));
+    client.timer = clock.setTimer(client.dueAt - now, () => this.#takeTurn(client));
+  }
+
+  /** The other calls of a burst go through the client's connection, or to its replica. */
+  #takeTurn(client: Client): void {
+    if (this.isPaused) {
+      this.#scheduleNext(client);
+      return;
+    }
+    this.#begin(client, this.#nextCallOf(client));
+    for (let left = (this.#options.bursts?.take() ?? 1) - 1; left > 0; left -= 1)
+      this.#startOneShot('burst', client.replica, this.nextCall(), client.external);
   }
 
   /** With `localReads`, half of the reads of an external client have `local` consistency. */
@@ -468,7 +488,7 @@ export class KvClients {
 
   #shutDown(client: Client): void {
     this.#clearTimer(client);
-    void client.external?.close();
+    if (client.purpose === null) void client.external?.close();
   }
 
   #switchReplica(client: Client): void {
@@ -533,7 +553,7 @@ function sampleIntervalMs(meanUs: number, random: Random): number {
 }
 
 /**
- * Why a single-operation client was started: to overload the cluster, as part of a burst of writes, or
+ * Why a single-operation client was started: to overload the cluster, as part of a burst, or
  * (`cross-check`) to read a key at one replica just after another replica acknowledged a write to it.
  */
 type OneShotPurpose = 'overload' | 'burst' | 'cross-check';

@@ -73,6 +73,11 @@ export class AvailabilityMonitor {
     this.#obligations.recordQuorum(nowMs, findHealthyQuorum(replicas, this.#clientMachines));
   }
 
+  /** Suspends the obligation to serve until the next sample. */
+  onClientsPaused(nowMs: number): void {
+    this.#obligations.recordQuorum(nowMs, null);
+  }
+
   /** Ends the obligation to serve. The remaining calls go to chosen replicas, which may be down. */
   onClientsStopped(nowMs: number): void {
     this.#hasClients = false;

@@ -44,22 +44,40 @@ export function findHealthyQuorum(
   cluster: ClusterHealth,
   clientMachines: readonly NodeId[] = [],
 ): string | null {
+  if (cluster.leaderAppliesSlowly) return null;
+  const found = findHealthyMembers(cluster, { clientMachines });
+  return found && `${found.quorum.map(identityKey).join(' ')} of ${found.healthy.map(identityKey).join(' ')}`;
+}
+
+interface Search {
+  readonly clientMachines?: readonly NodeId[];
+  /** Replaces the cluster's own test. */
+  readonly isHealthy?: ClusterHealth['isHealthy'];
+  /** The member whose quorum is preferred. */
+  readonly first?: NodeId | null;
+}
+
+/** Like `findHealthyQuorum`, but returns the members, and does so even if the leader is slow. */
+export function findHealthyMembers(
+  cluster: ClusterHealth,
+  { clientMachines = [], isHealthy = (member) => cluster.isHealthy(member), first: preferred }: Search,
+): { readonly quorum: readonly Member[]; readonly healthy: readonly Member[] } | null {
   const { configurations } = cluster;
   const latest = configurations.at(-1);
-  if (latest === undefined || cluster.leaderAppliesSlowly) return null;
+  if (latest === undefined) return null;
   const { voters, outgoing } = latest;
   const members =
     outgoing.length === 0
       ? voters
       : [...new Map([...voters, ...outgoing].map((member) => [identityKey(member), member])).values()];
-  const healthy = members.filter((member) => cluster.isHealthy(member));
+  const healthy = members.filter(isHealthy);
   // Two members can communicate only if they are connected and know each other's current address. A replica
   // that missed a member's change of address still uses the old one.
   const canCommunicate = (one: Member, other: Member): boolean =>
     cluster.areConnected(one.id, other.id) &&
     cluster.knowsAddressOf(one.id, other) &&
     cluster.knowsAddressOf(other.id, one);
-  for (const first of healthy) {
+  for (const first of healthy.toSorted((a, b) => Number(b.id === preferred) - Number(a.id === preferred))) {
     const group = [first];
     for (const one of healthy) {
       if (one !== first && group.every((member) => canCommunicate(member, one))) group.push(one);
@@ -74,7 +92,7 @@ export function findHealthyQuorum(
     if (clientMachines.length > 0 && !clientMachines.some(isReached)) continue;
     const isConnected = ({ id }: Member): boolean => group.some((one) => cluster.areConnected(one.id, id));
     if (latest.learners.filter((learner) => !isConnected(learner)).length > group.length) continue;
-    return `${group.map(identityKey).join(' ')} of ${healthy.map(identityKey).join(' ')}`;
+    return { quorum: group, healthy };
   }
   return null;
 }

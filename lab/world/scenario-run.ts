@@ -174,6 +174,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     // Wait for the remaining faults to end. A fault that had to wait for a leader starts late, so it can
     // outlast the scenario's duration.
     await this.#runUntil(this.#nowMs + durationMs, () => endsEarly() || this.#timeline.done);
+    await this.#whileFaultsStay();
     this.#loadEndedAt = this.#nowMs;
     this.#timeline.healAll();
     const { heal } = this.stage;
@@ -193,6 +194,13 @@ export class ScenarioRun<AnyStage extends Stage> {
     for (const monitor of this.#monitors) monitor.onClientsStopped(this.#nowMs);
     if (await this.#waitForAllGroups((one) => one.whyNotConverged(), within, this.#nowMs))
       await this.#runFinalChecks();
+  }
+
+  /** The regular clients pause meanwhile, so the gaps between their operations are no outage. */
+  async #whileFaultsStay(): Promise<void> {
+    if (this.#scenario.expect.majorityServesWithinMs === undefined) return;
+    for (const monitor of this.#monitors) monitor.onClientsPaused(this.#nowMs);
+    await this.stage.whileFaultsStay?.();
   }
 
   /** Keeps track of the healthy quorum while `task` runs the cluster by itself, and may restart or block replicas. */
@@ -323,8 +331,9 @@ export class ScenarioRun<AnyStage extends Stage> {
     const tested = expectationsOf({ ...this.#scenario, timeline: this.#timeline.effectiveSteps }, []);
     const isChecked = (name: string): boolean =>
       this.#isComplete &&
-      (examined?.has(name) === true || tested.some((one) => one.name === name)) &&
-      this.#monitors.some((monitor) => !monitor.hasSkipped(name));
+      (examined?.has(name) === true ||
+        (tested.some((one) => one.name === name) &&
+          this.#monitors.some((monitor) => !monitor.hasSkipped(name))));
     return expectationsOf(this.#scenario, features).map((one) => ({
       ...one,
       passed: violation?.checker === one.name ? false : isChecked(one.name) || null,

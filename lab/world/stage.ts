@@ -70,6 +70,8 @@ export interface Stage {
    * if any.
    */
   finish(): Violation | null | Promise<Violation | null>;
+  /** Checks `expect.majority-serves-within`, when only the faults without a duration are left. */
+  whileFaultsStay?(): Promise<void>;
   /** Completes the work that the features have begun, after the faults. Undefined if there is no such work. */
   readonly heal?: (() => Promise<void>) | undefined;
   /** Lets the features end their work, before `finish`. */

@@ -19,6 +19,7 @@ import { connectionMutants } from './mutants/runtime/connections.ts';
 import { diagnosticMutants } from './mutants/runtime/diagnostics.ts';
 import { hostMutants } from './mutants/runtime/hosts.ts';
 import { placementMutants } from './mutants/runtime/placement.ts';
+import { progressMutants } from './mutants/runtime/progress.ts';
 import { resourceMutants } from './mutants/runtime/resources.ts';
 import { sessionMutants } from './mutants/runtime/sessions.ts';
 import { upgradeMutants } from './mutants/runtime/upgrades.ts';
@@ -46,6 +47,7 @@ export const mutants: readonly Mutant[] = [
   ...membershipMutants,
   ...persistenceMutants,
   ...placementMutants,
+  ...progressMutants,
   ...readMutants,
   ...readRequestMutants,
   ...recoveryMutants,

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
+import { slowestApplyMs } from '../../scenario/member-settings.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { outages } from '../../workload/availability.ts';
 import type { Operation } from '../../workload/history.ts';
@@ -42,7 +43,7 @@ function longestWaitMs({ clientTimeoutMs, electionTimeoutMs, noticesWithinMs = 0
  * leader whose disk hangs cannot bring its successor up to date (docs/internals/decisions/0009).
  */
 export function isServiceExpected({ cluster, disk, workload }: Scenario): boolean {
-  const applyMs = cluster.applyLatency?.toMs ?? 0;
+  const applyMs = slowestApplyMs(cluster);
   return (
     // The clients of a service also wait for its deploys and its write lock.
     workload.service?.alone !== true &&

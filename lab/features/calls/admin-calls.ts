@@ -48,7 +48,7 @@ function keptByStepDown({ term, lastIndex, commitIndex, configuration }: NodeSta
 export async function transfer(caller: Caller): Promise<void> {
   if (!mayDepose(caller)) return;
   const replica = caller.mostlyLeader();
-  const to = caller.chance(500) ? caller.anyMember() : null;
+  const to = caller.chance(500) ? caller.pick(caller.options.replicas.members) : null;
   const { options, endsWithinMs } = caller.limits(replica);
   const contract = { name: 'transferLeadership()', errors: [TransferFailed, Closed], endsWithinMs };
   await caller.call(replica, contract, async (node) => {

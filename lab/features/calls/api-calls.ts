@@ -1,6 +1,7 @@
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { CallKind, CallsSpec } from '../../scenario/feature-specs.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import type { GroupDriver } from '../../world/simulated/checked-group.ts';
 import { abortChange, stepDown, transfer, updateMember } from './admin-calls.ts';
@@ -23,6 +24,8 @@ const codec = msgpackCodec<unknown>();
 const ABORT_PER_MILLE = 350;
 /** The chance, in thousandths, that a call is accompanied by one through the admin API. */
 const ADMIN_PER_MILLE = 400;
+/** These kinds are series of calls. The first two make bursts of their own, and the others are slow to simulate. */
+const NOT_IN_BURSTS: readonly CallKind[] = ['session', 'visit', 'probe', 'large', 'set-up'];
 
 /** Makes the calls of `workload.calls` on one group, and checks their outcomes. */
 export class ApiCalls implements GroupDriver {
@@ -32,6 +35,7 @@ export class ApiCalls implements GroupDriver {
   readonly #spec: CallsSpec;
   readonly #caller: Caller;
   readonly #ownCallers: OwnCallers;
+  readonly #bursts: Bursts;
   readonly #calls: Readonly<Record<CallKind, (caller: Caller) => Promise<void>>> = {
     pipeline,
     session: useSession,
@@ -58,6 +62,7 @@ export class ApiCalls implements GroupDriver {
     this.#spec = spec;
     this.#caller = new Caller(options, new StateHistory((payload) => codec.decode(payload)));
     this.#ownCallers = new OwnCallers(this.#caller);
+    this.#bursts = options.bursts('calls');
     this.remote = spec.admin ? new RemoteAdmin(this.#caller, spec) : null;
   }
 
@@ -119,8 +124,20 @@ export class ApiCalls implements GroupDriver {
     const { perSecond, kinds } = this.#spec;
     this.#after(caller.options.random.integer(1, Math.ceil(2000 / perSecond) + 1), () => {
       this.#run(this.#calls[caller.pick(kinds)](caller));
+      this.#burstIfDue();
       if (this.remote !== null && caller.chance(ADMIN_PER_MILLE)) this.#run(this.remote.call());
       this.#scheduleNext();
+    });
+  }
+
+  #burstIfDue(): void {
+    const caller = this.#caller;
+    const count = this.#bursts.take();
+    const kinds = this.#spec.kinds.filter((kind) => !NOT_IN_BURSTS.includes(kind));
+    if (count === null || kinds.length === 0) return;
+    caller.onOneReplica(() => {
+      for (const kind of this.#bursts.kindsOf(count, () => caller.pick(kinds)))
+        this.#run(this.#calls[kind](caller));
     });
   }
 

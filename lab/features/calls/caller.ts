@@ -5,6 +5,7 @@ import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Violation } from '../../checkers/checker.ts';
 import { hasTrueClocks } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
 import type { KvCall, KvResult } from '../../workload/history.ts';
 import { isRefused, type KvCommand, READ_ONLY_KEY } from '../../workload/kv.ts';
@@ -30,6 +31,7 @@ export interface CallerOptions {
   readonly connect: (client: number) => ExternalClient;
   readonly group: GroupId;
   readonly platformOf: (client: number) => ClientPlatform;
+  readonly bursts: (workload: string) => Bursts;
   readonly examined: Set<string>;
   readonly found: (violation: Violation) => void;
 }
@@ -74,11 +76,16 @@ export class Caller {
   readonly disruptedAtMs: number[] = [];
   /** Whether the replicas' timers follow virtual time throughout the run. */
   readonly hasTrueClocks: boolean;
+  /** The bursts within one session or external client. */
+  readonly roundBursts: Bursts;
+  /** The replica that gets all calls of the burst that is being started. */
+  #pinned: NodeId | null = null;
   readonly #pending = new Set<{ readonly description: string }>();
 
   constructor(options: CallerOptions, states: StateHistory) {
     this.options = options;
     this.states = states;
+    this.roundBursts = options.bursts('rounds');
     this.hasTrueClocks = hasTrueClocks(options.scenario);
   }
 
@@ -101,11 +108,18 @@ export class Caller {
   }
 
   anyMember(): NodeId {
-    return this.pick(this.options.replicas.members);
+    return this.#pinned ?? this.pick(this.options.replicas.members);
   }
 
   mostlyLeader(): NodeId {
-    return (this.chance(750) ? this.options.replicas.leader() : null) ?? this.anyMember();
+    return this.#pinned ?? (this.chance(750) ? this.options.replicas.leader() : null) ?? this.anyMember();
+  }
+
+  /** Makes all calls that `start` begins choose the same replica. */
+  onOneReplica(start: () => void): void {
+    this.#pinned = this.mostlyLeader();
+    start();
+    this.#pinned = null;
   }
 
   sleep(ms: number): Promise<void> {

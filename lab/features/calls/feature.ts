@@ -45,7 +45,7 @@ export const callsFeature: Feature = {
   notOnProcesses: ({ workload }) => ({
     'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
   }),
-  simulate({ scenario, simulation, cluster, examined, runUntil }) {
+  simulate({ scenario, simulation, cluster, examined, bursts, runUntil }) {
     if (scenario.workload.calls === undefined) return undefined;
     const { admin } = scenario.workload.calls;
     let first: ApiCalls | undefined;
@@ -65,6 +65,7 @@ export const callsFeature: Feature = {
           connect: (client) => group.connect(client),
           group: group.name,
           platformOf: (client) => group.platformOf(client),
+          bursts: (workload) => bursts(group.withGroupPrefix(workload)),
           examined,
           found: (violation) => group.found(violation),
         });

@@ -22,6 +22,7 @@ import {
 import type { Dial } from '../../../src/transport/client-channel.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { CallsSpec } from '../../scenario/feature-specs.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import type { RemoteOperator } from '../../world/admin-calls.ts';
 import { mayDepose } from './admin-calls.ts';
 import { type Caller, type Contract, type Ending, hadNoEffect } from './caller.ts';
@@ -41,6 +42,9 @@ const CHANGE_ERRORS = [MembershipRefused, MembershipAborted, OutcomeUnknown];
 export class RemoteAdmin implements RemoteOperator {
   readonly #caller: Caller;
   readonly #calls: readonly (() => Promise<void>)[];
+  readonly #bursts: Bursts;
+  /** The client that all calls of a burst share, while that burst is being started. */
+  #shared: Admin | null = null;
   #clients = 0;
   #clusterId: ClusterId | undefined;
   /** The last entry that any replica has applied. Every acknowledged command is at or before it. */
@@ -53,6 +57,7 @@ export class RemoteAdmin implements RemoteOperator {
 
   constructor(caller: Caller, { kinds }: CallsSpec) {
     this.#caller = caller;
+    this.#bursts = caller.options.bursts('the admin API');
     this.#calls = [
       () => this.#status(),
       () => this.#backup(),
@@ -65,9 +70,16 @@ export class RemoteAdmin implements RemoteOperator {
     ];
   }
 
-  /** Makes a random call, and checks its outcome. */
-  call(): Promise<void> {
-    return this.#caller.pick(this.#calls)();
+  /** Makes a random call, or a burst of them through one client, and checks the outcomes. */
+  async call(): Promise<void> {
+    const draw = (): (() => Promise<void>) => this.#caller.pick(this.#calls);
+    const count = this.#bursts.take();
+    if (count === null) return draw()();
+    const admin = connectAdmin(this.#options());
+    this.#shared = admin;
+    const calls = this.#bursts.kindsOf(count, draw).map((call) => call());
+    this.#shared = null;
+    await Promise.all(calls).finally(() => admin.close());
   }
 
   changeMembership(change: RequestedChange, expected: ConfigurationId): Promise<Configuration> | null {
@@ -193,9 +205,10 @@ export class RemoteAdmin implements RemoteOperator {
     make: (admin: Admin) => Promise<T>,
     limit: Pick<Contract, 'endsWithinMs'> = { endsWithinMs: TIMEOUT_MS },
   ): Promise<Ending<T>> {
-    const admin = connectAdmin(this.#options());
+    const shared = this.#shared;
+    const admin = shared ?? connectAdmin(this.#options());
     const contract = { name: `admin.${name}()`, errors: [AdminFailed, AdminRefused, ...errors], ...limit };
-    return this.#caller.callClient(contract, () => make(admin).finally(() => admin.close()));
+    return this.#caller.callClient(contract, () => make(admin).finally(() => shared ?? admin.close()));
   }
 
   /** Returns the options of a client in a new process, which knows one or two members. */

@@ -110,7 +110,8 @@ export async function visit(caller: Caller): Promise<void> {
 
 /** Starts several operations at once, twice. The pause in between may outlast the session timeout. */
 async function twoRounds(caller: Caller, operate: () => Promise<unknown>): Promise<void> {
-  const round = (): Promise<unknown> => Promise.all(Array.from({ length: caller.pick([1, 2, 4]) }, operate));
+  const round = (): Promise<unknown> =>
+    Promise.all(Array.from({ length: caller.roundBursts.take() ?? caller.pick([1, 2, 4]) }, operate));
   const { timeoutMs } = caller.options.scenario.cluster.sessions;
   await round();
   await caller.sleep(timeoutMs <= PAUSE_MS_MAX ? caller.pick([0, 0.9, 1.1, 1.5]) * timeoutMs : 0);

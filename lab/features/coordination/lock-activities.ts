@@ -15,8 +15,10 @@ export async function useLocks(participant: Participant): Promise<void> {
   await participant.repeat(500, () => {
     // Several requests at once make a queue with both kinds of waiters.
     const name = participant.pick(LOCKS);
-    const holds = Array.from({ length: participant.pick([1, 1, 1, 4]) }, () =>
-      participant.attempt(() => holdOnce(participant, name, lease?.remainingMs === 0 ? undefined : lease)),
+    const holds = Array.from(
+      { length: participant.bursts?.locks.take() ?? participant.pick([1, 1, 1, 4]) },
+      () =>
+        participant.attempt(() => holdOnce(participant, name, lease?.remainingMs === 0 ? undefined : lease)),
     );
     return Promise.all(holds);
   });

@@ -3,6 +3,7 @@ import { type CoordinationCluster, Coordinator } from '../../../src/coordination
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import { PausableThread } from './pausable-thread.ts';
 import type { Recorder } from './records.ts';
 import { makeAnswersUnreliable } from './unreliable-answers.ts';
@@ -18,7 +19,11 @@ export interface ParticipantOptions {
   readonly trueNowMs: () => number;
   readonly random: Random;
   readonly record: Recorder;
+  readonly bursts?: ParticipantBursts | undefined;
 }
+
+/** The bursts of each activity, which all participants share. */
+export type ParticipantBursts = Readonly<Record<'store' | 'locks', Bursts>>;
 
 /** The reason with which a participant withdraws a request. */
 export const WITHDRAWN: Error = new Error('the participant withdrew its request');
@@ -28,6 +33,7 @@ export class Participant {
   readonly name: string;
   readonly spec: CoordinationSpec;
   readonly record: Recorder;
+  readonly bursts: ParticipantBursts | undefined;
   readonly thread: PausableThread;
   readonly coordinator: Coordinator<string>;
   /** Set when the activities must finish what they have begun, and return. */
@@ -39,10 +45,11 @@ export class Participant {
   readonly #random: Random;
   #lastId = 0;
 
-  constructor({ name, spec, cluster, clock, drifts, trueNowMs, random, record }: ParticipantOptions) {
+  constructor({ name, spec, cluster, clock, drifts, trueNowMs, random, record, bursts }: ParticipantOptions) {
     this.name = name;
     this.spec = spec;
     this.record = record;
+    this.bursts = bursts;
     this.#random = random;
     const clockDriftMaxRatio = spec.driftPerMille / 1000;
     this.thread = new PausableThread(clock, 1 + (drifts ? this.pick([-1, -1, 1]) * clockDriftMaxRatio : 0));

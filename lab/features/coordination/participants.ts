@@ -7,6 +7,7 @@ import { TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
 import type { Driver } from '../../world/stage.ts';
+import type { ParticipantBursts } from './participant.ts';
 import type { Recorder } from './records.ts';
 import { takePart } from './take-part.ts';
 
@@ -17,6 +18,7 @@ export interface ParticipantsOptions {
   readonly trueNowMs: () => number;
   readonly random: (participant: string) => Random;
   readonly record: Recorder;
+  readonly bursts?: ParticipantBursts;
   readonly cluster: {
     readonly members: readonly NodeId[];
     machine(id: NodeId): { readonly node: { status(): NodeStatus } | null };

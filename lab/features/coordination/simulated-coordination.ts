@@ -34,6 +34,7 @@ export class SimulatedCoordination extends Participants implements GroupDriver {
       trueNowMs: () => cluster.nowMs,
       random: (participant) => simulation.random.stream(`participant ${participant}`),
       record: (record) => history.add(record, cluster.nowMs),
+      bursts: { store: run.bursts('the store'), locks: run.bursts('locks') },
       takePartOn: (machine, participant) => this.#takePartOn(machine, participant),
     });
     this.checkers = coordinationCheckers(scenario, history);
@@ -67,7 +68,7 @@ export class SimulatedCoordination extends Participants implements GroupDriver {
    */
   #takePartOn(id: NodeId, name: string): Promise<void> | null {
     const { simulation, cluster } = this.#run;
-    const { spec, trueNowMs, random, record } = this.options;
+    const { spec, trueNowMs, random, record, bursts } = this.options;
     const machine = cluster.machine(id);
     const process = new SimulatedProcess(simulation, name);
     const own = machine.clock.forProcess(process);
@@ -94,6 +95,7 @@ export class SimulatedCoordination extends Participants implements GroupDriver {
           trueNowMs,
           random: random(name),
           record,
+          bursts,
         },
         node,
       ),

@@ -17,8 +17,9 @@ export async function useStore(participant: Participant): Promise<void> {
   const { coordinator, spec } = participant;
   const { entryWorkMax } = spec;
   if (entryWorkMax !== undefined) void participant.attempt(() => coordinator.configure({ entryWorkMax }));
+  const writeOnce = (): Promise<void> => write(participant);
   await Promise.all([
-    participant.repeat(700, () => write(participant)),
+    participant.repeat(700, () => participant.bursts?.store.make(writeOnce) ?? writeOnce()),
     participant.repeat(100, () => watchers.watch()),
     participant.repeat(1000, () => watchers.watch()),
     participant.repeat(1000, () => watchers.observe()),

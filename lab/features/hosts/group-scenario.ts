@@ -56,7 +56,10 @@ export function scenarioOfGroup(ofFirst: Scenario, group: number): Scenario {
 /** Turns off the expectations that a group cannot meet while a fault closes or removes its replicas. */
 function withoutBoundsOnOutages(scenario: Scenario): Scenario {
   const bounds = { newLeaderWithinMs: null, stepDownWithinMs: null, unavailableAtMostMs: null };
-  return { ...scenario, expect: { ...scenario.expect, ...bounds, settlesWithinMs: null } };
+  return {
+    ...scenario,
+    expect: { ...scenario.expect, ...bounds, settlesWithinMs: null, majorityServesWithinMs: undefined },
+  };
 }
 
 /** Returns the longest time for which a message can be in flight during the scenario. */

@@ -48,7 +48,7 @@ export const jobsFeature: Feature = {
     return { ...document, workload: { ...workload, coordination } };
   },
   notOnProcesses: ({ workload }) => ({ 'scheduled jobs': workload.coordination?.jobs !== undefined }),
-  simulate({ scenario, simulation }) {
+  simulate({ scenario, simulation, bursts }) {
     const spec = scenario.workload.coordination;
     if (spec?.jobs === undefined) return undefined;
     return {
@@ -66,6 +66,7 @@ export const jobsFeature: Feature = {
           clock,
           random,
           trueNowMs,
+          bursts: bursts(name),
           connect: (client) => group.connect(client),
         });
       },

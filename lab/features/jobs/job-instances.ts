@@ -11,6 +11,7 @@ import { sleep } from '../../../src/platform/timer.ts';
 import { pick } from '../../generators/families.ts';
 import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Driver } from '../../world/stage.ts';
@@ -27,6 +28,7 @@ interface Options {
   readonly clock: Clock;
   readonly trueNowMs: () => number;
   readonly random: SimulatedRandom;
+  readonly bursts: Bursts;
   readonly connect: (client: number) => ExternalClient;
 }
 
@@ -183,15 +185,17 @@ export class JobInstances implements Driver {
 
   /** @param clock - The instance's clock, whose timers end with it. */
   async #runByHand(by: string, { jobs }: Coordinator, clock: Clock): Promise<void> {
-    const { random, spec, trueNowMs } = this.#options;
+    const { random, spec, trueNowMs, bursts } = this.#options;
     while (this.#awaitsManualRun) {
       await sleep(clock, random.integer(1, 6 * spec.ttlMs), this.#ended.signal);
       if (!this.#awaitsManualRun) return;
       const isCalm = this.#isCalm;
-      const request: RunRequest = { by, atMs: trueNowMs(), outcome: null };
-      this.#manual?.requests.push(request);
-      request.outcome = await jobs.run('job').catch(() => null);
-      if (isCalm && request.outcome !== null) this.#awaitsManualRun = false;
+      await bursts.make(async () => {
+        const request: RunRequest = { by, atMs: trueNowMs(), outcome: null };
+        this.#manual?.requests.push(request);
+        request.outcome = await jobs.run('job').catch(() => null);
+        if (isCalm && request.outcome !== null) this.#awaitsManualRun = false;
+      });
     }
   }
 }

@@ -3,6 +3,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Link } from '../../faults/world.ts';
 import { pick } from '../../generators/families.ts';
 import type { PlacementSpec } from '../../scenario/feature-specs.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -25,6 +26,7 @@ export class Operators {
   readonly #checker: PlacementChecker;
   readonly #replicas: number | undefined;
   readonly #random: SimulatedRandom;
+  readonly #bursts: Bursts;
   readonly #operators: readonly Operator[];
   /** Ends the current fault of an operator's links. */
   #healLinks: (() => void) | null = null;
@@ -35,6 +37,7 @@ export class Operators {
     this.#replicas = replicas;
     this.#run = run;
     this.#random = run.simulation.random.stream('operators');
+    this.#bursts = run.bursts('operators');
     this.#operators = Array.from({ length: operators }, (_, at) => this.connect(`operator ${at + 1}`));
   }
 
@@ -96,12 +99,23 @@ export class Operators {
   }
 
   #startOperation(operator: Operator): void {
-    const { simulation, cluster } = this.#run;
+    const { simulation } = this.#run;
+    const running = new AbortController();
+    const operate = (): Promise<unknown> =>
+      this.#operate(operator.admin, running.signal).catch(
+        (error: unknown) => error instanceof KontikiError || simulation.fail(error, 'an operation'),
+      );
+    operator.running = running;
+    void this.#bursts.make(operate).then(() => {
+      operator.running = null;
+    });
+  }
+
+  #operate({ hosts }: Admin, signal: AbortSignal): Promise<unknown> {
+    const { cluster } = this.#run;
     const random = this.#random;
-    const { hosts } = operator.admin;
-    operator.running = new AbortController();
     const options: PlacementOptions = {
-      signal: operator.running.signal,
+      signal,
       concurrency: random.integer(1, 4),
       onProgress: () => void this.steppedAtMs.push(cluster.nowMs),
     };
@@ -138,11 +152,7 @@ export class Operators {
       () => drain(false),
       () => hosts.balanceLeaders(options),
     ]);
-    operation()
-      .catch((error: unknown) => error instanceof KontikiError || simulation.fail(error, 'an operation'))
-      .then(() => {
-        operator.running = null;
-      });
+    return operation();
   }
 
   /** Cuts an operator off from one host, or slows all its links, so that it acts on an outdated survey. */

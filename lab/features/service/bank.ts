@@ -1,5 +1,6 @@
 import type { ResultSet, SqlClient, SqlTransaction } from '../../../src/sqlite/index.ts';
 import { pick } from '../../generators/families.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { type BankCall, type FinalState, moved, type Transfer } from './sql-serializable.ts';
 
@@ -49,6 +50,12 @@ export class Bank {
     if (kind.endsWith('query') && this.#random.chance(500)) return this.poll(db, kind, think);
     const length = kind === 'execute' ? this.#random.integer(1, 5) : 1;
     await Promise.all(Array.from({ length }, () => this.call(db, kind, think)));
+  }
+
+  /** Makes many calls at once. */
+  async burst(db: SqlClient, bursts: Bursts, count: number, think: Think): Promise<void> {
+    const kinds = bursts.kindsOf(count, () => pick(this.#random, KINDS));
+    await Promise.all(kinds.map((kind) => this.call(db, kind, think)));
   }
 
   /** Queries in quick succession around a write, because only such queries are grouped or bypass the replica's thread. */

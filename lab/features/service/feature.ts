@@ -20,7 +20,7 @@ export const serviceFeature: Feature = {
   isUsed: ({ workload }) => 'service' in workload,
   excludes: 'all',
   // A service run costs as much as five others, so this is a third of the processor time.
-  focusPerMille: 85,
+  focusPerMille: 100,
   situations: withThoseOfParts({
     'src/sqlite/migrations/comparison.js': {
       'a pending migration sorts before an applied one': [

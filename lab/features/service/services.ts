@@ -3,11 +3,12 @@ import type { Observation } from '../../../src/node/base/observation.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../src/service/options.ts';
-import { SqlClient } from '../../../src/sqlite/index.ts';
+import { SqlClient, type SqlClientOptions } from '../../../src/sqlite/index.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import { effective, type FaultHandle, skipped, type Targets } from '../../faults/active-fault.ts';
 import { type FeatureFault, hasFault } from '../../scenario/fault-traits.ts';
 import type { ServiceRelease, ServiceSpec } from '../../scenario/feature-specs.ts';
+import { specOfMember } from '../../scenario/member-settings.ts';
 import { nodeSettings, storageSettings } from '../../world/node-settings.ts';
 import type { GroupDriver } from '../../world/simulated/checked-group.ts';
 import type { StartingProcess } from '../../world/simulated/cluster-extension.ts';
@@ -75,7 +76,6 @@ export class Services implements Extension {
     this.#spec = spec;
     this.#losses = new DataLosses(run);
     this.#driver = spec.sql ? findSqlDriver() : null;
-    this.#sql = new SqlWorkload(run, wall);
     this.#jobs = new JobWorkload(hasTrueDates ? wall : () => Number.POSITIVE_INFINITY);
     this.#serializable = new SqlSerializable(hasTrueDates);
     this.#migrations = new MigrationsOnce(() =>
@@ -86,10 +86,14 @@ export class Services implements Extension {
       spec,
       hasSql: this.#driver !== null,
       instances: () => this.#instances,
+      groups: () => this.#groups.map(({ view }) => view),
+      viewOf: (group) => this.#group(group)?.view,
+      newSqlClient: (cluster, options) => this.#announce(new SqlClient(cluster, options), options),
       wall,
       step: (what, work) => this.#step(what, work),
       until: (condition, withinMs) => this.#until(condition, withinMs),
     };
+    this.#sql = new SqlWorkload(context);
     this.#parts = serviceParts.flatMap((part) => part.simulate?.(context) ?? []);
     this.#restores = new Restores(run, {
       ...context,
@@ -102,7 +106,8 @@ export class Services implements Extension {
     this.#deployment = new Deployment(context, {
       load: ({ id, release }, boot) => {
         this.#migrations.onStart(id, release.migrations);
-        return { options: this.#optionsOf(release, boot), app: (running) => this.#startWorkloads(running) };
+        const options = this.#optionsOf(release, boot);
+        return { options, app: (running) => this.#startWorkloads(running, options) };
       },
       observe: (id, group, observation) => this.#onObservation(id, group, observation),
       onEnded: (replica, power) => {
@@ -120,7 +125,9 @@ export class Services implements Extension {
     const restores = hasFault(this.#run.scenario, 'restore') ? [this.#restores.checker] : [];
     const isStarting = (): boolean =>
       this.subject !== undefined && this.#running.length < this.#instances.length;
+    const majority = this.#parts.find((part) => part.majority)?.majority;
     return {
+      majority: majority && { ...majority, lightenLoad: () => this.#stopLoad() },
       get whyNotReady() {
         return isStarting() ? 'the service did not start' : null;
       },
@@ -207,7 +214,7 @@ export class Services implements Extension {
   }
 
   async heal(): Promise<void> {
-    this.#sql.stop();
+    this.#stopLoad();
     for (const part of this.#parts) await part.heal?.();
     if (this.#losses.hasDeleted)
       await this.#step('notice a deleted directory', () =>
@@ -347,7 +354,18 @@ export class Services implements Extension {
     for (const part of this.#parts) part.observe?.(replica, group, observation);
   }
 
-  #startWorkloads(running: Running): void {
+  #announce(db: SqlClient, options: SqlClientOptions): SqlClient {
+    for (const part of this.#parts) part.onSqlClient?.(db, options);
+    return db;
+  }
+
+  #stopLoad(): void {
+    this.#sql.stop();
+    for (const part of this.#parts) part.stopLoad?.();
+  }
+
+  #startWorkloads(running: Running, { sql }: SimulatedServiceOptions): void {
+    if (sql) this.#announce(running.service.sql, sql.client ?? {});
     if (this.#spec.jobs) this.#jobs.schedule(running);
     if (this.#hasBank) this.#sql.startOn(running);
     for (const part of this.#parts) part.onReady?.(running);
@@ -359,7 +377,7 @@ export class Services implements Extension {
   }
 
   #optionsOf(release: ServiceRelease, { threads }: Boot): SimulatedServiceOptions {
-    const cluster = { ...this.#run.scenario.cluster, hooks: undefined };
+    const cluster = { ...specOfMember(this.#run.scenario.cluster, threads.machine.id), hooks: undefined };
     const driver = this.#driver;
     const options: SimulatedServiceOptions = {
       coordinator: { ttlMs: TTL_MS },

@@ -1,13 +1,15 @@
 import { connect } from '../../../src/client/index.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { sleep } from '../../../src/platform/timer.ts';
-import { SqlClient, type SqlClientOptions } from '../../../src/sqlite/index.ts';
+import type { SqlClient, SqlClientOptions } from '../../../src/sqlite/index.ts';
 import { pick } from '../../generators/families.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import type { Running } from '../../world/simulated/service/instance.ts';
 import { serviceAddress } from '../../world/simulated/service/service-process.ts';
 import { Bank } from './bank.ts';
+import type { ServiceRun } from './parts/contract.ts';
 import { Tally } from './tally.ts';
 
 const EXTERNAL_CLIENTS = 2;
@@ -18,12 +20,16 @@ export class SqlWorkload {
   readonly tally = new Tally();
   readonly #run: SimulatedRun;
   readonly #random: SimulatedRandom;
+  readonly #bursts: Bursts;
+  readonly #newClient: ServiceRun['newSqlClient'];
   /** For each caller that has not returned, a function that says whether its process is alive. */
   readonly #callers = new Set<() => boolean>();
   #isStopped = false;
 
-  constructor(run: SimulatedRun, wall: () => number) {
+  constructor({ run, wall, newSqlClient }: ServiceRun) {
     this.#run = run;
+    this.#newClient = newSqlClient;
+    this.#bursts = run.bursts('the bank');
     this.#random = run.simulation.random.stream('bank');
     this.bank = new Bank(this.#random, wall);
   }
@@ -46,7 +52,7 @@ export class SqlWorkload {
     if (node === undefined || this.#random.chance(600))
       void this.#call(service.sql, app.clock, isAlive, signal);
     else {
-      const db = new SqlClient(node as never, { ...this.drawClientOptions(), platform: worker });
+      const db = this.#newClient(node as never, { ...this.drawClientOptions(), platform: worker });
       void worker.run(() => this.#call(db, worker.clock, isAlive, signal).then(() => db.close()));
     }
   }
@@ -63,7 +69,7 @@ export class SqlWorkload {
         breaksPerMille,
       });
       const client = connect({ members, group: 'sql', platform, requestTimeoutMs: 3000 });
-      const db = new SqlClient(client, { ...this.drawClientOptions(), platform });
+      const db = this.#newClient(client, { ...this.drawClientOptions(), platform });
       void this.#call(db, platform.clock, () => true).then(() => {
         db.close();
         return client.close();
@@ -90,7 +96,9 @@ export class SqlWorkload {
       sleep(clock, random.integer(0, random.chance(idlePerMille) ? 4000 : 20), signal);
     this.#callers.add(isAlive);
     while (!this.#isStopped && !signal?.aborted) {
-      if (onlyPolls) await this.bank.poll(db, random.chance(600) ? 'local query' : 'query', think);
+      const count = this.#bursts.take();
+      if (count !== null) await this.bank.burst(db, this.#bursts, count, think);
+      else if (onlyPolls) await this.bank.poll(db, random.chance(600) ? 'local query' : 'query', think);
       else if (random.chance(250)) await this.tally.add(db, random.integer(2, 7));
       else await this.bank.callAtRandom(db, think);
       await sleep(clock, random.integer(1, 800), signal);

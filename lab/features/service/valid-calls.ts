@@ -5,8 +5,11 @@ import type { ServiceInstance } from '../../world/simulated/service/instance.ts'
 export type ValidCall = (service: Service) => Promise<unknown>;
 type NamedCall = readonly [name: string, call: ValidCall];
 
-/** A row of this size needs a page of its own, so its insert cannot succeed on a disk without room. */
-const INSERT = 'INSERT INTO tally VALUES (-1, zeroblob(4000))';
+/** A few of these rows use up the room of a small disk. */
+const LARGE_INSERT: NamedCall = [
+  'a large insert',
+  ({ sql }) => sql.execute('INSERT INTO tally VALUES (-1, zeroblob(40000))'),
+];
 
 const PUT: NamedCall = ['a put', ({ kv, id }) => kv.put(`valid/${id}`, 1)];
 
@@ -17,7 +20,7 @@ const OF_COORDINATION: readonly NamedCall[] = [
 ];
 
 const OF_SQL: readonly NamedCall[] = [
-  ['an insert', ({ sql }) => sql.execute(INSERT)],
+  ['an insert', ({ sql }) => sql.execute('INSERT INTO tally VALUES (-1, 0)')],
   ['a query', ({ sql }) => sql.execute('SELECT count(*) FROM tally')],
   [
     'a transaction',
@@ -38,10 +41,11 @@ const OF_MACHINE: readonly NamedCall[] = [
 ];
 
 /** Returns one call of each kind that a healthy instance must serve. None of them disturbs the data of a workload. */
-export function validCalls({ machine, heap }: ServiceSpec, hasSql: boolean): NamedCall[] {
+export function validCalls({ machine, heap, disks }: ServiceSpec, hasSql: boolean): NamedCall[] {
   // The workload of `heap` fills the store, which then refuses puts (docs/reference/coordination.md#memory).
   const puts = heap === undefined ? [PUT] : [];
-  return [...puts, ...OF_COORDINATION, ...(hasSql ? OF_SQL : []), ...(machine ? OF_MACHINE : [])];
+  const ofSql = disks === undefined ? OF_SQL : [...OF_SQL, LARGE_INSERT];
+  return [...puts, ...OF_COORDINATION, ...(hasSql ? ofSql : []), ...(machine ? OF_MACHINE : [])];
 }
 
 /** Makes a call on the application's thread. It fails if the instance is down, or dies meanwhile. */

@@ -5,6 +5,7 @@ import type { CheckerResult } from '../../checkers/checker-set.ts';
 import { clusterAtRest, restWithinMs } from '../../checkers/liveness/cluster-at-rest.ts';
 import { healAll } from '../../faults/active-fault.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { Bursts } from '../../workload/bursts.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import { eventsAtMost } from '../expectations.ts';
 import type { Driver, Stage, StageHooks } from '../stage.ts';
@@ -86,6 +87,12 @@ export class CheckedCluster implements Stage {
         cluster.restart(replica);
       },
     });
+    const bursts = (workload: string): Bursts =>
+      new Bursts(
+        scenario.workload.bursts,
+        simulation.random.stream(`bursts of ${workload}`),
+        () => this.nowMs,
+      );
     const newGroup: SimulatedRun['newGroup'] = (name, ofGroup, replicas) =>
       new CheckedGroup({
         simulation,
@@ -93,6 +100,7 @@ export class CheckedCluster implements Stage {
         name,
         scenario: ofGroup,
         replicas,
+        bursts: bursts(`the clients of ${name}`),
         checkers: name === firstGroup ? checkers : [],
         createDrivers: (group) => this.#extensions.flatMap((one) => one.drive?.(group) ?? []),
         found: (violation) => this.#recordViolation(violation, name),
@@ -104,6 +112,7 @@ export class CheckedCluster implements Stage {
       group: (name) => this.#group(name),
       newGroup,
       faultTimes,
+      bursts,
       examined: this.examined,
       report: (checker, message) => this.#report(checker, message),
       runUntil: (atMs, when) => this.runUntil(atMs, when),
@@ -242,6 +251,10 @@ export class CheckedCluster implements Stage {
     return this.#first.checkers.finish(this.nowMs);
   }
 
+  whileFaultsStay(): Promise<void> {
+    return this.#runHooks('whileFaultsStay');
+  }
+
   finishFeatures(): Promise<void> {
     return this.#runHooks('finish');
   }
@@ -258,7 +271,7 @@ export class CheckedCluster implements Stage {
   }
 
   async #runHooks(
-    hook: 'heal' | 'finish' | 'checkAtRest' | 'checkService' | 'checkDirectories',
+    hook: 'whileFaultsStay' | 'heal' | 'finish' | 'checkAtRest' | 'checkService' | 'checkDirectories',
   ): Promise<void> {
     for (const extension of this.#extensions) if (!this.#isOver) await extension[hook]?.();
   }

@@ -11,6 +11,7 @@ import { Linearizability } from '../../checkers/history/linearizability.ts';
 import { AppliedIsAnswered } from '../../checkers/liveness/applied-is-answered.ts';
 import { clusterCheckers, premiseCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
@@ -36,6 +37,7 @@ export type GroupReplicas = ObservedReplicas & ServingCluster;
 export interface GroupDriver extends Driver {
   /** Checkers that precede the standard ones, because their violations cause those of the others. */
   readonly firstCheckers?: readonly Checker[];
+  readonly majority?: MajorityHooks | undefined;
   /** Called with each event of the group's replicas and their machines, before the checkers see it. */
   observe?(observation: WorldObservation): void;
   /** Returns the key-value map for a replica that is starting. At most one driver of a group has this method. */
@@ -53,6 +55,28 @@ export interface GroupDriver extends Driver {
   deleteState?(machine: NodeId): void;
 }
 
+/** What a feature adds to the check that a healthy majority serves every call. */
+export interface MajorityHooks {
+  /** Returns the feature's own Raft groups, whose leaders must stay too. */
+  groups?(): readonly Pick<ObservedReplicas, 'leader' | 'leaderships'>[];
+  /** Whether the feature's parts on this machine are healthy, as the simulator knows them. */
+  isHealthy?(machine: NodeId): boolean;
+  /** Ends the feature's heavy workloads. */
+  lightenLoad?(): void;
+  /**
+   * Returns the calls that these members, and the clients that reach them, must serve.
+   *
+   * @param prompt - Those of the members that cannot have fallen behind the others.
+   */
+  callsOn(members: readonly NodeId[], prompt: readonly NodeId[]): OwedCall[];
+}
+
+export interface OwedCall {
+  /** Describes the call and its target, as in `a read on n1`. */
+  readonly name: string;
+  make(): Promise<unknown>;
+}
+
 export interface CheckedGroupOptions<Replicas> {
   readonly simulation: Simulation;
   readonly name: GroupId;
@@ -61,6 +85,7 @@ export interface CheckedGroupOptions<Replicas> {
   readonly cluster: KvCluster;
   /** This group's replicas on the machines of the cluster. */
   readonly replicas: Replicas;
+  readonly bursts: Bursts;
   readonly createDrivers: (group: CheckedGroup) => readonly GroupDriver[];
   /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
@@ -88,8 +113,13 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
   readonly scenarioCheckers: CheckerSet;
   readonly trace = new StepTrace(TRACE_LINES);
   readonly #options: CheckedGroupOptions<Replicas>;
-  /** The most recently created state machine on each machine. */
-  readonly #stateMachines = new Map<NodeId, KvStateMachine>();
+  /** The state machine of the replica on each machine. */
+  readonly #stateMachines = new Map<
+    NodeId,
+    { readonly kv: KvStateMachine; readonly process: SimulatedProcess }
+  >();
+  /** A host can be asked to open a replica while the former one is closing, and still applies entries. */
+  readonly #successors = new Map<NodeId, KvStateMachine>();
 
   constructor(options: CheckedGroupOptions<Replicas>) {
     const { simulation, name, scenario, cluster, replicas, checkers } = options;
@@ -111,6 +141,7 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
       spec: scenario.workload,
       target: cluster.subject?.target ?? answers.follow(clientTarget(replicas, scenario.workload.reads)),
       connect: (client) => this.connect(client),
+      bursts: options.bursts,
     });
     this.drivers = options.createDrivers(this);
     const ofReplicas = replicaCheckers(scenario, {
@@ -154,9 +185,23 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
 
   /** Passes an event to the group's drivers and checkers. */
   check(event: WorldObservation): void {
+    if (this.#successors.size > 0) this.#promoteSuccessor(event);
     for (const driver of this.drivers) driver.observe?.(event);
     const violation = this.checkers.observe(event);
     if (violation !== null) this.found(violation);
+  }
+
+  #promoteSuccessor(event: WorldObservation): void {
+    const [kv, current] = [this.#successors.get(event.replica), this.#stateMachines.get(event.replica)];
+    if (
+      !kv ||
+      !current ||
+      event.kind !== 'replica' ||
+      !['opened', 'restored'].includes(event.observation.kind)
+    )
+      return;
+    this.#stateMachines.set(event.replica, { ...current, kv });
+    this.#successors.delete(event.replica);
   }
 
   /** See `GroupDriver.onClusterReplaced`. */
@@ -165,14 +210,16 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
   }
 
   stateMachineOf(machine: NodeId): KvStateMachine | null {
-    return this.#stateMachines.get(machine) ?? null;
+    return this.#stateMachines.get(machine)?.kv ?? null;
   }
 
   /** Returns the state machine for a replica that is starting on this machine. */
   newStateMachine(machine: NodeId, process: SimulatedProcess): AnyKvMachine {
     const supplier = this.drivers.find(({ newStateMachine }) => newStateMachine);
     const kv = supplier?.newStateMachine?.(machine) ?? new KvStateMachine();
-    this.#stateMachines.set(machine, kv);
+    this.#successors.delete(machine);
+    if (this.#stateMachines.get(machine)?.process === process) this.#successors.set(machine, kv);
+    else this.#stateMachines.set(machine, { kv, process });
     return this.drivers.reduce<AnyKvMachine>(
       (inner, driver) => driver.wrapStateMachine?.(inner, { machine, process, kv }) ?? inner,
       kv,

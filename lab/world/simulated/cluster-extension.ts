@@ -28,6 +28,8 @@ export interface ClusterExtension<Command, Result, Query, Answer> {
   onProcessStart?(starting: StartingProcess): Partial<RaftHostOptions> | undefined;
   /** Returns the options in which the replicas of this process differ from the rest of the cluster. */
   raftOptions?(process: SimulatedProcess): Partial<RaftOptions>;
+  /** Called in a replica's process, just before a caller gets its node. */
+  onCall?(machine: NodeId, group: GroupId, node: RaftNode<Command, Result, Query, Answer>): void;
   /** Called with every fault that belongs to a feature. Returns undefined for the faults of other features. */
   inject?(fault: FeatureFault, targets: Targets): FaultHandle | undefined;
   /** Called just before a partition cuts these links. */

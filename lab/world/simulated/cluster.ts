@@ -2,6 +2,7 @@ import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { Removed, Retired, StateMachineFailed } from '../../../src/common/errors.ts';
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Member } from '../../../src/raft/membership/configuration.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
@@ -123,6 +124,12 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   override changeMembership(change: ResolvedChange, onOver: () => void): void {
     if (this.subject === undefined) super.changeMembership(change, onOver);
     else this.subject.changeMembership(change, onOver);
+  }
+
+  /** A subject listens on a port of its own, and its members never move. */
+  override isHealthy(member: Member): boolean {
+    if (this.subject === undefined) return super.isHealthy(member);
+    return this.machine(member.id).healthyIncarnation === member.incarnation;
   }
 
   get #groups(): readonly GroupOnMachines<Command, Result, Query, Answer>[] {

@@ -1,6 +1,7 @@
 import type { GroupId } from '../../../src/raft/identity.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import type { Bursts } from '../../workload/bursts.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
 import type { CheckedFeature } from '../expectations.ts';
@@ -29,6 +30,8 @@ export interface SimulatedRun {
   ) => CheckedGroup<Replicas>;
   /** Returns the times at which a fault has started or ended so far. A trigger or an election can delay a step. */
   readonly faultTimes: () => readonly number[];
+  /** Returns the schedule of bursts for the workload with this name. */
+  readonly bursts: (workload: string) => Bursts;
   /** Reports a violation that is found now. Does nothing if `message` is null. */
   readonly report: (checker: string, message: string | null) => void;
   /** The features add each of their `properties` once they have had something to judge by it. */
@@ -53,6 +56,8 @@ export interface Extension extends ClusterExtension<KvCommand, KvResult, KvQuery
   observe?(observation: WorldObservation): void;
   /** Called at short intervals, for checks that depend on the passing of time. */
   sample?(): void;
+  /** With `expect.majority-serves-within`, called when only the faults without a duration are left. */
+  whileFaultsStay?(): Promise<void>;
   /** Completes the feature's work once the faults have healed. The time for recovery starts afterwards. */
   heal?(): Promise<void>;
   /** Called when the clients have stopped and the members agree, before the final checks of the checkers. */

@@ -12,6 +12,7 @@ import type { HostUsage } from '../../checkers/liveness/hosts-at-rest.ts';
 import { healAll } from '../../faults/active-fault.ts';
 import { Effects } from '../../faults/effects.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
+import { specOfMember } from '../../scenario/member-settings.ts';
 import type { ClusterSpec, DiskOperation, DiskSpec, RotPlaces, RotTarget } from '../../scenario/scenario.ts';
 import type { DurationRange } from '../../scenario/values/duration-range.ts';
 import type { Machine, MachineHooks, StartupFlags } from '../machine.ts';
@@ -110,14 +111,14 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     const { simulation, id, name = id, disk } = options;
     const random = simulation.random.stream(`disk of ${name}`);
     super({ simulation, name, random, latency: rangeUs(disk.latency) });
-    this.#options = options;
+    this.#options = { ...options, cluster: specOfMember(options.cluster, id) };
     this.#getFlags = options.flags;
     this.id = id;
     this.name = name;
     const applyRandom = simulation.random.stream(`state machine of ${name}`);
     this.stateMachineFaults = new StateMachineFaults(
       applyRandom,
-      rangeUs(options.cluster.applyLatency ?? { fromMs: 0, toMs: 0 }),
+      rangeUs(this.#options.cluster.applyLatency ?? { fromMs: 0, toMs: 0 }),
     );
     this.#rotRandom = random.stream('rot');
     this.groups = new MachineGroups(this.disk);
@@ -400,6 +401,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     return new Promise<T>((resolve, reject) => {
       this.#calls.add(reject);
       process.deliver(`a client calls ${this.name}`, 'input', () => {
+        for (const one of this.#options.extensions()) one.onCall?.(this.name, group, node);
         make(node)
           .then(resolve, reject)
           .finally(() => this.#calls.delete(reject));

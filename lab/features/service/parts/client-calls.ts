@@ -8,6 +8,12 @@ import type { ServicePart } from './contract.ts';
 import { type Exercise, SQL_EXERCISES } from './sql-exercises.ts';
 
 const SERVICE_EXERCISES: Readonly<Record<string, Exercise>> = {
+  async 'a transaction and a delete of keys'({ kv }, key) {
+    await kv.transaction({ success: [{ put: key, value: 1 }, { delete: `${key}/absent` }] });
+    expectEqual((await kv.get(key))?.value, 1);
+    await kv.delete(key);
+    expectEqual((await kv.get(key))?.value, undefined);
+  },
   async 'a scrape'(service, key) {
     const { nodes, services, coordinators } = service.metrics;
     const countCalls = (): number =>
@@ -33,6 +39,7 @@ export const clientCallsPart: ServicePart = {
     };
     const exercises = Object.entries({ ...SERVICE_EXERCISES, ...(hasSql && SQL_EXERCISES) });
     const random = run.simulation.random.stream('client calls');
+    const bursts = run.bursts('client calls');
     let [keys, isStopped] = [0, false];
     const exerciseOne = async (service: Service, isExcused: (error: unknown) => boolean): Promise<void> => {
       const [name, exercise] = pick(random, exercises);
@@ -49,11 +56,11 @@ export const clientCallsPart: ServicePart = {
       checkers: [checker],
       async onReady({ service, threads: { app }, signal }) {
         while (!isStopped && !signal.aborted) {
-          await exerciseOne(service, (error) => signal.aborted || isExplained(error));
+          await bursts.make(() => exerciseOne(service, (error) => signal.aborted || isExplained(error)));
           await sleep(app.clock, random.integer(1000, 6000), signal);
         }
       },
-      heal() {
+      stopLoad() {
         isStopped = true;
       },
       check: () =>

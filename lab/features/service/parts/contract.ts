@@ -2,11 +2,15 @@ import type { z } from 'zod';
 import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../../src/service/options.ts';
+import type { SqlCluster } from '../../../../src/sqlite/database/client/cluster-link.ts';
+import type { SqlClient, SqlClientOptions } from '../../../../src/sqlite/index.ts';
 import type { Checker } from '../../../checkers/checker.ts';
 import type { FaultHandle, Targets } from '../../../faults/active-fault.ts';
 import type { ScenarioDocument } from '../../../generators/document.ts';
 import type { FeatureFault } from '../../../scenario/fault-traits.ts';
 import type { ServiceSpec } from '../../../scenario/feature-specs.ts';
+import type { GroupView } from '../../../world/group-view.ts';
+import type { MajorityHooks } from '../../../world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../world/simulated/extension.ts';
 import type { Running, ServiceInstance } from '../../../world/simulated/service/instance.ts';
@@ -38,6 +42,11 @@ export interface ServiceRun {
   readonly hasSql: boolean;
   /** Returns the current members, followed by the client instances. */
   instances(): readonly ServiceInstance[];
+  /** Returns what an outside observer knows of each group, or of one if the service has it. */
+  groups(): readonly GroupView[];
+  viewOf(group: ServiceGroup): GroupView | undefined;
+  /** Creates an SQL client of a workload, whose calls the parts may follow. */
+  newSqlClient(cluster: SqlCluster, options: SqlClientOptions): SqlClient;
   /** Returns the true date. */
   wall(): number;
   /** Runs the simulation until `work` has ended, or reports that "the service did not `what`". Only after the faults. */
@@ -50,10 +59,14 @@ export interface ServiceRun {
 export interface ServiceDriver {
   /** Listed in the report. They get no events: use `observe` and `run.report`, or their `finish`. */
   readonly checkers?: readonly Checker[];
+  /** At most one part has this. */
+  readonly majority?: Omit<MajorityHooks, 'lightenLoad'>;
   /** Changes the options with which an instance starts. */
   options?(options: SimulatedServiceOptions, threads: Running['threads']): SimulatedServiceOptions;
   /** Called on the application's thread, each time that `start()` has resolved. */
   onReady?(running: Running): void;
+  /** Called with each SQL client of an instance or a workload, before its first call. */
+  onSqlClient?(db: SqlClient, options: SqlClientOptions): void;
   /** Called at time 0 of the timeline. */
   start?(): void;
   observe?(member: NodeId, group: ServiceGroup, observation: Observation): void;
@@ -63,7 +76,9 @@ export interface ServiceDriver {
   sample?(): void;
   /** Returns undefined for the faults of other parts. */
   inject?(fault: FeatureFault, targets: Targets): FaultHandle | undefined;
-  /** Called as soon as the faults have healed, before any instance is restarted. The workload must end here. */
+  /** Ends a workload that is not light. It is called before `heal`, and earlier if some faults stay. */
+  stopLoad?(): void;
+  /** Called as soon as the faults have healed, before any instance is restarted. Any other workload must end here. */
   heal?(): Promise<void> | void;
   /** Called after the last deploy, when every instance is ready. */
   check?(): Promise<void>;

@@ -1,3 +1,4 @@
+import { applySpeedPart } from './apply-speed.ts';
 import { backupPremisesPart } from './backup-premises.ts';
 import { clientCallsPart } from './client-calls.ts';
 import type { ServicePart } from './contract.ts';
@@ -7,6 +8,7 @@ import { hangsPart } from './hangs.ts';
 import { loadPart } from './load.ts';
 import { ownMachinePart } from './own-machine.ts';
 import { probesPart } from './probes.ts';
+import { progressPart } from './progress/part.ts';
 import { readPremisesPart } from './read-premises.ts';
 import { sharedCommitsPart } from './shared-commits/part.ts';
 import { smallDisks } from './small-disks.ts';
@@ -31,6 +33,8 @@ export const serviceParts: readonly ServicePart[] = [
   databaseFiles,
   sharedCommitsPart,
   sqlArgumentsPart,
-  // The load's generator replaces whole scenarios, so it must come last.
+  applySpeedPart,
+  // The load's generator replaces whole scenarios, so it must follow those above.
   loadPart,
+  progressPart,
 ];

@@ -180,9 +180,12 @@ class Load implements ServiceDriver {
     return effective(addUntilHealed(this.#surges, { on, times: fault.times }));
   }
 
+  stopLoad(): void {
+    this.#isStopped = true;
+  }
+
   async heal(): Promise<void> {
     const context = this.#context;
-    this.#isStopped = true;
     // The calls of an instance that has crashed never end.
     await context.step('end its load', () =>
       context.until(() => ![...this.#pending.values()].some(({ alive }) => alive), this.#spec.timeoutMs),

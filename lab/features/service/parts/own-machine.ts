@@ -5,6 +5,7 @@ import type { ServiceGroup } from '../../../../src/service/options.ts';
 import { hasStep } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
 import { flag } from '../../../scenario/settings.ts';
+import type { Bursts } from '../../../workload/bursts.ts';
 import { KvStateMachine } from '../../../workload/kv.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
@@ -41,11 +42,13 @@ class OwnMachine implements ServiceDriver {
   };
   readonly checkers = [this.#checker];
   readonly #context: ServiceRun;
+  readonly #bursts: Bursts;
   #written = 0;
   #isStopped = false;
 
   constructor(context: ServiceRun) {
     this.#context = context;
+    this.#bursts = context.run.bursts('the machine');
   }
 
   options(
@@ -62,9 +65,11 @@ class OwnMachine implements ServiceDriver {
 
   async onReady({ service, threads, signal }: Running): Promise<void> {
     while (!this.#isStopped && !signal.aborted) {
-      await this.#writeAndRead(service).catch((error) => {
-        if (!String(error.code).startsWith('KONTIKI_')) throw error;
-      });
+      await this.#bursts
+        .make(() => this.#writeAndRead(service))
+        .catch((error) => {
+          if (!String(error.code).startsWith('KONTIKI_')) throw error;
+        });
       await sleep(threads.app.clock, 900, signal);
     }
   }

@@ -2,12 +2,14 @@ import { z } from 'zod';
 import { codeOf, messageOf } from '../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import { SqlClient } from '../../../../src/sqlite/index.ts';
+import type { SqlClient } from '../../../../src/sqlite/index.ts';
 import { hasStep, type Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
 import { size } from '../../../scenario/settings.ts';
+import type { Bursts } from '../../../workload/bursts.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
+import type { Demand } from './progress/disk-rule.ts';
 
 /** Other faults take space that the budget cannot foresee, such as that of a quarantined copy, or change the quorum. */
 const NEUTRAL_FAULTS = ['crash', 'pause', 'suspend', 'partition', 'network', 'clock', 'deploy', 'writer'];
@@ -15,6 +17,7 @@ const ROW_BYTES = 4000;
 const CREATE = 'CREATE TABLE IF NOT EXISTS bulk (id INTEGER PRIMARY KEY, body)';
 const GROW = `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ?)
   INSERT INTO bulk (body) SELECT zeroblob(${ROW_BYTES}) FROM numbers`;
+const REWRITE = `UPDATE bulk SET body = printf('%.*c', length(body), ?)`;
 const DELETE = 'DELETE FROM bulk WHERE id IN (SELECT id FROM bulk ORDER BY id LIMIT 10)';
 
 /** `workload.service.disks`: a table grows and shrinks on disks that it could fill. */
@@ -60,6 +63,12 @@ export const smallDisks: ServicePart = {
     context.spec.disks && context.hasSql ? new SmallDisks(context, context.spec.disks) : undefined,
 };
 
+/** Returns what a statement needs of the disks, if it is one of the large ones. A row takes a page, and its share of the index. */
+export function demandOfBulk(sql: string, args: unknown): Demand | undefined {
+  if (sql === GROW) return { growthBytes: 1.05 * ROW_BYTES * (Number(Object(args)[0]) + 2), rewrites: false };
+  return sql === REWRITE || sql === 'VACUUM' ? { growthBytes: 0, rewrites: true } : undefined;
+}
+
 class SmallDisks implements ServiceDriver {
   readonly #checker = {
     name: 'sql-fits-disks',
@@ -70,20 +79,28 @@ class SmallDisks implements ServiceDriver {
   readonly checkers = [this.#checker];
   readonly #context: ServiceRun;
   readonly #random: SimulatedRandom;
+  readonly #bursts: Bursts;
   readonly #sizes: ReadonlyMap<NodeId, number>;
   /** A majority has disks of at least this size. */
   readonly #quorumBytes: number;
+  /** The size of the largest writes. */
+  readonly #writeBytesMax: number;
   readonly #isJudged: boolean;
   /** The callers that have not returned. */
   readonly #callers = new Set<Running>();
   #isStopped = false;
+  #isHealed = false;
 
   constructor(context: ServiceRun, sizes: readonly number[]) {
     const { cluster, simulation, scenario } = context.run;
     this.#context = context;
     this.#random = simulation.random.stream('small disks');
+    this.#bursts = context.run.bursts('small disks');
     this.#sizes = new Map(cluster.bootstrapIds.map((id, at) => [id, sizes[at] ?? Math.max(...sizes)]));
     this.#quorumBytes = [...this.#sizes.values()].sort((a, b) => b - a)[this.#sizes.size >> 1] as number;
+    // If a majority must serve every call afterwards, the table may fill only the smallest disk.
+    const staysSmall = scenario.expect.majorityServesWithinMs !== undefined;
+    this.#writeBytesMax = staysSmall ? Math.min(...sizes) / 8 : this.#quorumBytes;
     this.#isJudged = scenario.timeline.every(({ fault }) => NEUTRAL_FAULTS.includes(fault.kind));
     for (const [id, bytes] of this.#sizes) cluster.machine(id).device.resize(bytes);
   }
@@ -98,7 +115,7 @@ class SmallDisks implements ServiceDriver {
 
   /** Checks the premise of the budget: the disks of a majority can hold the database and two snapshots. */
   sample(): void {
-    for (const { id, sqlFiles } of this.#isStopped ? [] : this.#context.instances()) {
+    for (const { id, sqlFiles } of this.#isHealed ? [] : this.#context.instances()) {
       const bytes = sqlFiles.sizeOf('state.db');
       if (3 * bytes > this.#quorumBytes)
         this.#report(
@@ -107,11 +124,15 @@ class SmallDisks implements ServiceDriver {
     }
   }
 
+  stopLoad(): void {
+    this.#isStopped = true;
+  }
+
   /** The operator first enlarges only the disks of the minority, so the deletes have to make room on the others. */
   async heal(): Promise<void> {
     const { run, step, until } = this.#context;
     const enlarge = (id: NodeId): void => run.cluster.machine(id).device.resize(Number.POSITIVE_INFINITY);
-    this.#isStopped = true;
+    this.#isHealed = true;
     for (const id of this.#sizes.keys()) if (!this.#isJudged || !this.#isLarge(id)) enlarge(id);
     await step('end its large writes', () =>
       until(() => [...this.#callers].every(({ threads }) => !threads.app.alive)),
@@ -145,10 +166,20 @@ class SmallDisks implements ServiceDriver {
     const random = this.#random;
     const rows = random.integer(
       1,
-      Math.ceil((pick(random, [0.1, 0.25, 0.5, 1]) * this.#quorumBytes) / ROW_BYTES),
+      Math.ceil((pick(random, [0.1, 0.25, 0.5, 1]) * this.#writeBytesMax) / ROW_BYTES),
     );
     const insert = (): Promise<unknown> =>
       db.execute('INSERT INTO bulk (body) VALUES (?)', ['x'.repeat(1000)]);
+    const count = this.#bursts.take();
+    if (count !== null) {
+      const small = [
+        insert,
+        () => db.execute(GROW, [1]),
+        () => growInTransaction(db, 2),
+        () => this.#delete(db),
+      ];
+      return Promise.allSettled(this.#bursts.kindsOf(count, () => pick(random, small)).map((call) => call()));
+    }
     return pick<() => Promise<unknown>>(random, [
       () => db.execute(GROW, [rows]),
       () => db.execute(GROW, [rows]),
@@ -156,7 +187,7 @@ class SmallDisks implements ServiceDriver {
       () => db.migrate([{ sql: GROW, args: [rows] }]),
       () => growInTransaction(db, rows),
       () => Promise.allSettled([insert(), insert(), insert()]),
-      () => db.execute(`UPDATE bulk SET body = printf('%.*c', length(body), ?)`, [pick(random, ['a', 'b'])]),
+      () => db.execute(REWRITE, [pick(random, ['a', 'b'])]),
       () => db.execute('VACUUM'),
       () => this.#delete(db),
       () => this.#delete(db),
@@ -167,7 +198,7 @@ class SmallDisks implements ServiceDriver {
     try {
       return (await db.execute(DELETE)).rowsAffected;
     } catch (error) {
-      // A leader with a smaller disk may have no room at all.
+      // A leader with a smaller disk may have no room at all until it has handed over, which `refusals-have-causes` requires.
       const areAllLarge = [...this.#sizes.keys()].every((id) => this.#isLarge(id));
       if (codeOf(error) === 'SQLITE_FULL' && areAllLarge)
         this.#report('a delete of ten rows was refused for lack of space');
@@ -180,7 +211,9 @@ class SmallDisks implements ServiceDriver {
     const threads = this.#context.instances().find(({ running, host }) => running && host?.nodes.has('sql'))
       ?.running?.threads;
     if (threads === undefined) return false;
-    const db = new SqlClient(threads.host?.nodes.get('sql') as never, { platform: threads.worker });
+    const db = this.#context.newSqlClient(threads.host?.nodes.get('sql') as never, {
+      platform: threads.worker,
+    });
     const reuse = async (): Promise<boolean> => {
       await db.execute(CREATE);
       for (let batch = 0; batch < 5; batch += 1) await this.#delete(db);

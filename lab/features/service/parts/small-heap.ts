@@ -88,7 +88,7 @@ function fillStore({ run, instances, step }: ServiceRun, heapBytes: number): Ser
         await sleep(app.clock, app.random.integer(300, 1500), signal);
       }
     },
-    heal() {
+    stopLoad() {
       isStopped = true;
     },
     check: () => step('guard its memory', () => check(instances()[0]?.running as Running)),

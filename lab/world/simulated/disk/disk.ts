@@ -177,6 +177,12 @@ export class SimulatedDisk {
     return this.#tree.size;
   }
 
+  /** Returns the size of each file and folder in a folder, or nothing if there is no such folder. */
+  sizesIn(folder: string): [name: string, bytes: number][] {
+    if (!this.#tree.has(folder)) return [];
+    return [...this.#tree.folder(folder).names].map(([name, { size }]) => [name, size]);
+  }
+
   /**
    * Returns the bytes of a file as a program would read them now.
    *

@@ -66,6 +66,11 @@ export class SqlFiles {
     };
   }
 
+  /** See `SqlVolume.databaseBytes`. */
+  get databaseBytes(): number {
+    return this.#volume?.databaseBytes ?? 0;
+  }
+
   /** Puts the files on a machine's disk. Without one, their space is unlimited and a power cut loses nothing. */
   storeOn(device: SimulatedDevice): void {
     if (device !== this.#device) device.registerUsage(() => this.#volume?.usedBytes ?? 0);

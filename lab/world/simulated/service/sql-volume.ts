@@ -20,6 +20,7 @@ export class SqlVolume {
   #durable = new Map<string, { readonly content: Buffer; readonly sync: number }>();
   #syncs = 0;
   #usedBytes: number | null = null;
+  #databaseBytes: number | null = null;
 
   constructor(directory: string) {
     this.directory = directory;
@@ -30,8 +31,16 @@ export class SqlVolume {
     return this.#usedBytes;
   }
 
+  /** The size of the database's pages, including those that are committed only in its WAL. */
+  get databaseBytes(): number {
+    const path = join(this.directory, 'state.db');
+    this.#databaseBytes ??= Math.max(fileSizeOf(path), PAGE_BYTES * pagesAfter(contentOf(`${path}-wal`)));
+    return this.#databaseBytes;
+  }
+
   /** Call it whenever the size of a file may have changed. */
   onChanged(): void {
+    this.#databaseBytes = null;
     this.#usedBytes = null;
   }
 
@@ -129,6 +138,17 @@ function survivorOf(current: Buffer, durable: Buffer, isWal: boolean, random: Si
     if (fate !== 'kept' && from < end) earlier.copy(left, from, from, end);
   }
   return left;
+}
+
+/**
+ * Returns the most pages that the database has after any commit in a WAL. A commit's last frame holds that number, and
+ * frames from before the WAL's last restart have other salts than its header.
+ */
+function pagesAfter(wal: Buffer): number {
+  let pages = 0;
+  for (let at = WAL_HEADER_BYTES; at + FRAME_BYTES <= wal.length; at += FRAME_BYTES)
+    if (wal.compare(wal, 16, 24, at + 8, at + 16) === 0) pages = Math.max(pages, wal.readUInt32BE(at + 4));
+  return pages;
 }
 
 function contentOf(path: string): Buffer {

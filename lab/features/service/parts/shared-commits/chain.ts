@@ -42,7 +42,8 @@ export class Chain {
     this.#wall = wall;
   }
 
-  async burst(db: SqlClient, clock: Clock): Promise<void> {
+  /** @param count - The number of calls. Default: a few. */
+  async burst(db: SqlClient, clock: Clock, count: number | null): Promise<void> {
     if (!this.#prepared.has(db))
       await db.executeMultiple(SCHEMA).then(() => this.#prepared.add(db), outcomeOf);
     if (!this.#prepared.has(db)) return;
@@ -50,7 +51,9 @@ export class Chain {
     // A temporary table changes the schema, after which every write is tried again.
     const hasTemporaries = this.#random.chance(250);
     await Promise.all(
-      Array.from({ length: this.#random.integer(2, 9) }, () => this.#call(db, clock, hasTemporaries)),
+      Array.from({ length: count ?? this.#random.integer(2, 9) }, () =>
+        this.#call(db, clock, hasTemporaries),
+      ),
     );
   }
 

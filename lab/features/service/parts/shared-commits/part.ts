@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../../src/platform/clock.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import { ClusterLink } from '../../../../../src/sqlite/database/client/cluster-link.ts';
-import { SqlClient } from '../../../../../src/sqlite/index.ts';
+import type { SqlClient } from '../../../../../src/sqlite/index.ts';
 import { hasFault } from '../../../../scenario/fault-traits.ts';
 import { flag } from '../../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from '../contract.ts';
@@ -41,16 +41,17 @@ export const sharedCommitsPart: ServicePart = {
   simulate: (context) => (context.hasSql && context.spec['shared-commits'] ? drive(context) : undefined),
 };
 
-function drive({ run, wall, instances, step, until }: ServiceRun): ServiceDriver {
+function drive({ run, wall, instances, step, until, newSqlClient }: ServiceRun): ServiceDriver {
   const random = run.simulation.random.stream('shared commits');
   const [chain, checker] = [new Chain(random, wall), new SharedCommitRules()];
   const report = (problem: string | null): void => run.report(checker.name, problem);
+  const bursts = run.bursts('shared commits');
   const callers = new Set<Running>();
   let isStopped = false;
   const call = async (db: SqlClient, clock: Clock, running: Running): Promise<void> => {
     callers.add(running);
     while (!isStopped && !running.signal.aborted) {
-      await chain.burst(db, clock);
+      await chain.burst(db, clock, bursts.take());
       await sleep(clock, random.integer(1, 1200), running.signal);
     }
     callers.delete(running);
@@ -67,7 +68,7 @@ function drive({ run, wall, instances, step, until }: ServiceRun): ServiceDriver
       if (node === undefined || random.chance(300)) return void call(running.service.sql, app.clock, running);
       const link = new ClusterLink(node as never, worker.clock, 3000);
       const cluster = new WatchedCluster(link, random, report);
-      const db = new SqlClient(cluster, {
+      const db = newSqlClient(cluster, {
         sharedCommits: true,
         timeoutMs: 3000,
         busyTimeoutMs: 2500,
@@ -75,8 +76,10 @@ function drive({ run, wall, instances, step, until }: ServiceRun): ServiceDriver
       });
       void worker.run(() => call(db, worker.clock, running).then(() => link.close()));
     },
-    heal() {
+    stopLoad() {
       isStopped = true;
+    },
+    heal() {
       return step('end its shared commits', () =>
         until(() => ![...callers].some(({ threads }) => threads.app.alive)),
       );

@@ -1,0 +1,57 @@
+import { refusalsChecker, refusalsProperty } from '../../checkers/liveness/refusal-causes.ts';
+import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
+import type { Feature } from '../contract.ts';
+import { withLastingFaults } from './generate.ts';
+import { SimulatedProgress } from './simulated-progress.ts';
+
+/** `expect.majority-serves-within` and `expect.refusals-have-causes`. See docs/internals/progress.md. */
+export const progressFeature: Feature = {
+  name: 'progress',
+  findConflicts,
+  // An aim would drop the faults that stay, so they are added last.
+  generateLast: withLastingFaults,
+  isUsed: ({ expect }) => 'majority-serves-within' in expect,
+  excludes: ['coordination'],
+  situations: {
+    'lab/features/progress/lasting-faults.js': {
+      'a majority serves every call while a fault stays': 'this.#run.examined.add(serviceChecker);',
+    },
+    'src/node/requests/proposal-gate.js': {
+      'a leader that is behind holds commands back': 'if (admitted < count)',
+    },
+  },
+  properties: ({ expect }) => ({ [refusalsChecker]: expect.refusalsHaveCauses === true && refusalsProperty }),
+  notOnProcesses: ({ expect }) => ({
+    '`expect.majority-serves-within`: it is not checked': expect.majorityServesWithinMs !== undefined,
+    '`expect.refusals-have-causes`: it is not checked': expect.refusalsHaveCauses === true,
+  }),
+  simulate(run) {
+    const { majorityServesWithinMs, refusalsHaveCauses } = run.scenario.expect;
+    return majorityServesWithinMs !== undefined || refusalsHaveCauses
+      ? new SimulatedProgress(run)
+      : undefined;
+  },
+};
+
+/** Makes every generated scenario require causes for refusals, which `progressFeature` checks. */
+export const refusalsFeature: Feature = {
+  name: 'refusals',
+  generateLast: (_, document) => ({
+    ...document,
+    expect: { ...document.expect, 'refusals-have-causes': true },
+  }),
+};
+
+/** A forwarded command fails with `OutcomeUnknown` if its message is lost, and these workloads cannot be made light. */
+function findConflicts({ written: { network, workload }, expect }: PartialScenario): Contradiction[] {
+  if (expect?.majorityServesWithinMs === undefined) return [];
+  const given: [unknown, Contradiction['path']][] = [
+    [network.loss, ['network', 'loss']],
+    [Object(network.tcp).resets, ['network', 'tcp', 'resets']],
+    [workload.coordination, ['workload', 'coordination']],
+    [workload.placement, ['workload', 'placement']],
+  ];
+  return given.flatMap(([value, path]) =>
+    value === undefined ? [] : { path, expected: 'this only without `expect.majority-serves-within`' },
+  );
+}

@@ -1,0 +1,152 @@
+import { messageOf } from '../../../src/platform/thrown-value.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { EveryCallServed } from '../../checkers/liveness/every-call.ts';
+import { isQuorumEnough, serviceChecker } from '../../checkers/liveness/service-obligations.ts';
+import { specOfMember } from '../../scenario/member-settings.ts';
+import type { Leadership } from '../../world/group-view.ts';
+import type { CheckedGroup, MajorityHooks } from '../../world/simulated/checked-group.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
+import type { ObservedReplicas } from '../../world/stage.ts';
+import { SteadyMajority } from '../../world/steady-majority.ts';
+
+/** The check gives up once there has been no healthy majority for this many election timeouts, plus the time of a restart. */
+const ABSENT_TIMEOUTS_MAX = 3;
+const RESTART_MS = 1000;
+/** The check gives up after this many changes of the majority or the faults. */
+const PERIODS_MAX = 8;
+/** The pauses within a round of calls add up to this many election timeouts. */
+const ROUND_TIMEOUTS = 2;
+
+/**
+ * Makes one call after another on the healthy majority of a group, while the faults of the other members stay. Safety runs
+ * heal everything before they ask for progress, and so cannot find a minority that holds the majority up (TigerBeetle's
+ * liveness mode).
+ */
+export class LastingFaults {
+  readonly majority: SteadyMajority;
+  readonly #run: SimulatedRun;
+  readonly #group: CheckedGroup;
+  readonly #hooks: readonly MajorityHooks[];
+  readonly #electionTimeoutMs: number;
+
+  constructor(run: SimulatedRun, group: CheckedGroup) {
+    this.#run = run;
+    this.#group = group;
+    this.#hooks = group.drivers.flatMap(({ majority }) => majority ?? []);
+    this.#electionTimeoutMs = group.scenario.cluster.electionTimeout.toMs;
+    this.majority = new SteadyMajority(group.replicas, {
+      nowMs: () => this.#nowMs,
+      changeTimes: () => [
+        ...run.faultTimes(),
+        ...group.drivers.flatMap(({ disruptedAtMs = [] }) => disruptedAtMs),
+      ],
+      isHealthy: (machine) => this.#hooks.every((hooks) => hooks.isHealthy?.(machine) !== false),
+    });
+  }
+
+  async check(settlesWithinMs: number): Promise<void> {
+    const { scenario, clients } = this.#group;
+    if (!isQuorumEnough(scenario, clients.history.operations)) return;
+    clients.isPaused = true;
+    for (const hooks of this.#hooks) hooks.lightenLoad?.();
+    for (let periods = 0; periods < PERIODS_MAX && (await this.#findsMajority()); periods += 1)
+      if (await this.#checkPeriod(settlesWithinMs)) break;
+    clients.isPaused = false;
+  }
+
+  async #findsMajority(): Promise<boolean> {
+    const untilMs = this.#nowMs + RESTART_MS + ABSENT_TIMEOUTS_MAX * this.#electionTimeoutMs;
+    do await this.#sleep(this.#electionTimeoutMs / 4);
+    while (this.majority.members.length === 0 && this.#nowMs < untilMs);
+    return this.majority.members.length > 0;
+  }
+
+  /** Returns false if the majority or the faults changed before there was a verdict. */
+  async #checkPeriod(settlesWithinMs: number): Promise<boolean> {
+    const { members, sinceMs } = this.majority;
+    const judge = new EveryCallServed(
+      { settlesWithinMs, electionTimeoutMs: this.#electionTimeoutMs },
+      this.#nowMs,
+    );
+    const calls = this.#hooks.flatMap((hooks) => hooks.callsOn(members, this.#fastestOf(members)));
+    do {
+      for (const { name, make } of calls) {
+        const beganAtMs = this.#nowMs;
+        const failure = await make().then(
+          () => [],
+          (error: unknown) => [{ what: `failed ${name} (${messageOf(error)})`, atMs: beganAtMs }],
+        );
+        await this.#sleep((ROUND_TIMEOUTS * this.#electionTimeoutMs) / calls.length);
+        this.majority.sample();
+        if (this.majority.sinceMs !== sinceMs) return false;
+        const elections = this.#electedSince(beganAtMs).map(({ replica, term, atMs }) => ({
+          what: `elected ${replica} in term ${term}`,
+          atMs,
+        }));
+        for (const { what, atMs } of [...failure, ...elections]) {
+          const why = judge.onTrouble(what, atMs, this.#nowMs);
+          if (why === null) continue;
+          const message = `while the other faults stayed, the healthy majority ${members.join(', ')} ${why}`;
+          this.#group.found({
+            checker: serviceChecker,
+            message,
+            atMs: this.#nowMs,
+            withinMs: settlesWithinMs,
+          });
+          return true;
+        }
+      }
+    } while (!judge.onRoundEnded(this.#nowMs, this.#hasFittestLeaders(members)));
+    this.#run.examined.add(serviceChecker);
+    return true;
+  }
+
+  get #groups(): Pick<ObservedReplicas, 'leader' | 'leaderships'>[] {
+    return [this.#group.replicas, ...this.#hooks.flatMap((hooks) => hooks.groups?.() ?? [])];
+  }
+
+  #electedSince(sinceMs: number): Leadership[] {
+    return this.#groups.flatMap(({ leaderships }) => leaderships.filter(({ atMs }) => atMs > sinceMs));
+  }
+
+  /**
+   * A member that applies more slowly than the leader falls behind under overload, and fails its own calls until it has
+   * caught up (docs/reference/bounds.md#backlogs). So after an overload, only the fastest members owe their own calls.
+   */
+  #fastestOf(members: readonly NodeId[]): readonly NodeId[] {
+    if (this.#group.scenario.workload.overload === null) return members;
+    return members.filter((id) => members.every((other) => this.#applyMsOf(id) <= this.#applyMsOf(other)));
+  }
+
+  #hasFittestLeaders(members: readonly NodeId[]): boolean {
+    const { replicas } = this.#group;
+    const { cluster } = this.#run;
+    const isFittest = (leader: NodeId): boolean =>
+      members.includes(leader) &&
+      !cluster.machine(leader).device.isLimited &&
+      replicas.replicas.every(
+        (id) =>
+          this.#priorityOf(leader) >= this.#priorityOf(id) && this.#applyMsOf(leader) <= this.#applyMsOf(id),
+      );
+    return this.#groups.every((group) => {
+      const leader = group.leader();
+      return leader !== null && isFittest(leader);
+    });
+  }
+
+  #applyMsOf(id: NodeId): number {
+    return specOfMember(this.#group.scenario.cluster, id).applyLatency?.toMs ?? 0;
+  }
+
+  #priorityOf(id: NodeId): number {
+    return specOfMember(this.#group.scenario.cluster, id).options?.raft?.electionPriority ?? 100;
+  }
+
+  get #nowMs(): number {
+    return this.#run.cluster.nowMs;
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return this.#run.simulation.sleep(Math.ceil(1000 * ms));
+  }
+}
