@@ -106,6 +106,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   onFailed(error: unknown): void {
     this.#release();
     this.#caller.reject(error);
+    this.#dispatcher.onCallFailed(this, error);
   }
 
   /** Handles a replica's answer. If this method throws, the call rejects with that error. */

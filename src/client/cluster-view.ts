@@ -121,6 +121,16 @@ export class ClusterView {
     );
   }
 
+  /** If the route to the leader is a follower, makes that follower the last choice. */
+  passOverFollower(): void {
+    const link = this.#routeToLeader;
+    if (link === null || link === this.leaderLink) return;
+    this.#links.delete(link.id);
+    this.#links.set(link.id, link);
+    this.#routeToLeader = this.#findRouteToLeader();
+    if (this.#routeToLeader !== link) this.#onChange();
+  }
+
   #findRouteToLeader(): ReplicaLink | null {
     const { leader } = this;
     if (leader === null) return null;

@@ -1,12 +1,13 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
 import type { ReasonOptions, RequestFailureReason, UnusableReason } from '../common/error-reasons.ts';
-import { Closed, type KontikiError, ProposalDropped, ReadFailed } from '../common/errors.ts';
+import { Closed, KontikiError, ProposalDropped, ReadFailed } from '../common/errors.ts';
 import { AwaitedRequest } from '../common/requests/awaited-request.ts';
 import type { GiveUp, Request, RequestLimits } from '../common/requests/request.ts';
 import { SharedTimer } from '../common/requests/shared-timer.ts';
 import { backoffMs } from '../platform/backoff.ts';
 import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
+import { isInstance } from '../platform/thrown-value.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import type { ClusterPin } from './cluster-identity.ts';
 import { ClusterView, type ViewSettings } from './cluster-view.ts';
@@ -62,6 +63,8 @@ export class Dispatcher {
    * replica that forwards to the leader.
    */
   #leader: ReplicaLink | null = null;
+  /** When that connection was chosen. */
+  #routedAt = Number.NEGATIVE_INFINITY;
   /**
    * The connections that were used to reach the leader before the client switched to another, each with a
    * timer for a short grace period. When the timer fires, the requests still unanswered on that connection
@@ -165,6 +168,18 @@ export class Dispatcher {
   }
 
   /**
+   * A follower can answer pings and still be unable to serve, for example because its disk is full or its state machine
+   * hangs. A client that depends on it to reach the leader then tries another. Calls from before the last switch prove
+   * nothing about the current follower.
+   */
+  onCallFailed({ begunAt }: DispatchedCall, error: unknown): void {
+    if (!isInstance(error, KontikiError) || !('reason' in error) || begunAt < this.#routedAt) return;
+    const isUnanswered = error.reason === 'timed-out' && this.clock.now() - begunAt >= UNANSWERED_MS_MIN;
+    if (isUnanswered || error.reason === 'disk-nearly-full' || error.reason === 'isolated')
+      this.cluster.passOverFollower();
+  }
+
+  /**
    * Resolves once a leader is known.
    *
    * @throws ReadFailed on timeout or abort, or Closed if the client is closed.
@@ -240,6 +255,7 @@ export class Dispatcher {
    */
   #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
     this.#leader = next;
+    this.#routedAt = this.clock.now();
     const pendingTimer = this.#deposed.get(next);
     if (pendingTimer !== undefined) this.clock.clearTimer(pendingTimer);
     this.#deposed.delete(next);
@@ -263,4 +279,6 @@ export class Dispatcher {
 }
 
 const FORMER_LEADER_GRACE_MS = 250;
+/** A call with a shorter timeout may fail on any replica. */
+const UNANSWERED_MS_MIN = 1000;
 const RETRY_BACKOFF = { fromMs: 1, toMs: 100, jitter: 'full' } as const;

@@ -39,6 +39,29 @@ it('a follower takes the backup and the check of an operator who cannot reach th
     await Promise.all([admin.close(), cluster.close()]);
   }));
 
+it.each([
+  ['leaves a follower that applies nothing', 1000, true],
+  ['keeps its follower after a short timeout', 999, false],
+])('a client that cannot reach the leader %s', (_, timeoutMs, leaves) => {
+  let hung: string | undefined;
+  const cluster = new VirtualCluster((id) => ({
+    apply: (command: number) => (id === hung ? cluster.sleep(3000).then(() => command) : command),
+    query: () => 0,
+  }));
+  return cluster.play(async () => {
+    const { leader } = await cluster.bootstrap(['a', 'b', 'c'], { serveClients: true });
+    const platform = cluster.clientPlatform;
+    const dial: Dial = (to, hello, owner) =>
+      to.id === leader.id ? { send() {}, close() {}, queuedBytes: 0 } : platform.dial(to, hello, owner);
+    const client = connect<number, number>({ members: cluster.members, platform: { ...platform, dial } });
+    await client.propose(1);
+    hung = routeOf.get(client)?.()?.id;
+    await expect(client.propose(2, { timeoutMs })).rejects.toMatchObject({ reason: 'timed-out' });
+    expect(await client.propose(3, { timeoutMs: 500 }).catch(() => 'failed')).toBe(leaves ? 3 : 'failed');
+    await Promise.all([client.close(), cluster.close()]);
+  });
+});
+
 it.each<[string, number | null, { bytes?: number; answersPings?: boolean; hasRecovered?: boolean }]>([
   ['an unanswered request', 1500, {}],
   ['a slow request to a replica that answers pings', null, { answersPings: true }],
