@@ -36,6 +36,7 @@ import { callOn, type ValidCall, validCalls } from './valid-calls.ts';
 const TTL_MS = 1500;
 /** The limit for each step after the faults. A job that has lost its company waits for 30 leases. */
 const STEP_WITHIN_MS = 60_000;
+const CHECKS_MAX = 3;
 const POLL_US = 50_000;
 
 /** Runs an instance of a service on each machine, carries out the deploys, and checks the service after the faults. */
@@ -469,7 +470,10 @@ export class Services implements Extension {
       const nodes = this.#running.flatMap(({ threads }) => threads.host?.nodes.get(group) ?? []);
       const findLeader = () => nodes.find((node) => node.status().role === 'leader');
       await this.#until(() => findLeader() !== undefined);
-      const verdict = nodes.length === 1 ? 'agreed' : (await findLeader()?.checkConsistency())?.verdict;
+      let verdict: string | undefined = nodes.length === 1 ? 'agreed' : 'unknown';
+      // A check that meets a snapshot may end as `unknown` (docs/reference/consistency.md#check-now).
+      for (let checks = 0; verdict === 'unknown' && checks < CHECKS_MAX; checks += 1)
+        verdict = (await findLeader()?.checkConsistency())?.verdict;
       if (verdict !== 'agreed') throw new Error(`the verdict in group ${group} is ${verdict}`);
     }
   }
