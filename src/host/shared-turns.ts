@@ -1,6 +1,6 @@
 import type { TurnBacklog } from '../node/base/turn-backlog.ts';
 import type { Clock } from '../platform/clock.ts';
-import { Slices } from '../platform/slices.ts';
+import { SLICE_MS, Slices } from '../platform/slices.ts';
 
 /**
  * Runs the callbacks that all groups schedule for the end of the event-loop turn together. Their messages to one peer
@@ -16,8 +16,8 @@ export class SharedTurns implements TurnBacklog {
   readonly #given: Clock;
   readonly #slices: Slices;
   #due: (() => void)[] = [];
-  /** Whether the previous turn left callbacks for this one. */
-  #hasBacklog = false;
+  /** When the previous turn ended, if it left callbacks for this one. */
+  #backlogAt: number | null = null;
   /** The time since which each replica has been waiting, in that order. */
   readonly #waiting = new Map<() => void, number>();
 
@@ -50,24 +50,29 @@ export class SharedTurns implements TurnBacklog {
     this.#due = [];
     let count = 0;
     try {
-      if (this.#hasBacklog) this.#serveOverdue();
+      if (this.#backlogAt !== null) this.#serveOverdue(this.#backlogAt);
       this.#slices.begin();
       do callbacks[count++]?.();
       while (count < callbacks.length && !this.#slices.isOver());
     } finally {
       // The callbacks that are left when the slice is over, or one has thrown, run first in the next turn.
-      this.#hasBacklog = count < callbacks.length;
-      if (this.#hasBacklog) {
+      this.#backlogAt = null;
+      if (count < callbacks.length) {
+        this.#backlogAt = this.#given.now();
         if (this.#due.length === 0) this.#given.endOfTurn(this.#run);
         this.#due = callbacks.slice(count).concat(this.#due);
       }
     }
   };
 
-  #serveOverdue(): void {
+  #serveOverdue(backlogAt: number): void {
+    const now = this.#given.now();
+    // Other work on the event loop can make turns long. A replica that would be overdue by the next turn is therefore
+    // served now, and the slice grows with the turn, so that none has to wait for several.
+    const turnMs = now - backlogAt + SLICE_MS;
     // A simulated clock does not advance while code runs, so there every backlog counts as a long one.
-    const before = this.#given.now() - (this.#given.slices?.stepsMax === undefined ? OVERDUE_MS : 0);
-    this.#slices.begin();
+    const before = this.#given.slices?.stepsMax === undefined ? now + turnMs - OVERDUE_MS : now;
+    this.#slices.begin(Math.min(Math.max(turnMs, SLICE_MS), OVERDUE_MS));
     for (const [onOverdue, since] of this.#waiting) {
       if (since > before) return;
       onOverdue();
