@@ -55,6 +55,19 @@ await build([
       },
     ],
   },
+  // Node.js 22.0 to 22.11 cannot `--require` an ES module. The agent stays one, because it is imported later.
+  {
+    input: 'lab/commands/preload/main.ts',
+    platform: 'node',
+    external: [/^node:/, /agent\.ts$/],
+    transform: { target: 'es2023' },
+    output: {
+      file: 'dist/lab/commands/preload/main.cjs',
+      format: 'cjs',
+      comments: false,
+      paths: (id) => (id.endsWith('agent.ts') ? './agent.js' : id),
+    },
+  },
   // The scripts of the report viewer and the playground are each one file that is inlined into its HTML page,
   // so that the page needs no other file.
   {

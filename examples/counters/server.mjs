@@ -7,7 +7,9 @@ import { tcpTransport } from 'kontiki/transport';
 import { Counters } from './counters.mjs';
 import { members } from './members.mjs';
 
-const self = members.find(({ id }) => id === process.argv[2]);
+// `npm run chaos` gives each server an id, a directory and an address to listen on.
+const { KONTIKI_ID, KONTIKI_DIRECTORY, KONTIKI_LISTEN } = process.env;
+const self = members.find(({ id }) => id === (process.argv[2] ?? KONTIKI_ID));
 if (self === undefined) {
   exitWithError(
     `Pass the id of a server listed in members.mjs, for example: node server.mjs ${members[0].id}`,
@@ -46,9 +48,9 @@ const node = await RaftNode.open({
   // The cluster is created when all of these servers first start. A server that is added later asks to join
   // it.
   bootstrap: { members: members.map(({ id, address }) => ({ id, address })) },
-  storage: fileStorage({ directory: `data/${self.id}` }),
+  storage: fileStorage({ directory: KONTIKI_DIRECTORY ?? `data/${self.id}` }),
   transport: tcpTransport({
-    listen: formatAddress(listenAt(self.address)),
+    listen: KONTIKI_LISTEN ?? formatAddress(listenAt(self.address)),
     tls: hasTls ? readCertificates : undefined,
   }),
   address: self.address,

@@ -74,6 +74,7 @@ export class ApplicationRun {
       else run.fail('An error was not caught', error.cause);
     } finally {
       process.off('exit', dispose);
+      this.scenarioFaults?.end();
       dispose();
     }
     if (run.failure?.error instanceof InvalidOptions && run.faults.length === 0) throw run.failure.error;

@@ -8,6 +8,8 @@ export type AgentReport = Exclude<FromAgent, { readonly kind: 'answer' }>;
 /** The lab's connection to the agent in one member. */
 export class AgentConnection {
   readonly send: (message: ToAgent) => void;
+  /** Resolves once the member's thread has ended, and all its reports have been read. */
+  readonly closed: Promise<void>;
   readonly #socket: Socket;
   readonly #pending = new Map<number, (reply: { answer?: unknown; error?: string }) => void>();
   #lastId = 0;
@@ -18,6 +20,7 @@ export class AgentConnection {
       if (message.kind === 'answer') this.#pending.get(message.id)?.(message);
       else onReport(message);
     });
+    this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
     socket.once('close', () => {
       for (const settle of this.#pending.values()) settle({ error: 'its member has ended' });
     });

@@ -1,6 +1,5 @@
 import { rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { join } from 'node:path';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 import { Effects } from '../faults/effects.ts';
@@ -17,9 +16,10 @@ import type { Sandbox } from '../world/processes/sandbox.ts';
 import type { Answer, Question } from '../world/subjects/questions.ts';
 import { GRACE_PERIOD_MS, type SubjectInstance, unsupported } from '../world/subjects/service-world.ts';
 import { AgentConnection, type AgentReport } from './agent-connection.ts';
+import { DeathWatch } from './death-watch.ts';
 import type { Deployment } from './deployment.ts';
 import { ProcessGroup } from './process-group.ts';
-import type { MemberSetup } from './protocol.ts';
+import type { Death, Greeting, MemberSetup } from './protocol.ts';
 
 interface InstanceOptions {
   readonly id: NodeId;
@@ -32,6 +32,8 @@ interface InstanceOptions {
   readonly observe: (observation: WorldObservation, group: string | null) => void;
   /** Called if the program ends by itself. It is then restarted. */
   readonly onExit: (code: number) => void;
+  /** Called if the program dies of an uncaught error that no fault excuses. */
+  readonly onDeath: (death: Death) => void;
   readonly note: (text: string) => void;
 }
 
@@ -39,11 +41,14 @@ interface InstanceOptions {
 interface Boot {
   readonly processes: ProcessGroup;
   readonly pauses: Holds;
+  readonly deathWatch: DeathWatch;
   agent: AgentConnection | null;
   isClosing: boolean;
 }
 
 const RESTART_DELAY_MS = 1000;
+/** The time to wait for the last reports of a member whose command has exited. The member may outlive its shell. */
+const LAST_REPORTS_MS = 500;
 
 /** Supervises one instance of the user's command, and injects faults into it. */
 export class CommandInstance implements SubjectInstance {
@@ -59,6 +64,7 @@ export class CommandInstance implements SubjectInstance {
   readonly #clock: ClockSetter;
   readonly #faults = new FaultRegistry();
   #boot: Boot | null = null;
+  #greeting: Greeting | null = null;
   #lastProcesses: ProcessGroup | null = null;
   #isWanted = false;
   #isDisposed = false;
@@ -80,12 +86,21 @@ export class CommandInstance implements SubjectInstance {
       listen: sandbox.addressOf(id),
       socket: deployment.pathOf(`${id}.sock`),
       clockFile: hasFault(scenario, 'clock') ? clockFile : null,
+      deathsFile: deployment.pathOf(`${id}.deaths`),
       diskLatency: scenario.disk.latency,
     };
   }
 
   get isRunning(): boolean {
     return this.#boot?.pauses.held === false;
+  }
+
+  get isClosing(): boolean {
+    return this.#boot?.isClosing === true;
+  }
+
+  get isService(): boolean {
+    return this.#greeting?.isService === true;
   }
 
   /** The end of the output of the latest start. */
@@ -129,7 +144,7 @@ export class CommandInstance implements SubjectInstance {
     boot.isClosing = true;
     boot.processes.signal('SIGTERM');
     // A shell around the program exits at once, so this waits for all processes.
-    void boot.processes.ended.then(() => end(false));
+    void boot.processes.ended().then(() => end(false));
     this.#sandbox.schedule(GRACE_PERIOD_MS, () => end(true));
   }
 
@@ -165,7 +180,7 @@ export class CommandInstance implements SubjectInstance {
   fillDisk(bytesLeft: number): () => void {
     return this.#inject({
       kind: 'fillDisk',
-      capacityBytes: bytesIn(join(this.#setup.directory, 'raft')) + bytesLeft,
+      capacityBytes: bytesIn(this.#greeting?.volume ?? this.#setup.directory) + bytesLeft,
     });
   }
 
@@ -177,8 +192,9 @@ export class CommandInstance implements SubjectInstance {
 
   async whyNotServing(): Promise<string | null> {
     const { id, deployment, needsPort } = this.#options;
-    if (this.#boot?.isClosing) return 'it has not exited since SIGTERM';
-    if (!this.#boot?.agent) return 'it has not started a member with start() of kontiki/service';
+    if (this.isClosing) return 'it has not exited since SIGTERM';
+    if (!this.#boot?.agent)
+      return 'it has neither called start(), nor opened a RaftNode or a RaftHost over tcpTransport';
     if (!this.isRunning) return 'it is paused';
     return !needsPort || (await isListening(deployment.portOf(id)))
       ? null
@@ -190,6 +206,7 @@ export class CommandInstance implements SubjectInstance {
     this.#enqueue(() => {
       if (!this.#isWanted || this.#isDisposed || this.#boot !== null) return;
       const env = deployment.variablesOfInstance(this.#setup);
+      const deathWatch = new DeathWatch(this.#setup.deathsFile);
       const processes = new ProcessGroup(this.#sandbox, {
         command,
         env,
@@ -198,6 +215,7 @@ export class CommandInstance implements SubjectInstance {
       const boot: Boot = {
         processes,
         pauses: new Holds(() => processes.signal('SIGCONT')),
+        deathWatch,
         agent: null,
         isClosing: false,
       };
@@ -207,11 +225,22 @@ export class CommandInstance implements SubjectInstance {
     });
   }
 
-  #onExit(boot: Boot, code: number): void {
+  async #onExit(boot: Boot, code: number): Promise<void> {
+    if (this.#boot !== boot || boot.isClosing) return;
+    await Promise.race([
+      boot.agent?.closed,
+      new Promise<void>((resolve) => this.#sandbox.schedule(LAST_REPORTS_MS, resolve)),
+    ]);
+    if (code !== 0) this.#reportDeath(boot);
     if (this.#boot !== boot || boot.isClosing) return;
     this.#kill();
     this.#options.onExit(code);
     this.#sandbox.schedule(RESTART_DELAY_MS, () => this.#startIfWanted());
+  }
+
+  #reportDeath(boot: Boot): void {
+    const death = this.#boot !== boot || boot.isClosing ? null : boot.deathWatch.findDeath();
+    if (death !== null) this.#options.onDeath(death);
   }
 
   #kill(): void {
@@ -238,14 +267,20 @@ export class CommandInstance implements SubjectInstance {
       (report) => this.#boot?.agent === agent && this.#onReport(report),
     );
     // A second member in one instance fails by itself, on the lock of the directory.
-    if (boot !== null && !boot.agent?.isOpen) boot.agent = agent;
+    if (boot !== null && !boot.agent?.isOpen) {
+      boot.agent = agent;
+      // The command may hide the exit code, or restart the program by itself.
+      void agent.closed.then(() => this.#reportDeath(boot));
+    }
     for (const request of this.#faults.requests) agent.send({ kind: 'inject', ...request });
     agent.send({ kind: 'start' });
   }
 
   #onReport(report: AgentReport): void {
     const { id, observe } = this.#options;
-    if (report.kind === 'effect') this.effects.note(report.effect);
+    this.#boot?.deathWatch.observe(report);
+    if (report.kind === 'greeting') this.#greeting = report;
+    else if (report.kind === 'effect') this.effects.note(report.effect);
     else if (report.kind === 'fault-fired') this.#faults.countDown(report.id);
     else {
       const observation = fromRecorded(report.observation);

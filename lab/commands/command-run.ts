@@ -1,7 +1,7 @@
 import { InvalidOptions } from '../../src/common/errors.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { formatMoment } from '../../src/tooling/quantities.ts';
-import type { WorldObservation } from '../checkers/checker.ts';
+import { typeScriptHint } from '../../src/tooling/typescript-hint.ts';
 import { vacuousRunChecker } from '../checkers/liveness/vacuous-run.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -16,9 +16,11 @@ import { type RunResult, verdictOf } from '../world/results/run-result.ts';
 import type { PlayOptions } from '../world/scenario-run.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { ServiceWorld } from '../world/subjects/service-world.ts';
-import { MAIN_GROUP, SubjectRun } from '../world/subjects/subject-run.ts';
+import { SubjectRun } from '../world/subjects/subject-run.ts';
 import { CommandInstance } from './command-instance.ts';
 import { Deployment } from './deployment.ts';
+import { GroupRouter } from './group-router.ts';
+import { printableLines } from './printable-lines.ts';
 import { ProcessGroup } from './process-group.ts';
 
 export interface CommandRunOptions extends PlayOptions {
@@ -30,10 +32,16 @@ export interface CommandRunOptions extends PlayOptions {
   readonly toxiproxy?: string | undefined;
 }
 
+interface Culprit {
+  readonly lastLines: readonly string[];
+}
+
 const POLL_INTERVAL_MS = 50;
 /** The time that the test gets for its own checks, once the instances have recovered. */
 const TEST_TIMEOUT_MS = 300_000;
 const LINES_PER_INSTANCE = 8;
+const STACK_LINES_MAX = 60;
+const HEADLINE_CHARACTERS_MAX = 500;
 
 /**
  * Runs a scenario on real processes of a user's program. The run's folder is kept only after a violation.
@@ -60,10 +68,11 @@ class CommandRun {
   readonly #instances: ReadonlyMap<NodeId, CommandInstance>;
   readonly #world: ServiceWorld;
   readonly #run: SubjectRun;
+  readonly #router: GroupRouter;
   readonly #delays = { 'the lab': [] as SchedulingDelay[], 'the proxies': [] as SchedulingDelay[] };
   #test: ProcessGroup | null = null;
   /** The program whose exit has ended the run. */
-  #culprit: { readonly lastLines: readonly string[] } | null = null;
+  #culprit: Culprit | null = null;
   #hasStarted = false;
   #isTesting = false;
   #events = 0;
@@ -85,9 +94,14 @@ class CommandRun {
       nowMs,
       schedule: (delayMs, _label, callback) => sandbox.schedule(delayMs, callback),
       properties: {
-        'no-failure': 'No instance exits before the first fault.',
+        'no-failure':
+          'No instance exits until a fault has begun, and none dies of an uncaught error unless a fault has stopped its member.',
         ...(options.test !== undefined && { test: 'The test exits with code 0.' }),
       },
+    });
+    this.#router = new GroupRouter(this.#world, this.#instances, (observation) => {
+      this.#run.observe(observation);
+      options.observe?.(observation);
     });
     options.onOperations?.(this.#run.probe.history.operations);
   }
@@ -119,14 +133,16 @@ class CommandRun {
       throw new InvalidOptions([
         `--command: ${result.violation?.message}`,
         ...trace.map((line) => `  ${line}`),
+        ...typeScriptHint(`${result.violation?.message} ${trace}`),
       ]);
-    return { ...result, trace };
+    return { ...result, trace, ...(this.#test !== null && { testOutput: this.#test.lastLines }) };
   }
 
   async #script(): Promise<void> {
     const run = this.#run;
     const { test } = this.#options;
     await run.waitForStart();
+    run.notes.push(...this.#router.chooseMainGroup());
     if (run.isViolated) return;
     this.#hasStarted = true;
     if (test !== undefined) this.#startTest(test);
@@ -138,7 +154,7 @@ class CommandRun {
         `the test still ran ${TEST_TIMEOUT_MS / 1000} s after the instances had recovered`,
       );
     await run.waitUntilReady(this.#scenario.expect.recoveryWithinMs, 'the end of the test');
-    await run.compareDigests();
+    await run.compareDigests((group) => this.#router.hasOwnMachine(group));
   }
 
   /** Waits for the script. Throws as soon as the run is aborted, a program is refused, or the lab fails. */
@@ -194,11 +210,19 @@ class CommandRun {
       scenario: this.#scenario,
       deployment: this.#deployment,
       needsPort: test !== undefined,
-      observe: (observation, group) => this.#observe(observation, group),
+      observe: (observation, group) => {
+        this.#events += 1;
+        this.#router.observe(observation, group);
+      },
       note,
+      onDeath: ({ headline, details }) => {
+        const lastLines = printableLines(details).slice(0, STACK_LINES_MAX);
+        const error = printableLines(headline)[0]?.slice(0, HEADLINE_CHARACTERS_MAX);
+        this.#blame({ lastLines }, 'no-failure', `${id} died of an uncaught error: ${error}`);
+      },
       onExit: (code) => {
         const when = this.#hasStarted ? 'the first fault' : 'all instances were ready';
-        // A member that a fault has stopped is meant to exit, and to be restarted by its supervisor.
+        // A deliberate exit during the faults asks the supervisor for a restart.
         if (this.#run.stepsBegun > 0) note(`exited with code ${code}, and was restarted`);
         else this.#blame(instance, 'no-failure', `${id} exited with code ${code} before ${when}`);
       },
@@ -206,17 +230,9 @@ class CommandRun {
     return instance;
   }
 
-  #blame(program: CommandInstance | ProcessGroup | null, checker: string, message: string): void {
+  #blame(program: Culprit | null, checker: string, message: string): void {
     if (!this.#run.isViolated) this.#culprit = program;
     this.#run.found({ checker, message });
-  }
-
-  #observe(observation: WorldObservation, group: string | null): void {
-    this.#events += 1;
-    this.#world.observe(observation, group);
-    if (group !== null && group !== MAIN_GROUP) return;
-    this.#run.observe(observation);
-    this.#options.observe?.(observation);
   }
 
   #lastOutput(): readonly string[] {

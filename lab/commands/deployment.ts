@@ -10,7 +10,7 @@ import { freePorts } from '../world/processes/free-ports.ts';
 import type { Sandbox } from '../world/processes/sandbox.ts';
 import type { MemberSetup, PreloadSetup } from './protocol.ts';
 
-const PRELOAD = fileURLToPath(new URL('./preload/main.js', import.meta.url));
+const PRELOAD = fileURLToPath(new URL('./preload/main.cjs', import.meta.url));
 /** The limit of macOS, which is the lowest. A longer path would be cut short without an error. */
 const SOCKET_PATH_BYTES_MAX = 103;
 
@@ -99,8 +99,11 @@ export class Deployment {
       member === null ? sandbox.addressOf(id) : proxies[sandbox.addressOf(id)];
     const setup: PreloadSetup = {
       endpoints: [...this.#endpoints].map(([id, address]) => `${id}=${address}`).join(','),
+      // A node without the option `address` announces the address on which it listens.
       routes: Object.fromEntries(
-        [...this.#endpoints].map(([id, address]) => [address, routeTo(id) as string]),
+        [...this.#endpoints].flatMap(([id, endpoint]) =>
+          [endpoint, sandbox.addressOf(id)].map((address) => [address, routeTo(id) as string]),
+        ),
       ),
       refusalFile: this.pathOf('refusal'),
       member,

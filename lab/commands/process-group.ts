@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { stripVTControlCharacters } from 'node:util';
 import type { Sandbox } from '../world/processes/sandbox.ts';
+import { hasOtherProcesses } from './group-members.ts';
+import { printableLines } from './printable-lines.ts';
 
 /**
  * The script of a group's first process. It runs the command, reports its exit code, and then stays until it is killed.
@@ -24,6 +25,7 @@ const TAIL_LINES = 30;
 const FRAMES_SHOWN = 2;
 /** A process that has left the group, such as a daemon, can keep the output open for ever. */
 const OUTPUT_TIMEOUT_MS = 5000;
+const POLL_INTERVAL_MS = 50;
 const KILLED = 137;
 
 const isFrame = (line: string): boolean => /^\s+at .*[^{]$/.test(line);
@@ -38,8 +40,8 @@ interface GroupOptions {
 export class ProcessGroup {
   /** Resolves with the command's exit code. Its children may still be running. */
   readonly exited: Promise<number>;
-  /** Resolves once all processes that could write output have ended. */
-  readonly ended: Promise<void>;
+  /** Resolves once no process can write output any more. */
+  readonly #silent: Promise<void>;
   readonly #anchor: ChildProcess;
   #tail = '';
 
@@ -60,7 +62,7 @@ export class ProcessGroup {
         sandbox.fail(error);
       }
     });
-    this.ended = new Promise((resolve) => anchor.stdout?.once('close', resolve));
+    this.#silent = new Promise((resolve) => anchor.stdout?.once('close', resolve));
     this.exited = new Promise((resolve) => {
       anchor.stdio?.[3]
         ?.once('data', (code) => resolve(Number(String(code))))
@@ -70,10 +72,7 @@ export class ProcessGroup {
 
   /** The end of the output, without the characters that could control a terminal. */
   get lastLines(): string[] {
-    return stripVTControlCharacters(this.#tail)
-      .split('\n')
-      .map((line) => line.replace(/[\p{Cc}\p{Bidi_Control}]/gu, ' ').trimEnd())
-      .filter((line) => line !== '')
+    return printableLines(this.#tail)
       .filter(
         (_line, at, lines) => at < FRAMES_SHOWN || !lines.slice(at - FRAMES_SHOWN, at + 1).every(isFrame),
       )
@@ -90,9 +89,18 @@ export class ProcessGroup {
     }
   }
 
+  /** Resolves once the command and all its processes have ended. The end of the output is no proof, because it can be redirected. */
+  async ended(): Promise<void> {
+    const { pid } = this.#anchor;
+    await this.#silent;
+    while (pid !== undefined && hasOtherProcesses(pid)) await sleep(POLL_INTERVAL_MS, null, { ref: false });
+  }
+
   async kill(): Promise<void> {
     this.signal('SIGKILL');
-    await Promise.race([this.ended, sleep(OUTPUT_TIMEOUT_MS, null, { ref: false })]);
+    const timeout = new AbortController();
+    await Promise.race([this.ended(), sleep(OUTPUT_TIMEOUT_MS, null, timeout)]);
+    timeout.abort();
     for (const pipe of this.#anchor.stdio ?? []) pipe?.destroy();
   }
 }

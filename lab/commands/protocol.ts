@@ -27,8 +27,28 @@ export interface MemberSetup {
   readonly socket: string;
   /** Null if the scenario changes no clock. */
   readonly clockFile: string | null;
+  /** The file to which each process that dies of an uncaught error appends a `Death`, as a line of JSON. */
+  readonly deathsFile: string;
   readonly diskLatency: DurationRange;
   readonly seed: number;
+}
+
+export interface Death {
+  readonly pid: number;
+  /** The name and the message of the error. */
+  readonly headline: string;
+  /** The error as Node.js prints it, with its stack and its causes. */
+  readonly details: string;
+}
+
+/** The first message of an agent. */
+export interface Greeting {
+  readonly kind: 'greeting';
+  readonly pid: number;
+  /** Whether `start()` has opened the replicas, and not the program itself. */
+  readonly isService: boolean;
+  /** The directory whose files count towards the capacity of a full disk. */
+  readonly volume: string;
 }
 
 export type ToAgent =
@@ -45,6 +65,7 @@ export type ToAgent =
     };
 
 export type FromAgent =
+  | Greeting
   | { readonly kind: 'seen'; readonly group: string; readonly observation: RecordedObservation }
   | { readonly kind: 'effect'; readonly effect: Effect }
   | { readonly kind: 'fault-fired'; readonly id: number }

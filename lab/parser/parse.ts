@@ -45,7 +45,14 @@ export function parseScenario(
     );
   const { document, problems } = readYaml(text, charactersMax);
   if (document === null) throw new ScenarioError(file, problems);
-  return readScenario(document, problems, file);
+  return readScenario(document, problems, { file });
+}
+
+/** Like `parseScenario`, for a scenario that will run a user's program. Its steps may name any group. */
+export function parseForProgram({ text, file }: { readonly text: string; readonly file: string }): Scenario {
+  const { document, problems } = readYaml(text);
+  if (document === null) throw new ScenarioError(file, problems);
+  return readScenario(document, problems, { file, isForProgram: true });
 }
 
 /**
@@ -56,16 +63,21 @@ export function parseScenario(
  */
 export function scenarioOf(value: unknown, file: string): Scenario {
   const locate = ([, step]: Path): Position => ({ line: Number(step ?? 0) + 1, column: 1 });
-  return readScenario({ value, locate, locateKey: locate }, [], file);
+  return readScenario({ value, locate, locateKey: locate }, [], { file });
 }
 
-function readScenario(document: YamlDocument, problems: ScenarioProblem[], file: string): Scenario {
+function readScenario(
+  document: YamlDocument,
+  problems: ScenarioProblem[],
+  source: { readonly file: string; readonly isForProgram?: boolean },
+): Scenario {
+  const { file, isForProgram = false } = source;
   const checked = scenarioSchema.safeParse(document.value);
   const issues = checked.success ? [] : flattenIssues(checked.error.issues);
   const quoted = issues.filter((issue) => isQuotedNumber(document.value, issue));
-  if (quoted.length > 0) return readScenario(withNumbers(document, quoted), problems, file);
+  if (quoted.length > 0) return readScenario(withNumbers(document, quoted), problems, source);
   for (const issue of issues) problems.push(...explainIssue(document, issue));
-  for (const contradiction of crossChecks(readPartially(document.value, issues))) {
+  for (const contradiction of crossChecks({ ...readPartially(document.value, issues), isForProgram })) {
     problems.push(explainContradiction(document, contradiction));
   }
   if (!checked.success || problems.length > 0) throw new ScenarioError(file, problems);

@@ -2,7 +2,15 @@ import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/
 import type { RunResult } from '../world/results/run-result.ts';
 import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
-import { formatVerdict, omitMiddle, operationsLine, row, titleOf } from './terminal.ts';
+import {
+  formatVerdict,
+  omitMiddle,
+  operationsLine,
+  operationsName,
+  row,
+  testOutputLines,
+  titleOf,
+} from './terminal.ts';
 
 /**
  * The maximum number of seeds in a list, such as the seeds that failed, in the printed summary of many runs.
@@ -41,7 +49,7 @@ export function formatAggregate(
       style,
     ),
     ...row('leaders elected', [`${rangeOf(results, (result) => result.leaders.length)} per run`], style),
-    ...row('operations', [operationsLine(sumOperations(results))], style),
+    ...row(operationsName(first), [operationsLine(sumOperations(results))], style),
     ...row(
       'could not commit',
       spreadOf(results.flatMap((result) => result.longestCommitStallMs ?? [])),
@@ -50,6 +58,7 @@ export function formatAggregate(
     ...row('longest unavailable', spreadOf(results.map((result) => result.longestUnavailableMs)), style),
     ...row('ran', [ranLine(results, tookMs)], style),
     ...row('notes', omitMiddle([...new Set(results.flatMap(({ notes = [] }) => notes))]), style),
+    ...(worst === undefined ? row('test output', outputOfSeed(first), style) : []),
     ...row('not supported', [...new Set(results.flatMap(({ notExpressed = [] }) => notExpressed))], style),
     ...row(
       'files kept in',
@@ -134,6 +143,10 @@ function rangeOf(results: readonly RunResult[], measure: (result: RunResult) => 
   const least = values.reduce((a, b) => Math.min(a, b));
   const most = values.reduce((a, b) => Math.max(a, b));
   return least === most ? String(least) : `${least} to ${most}`;
+}
+
+function outputOfSeed(result: RunResult): string[] {
+  return result.testOutput === undefined ? [] : [`seed ${result.seed}:`, ...testOutputLines(result)];
 }
 
 function sumOperations(results: readonly RunResult[]): RunResult['operations'] {

@@ -31,7 +31,7 @@ export function formatVerdict(result: RunResult, style: Style): string {
       style,
     ),
     ...row('leaders', leaderLines(result.leaders), style),
-    ...row('operations', [operationsLine(result.operations)], style),
+    ...row(operationsName(result), [operationsLine(result.operations)], style),
     ...row(
       'could not commit',
       result.longestCommitStallMs === undefined
@@ -41,7 +41,9 @@ export function formatVerdict(result: RunResult, style: Style): string {
     ),
     ...row(
       'longest unavailable',
-      [`${formatMoment(result.longestUnavailableMs)} for clients, including their timeouts`],
+      [
+        `${formatMoment(result.longestUnavailableMs)} for ${result.probes ? "the lab's probes" : 'clients, including their timeouts'}`,
+      ],
       style,
     ),
     ...row('checkers', [checkersLine(result)], style),
@@ -51,6 +53,7 @@ export function formatVerdict(result: RunResult, style: Style): string {
     ...row('not supported', result.notExpressed ?? [], style),
     ...row('files kept in', result.kept ? [result.kept] : [], style),
     ...(result.world === undefined ? row('digest', [result.digest], style) : []),
+    ...row('test output', testOutputLines(result), style),
     ...row('last steps', traceLines(result), style),
     ...row(result.world === undefined ? 'replay' : 'rerun', [rerunCommand(result)], style),
     '',
@@ -79,8 +82,18 @@ function formatViolation(result: RunResult, style: Style): string[] {
   ];
 }
 
-function traceLines({ violation, trace }: RunResult): readonly string[] {
-  if (violation === null || violation.undecided) return [];
+export function testOutputLines({ testOutput }: RunResult): readonly string[] {
+  return testOutput?.length === 0 ? ['none'] : (testOutput ?? []);
+}
+
+/** The trace of a test that has failed is its output, which has a row of its own. */
+export function repeatsTestOutput({ violation, testOutput }: RunResult): boolean {
+  return violation?.checker === 'test' && testOutput !== undefined;
+}
+
+function traceLines(result: RunResult): readonly string[] {
+  const { violation, trace } = result;
+  if (violation === null || violation.undecided || repeatsTestOutput(result)) return [];
   return trace.length === 0 ? ['none were recorded'] : trace;
 }
 
@@ -90,6 +103,11 @@ function namesInLines(names: readonly string[]): string[] {
   return Array.from({ length: Math.ceil(names.length / NAMES_PER_LINE) }, (_, line) =>
     names.slice(line * NAMES_PER_LINE, (line + 1) * NAMES_PER_LINE).join(', '),
   );
+}
+
+/** Returns what `operations` counts in this run. */
+export function operationsName({ probes }: Pick<RunResult, 'probes'>): 'operations' | 'probes' {
+  return probes === undefined ? 'operations' : 'probes';
 }
 
 export function operationsLine(operations: RunResult['operations']): string {

@@ -13,6 +13,7 @@ import { RaftNode } from '../node/raft-node.ts';
 import { AdminService } from '../node/serving/admin/admin-service.ts';
 import { EventReporter } from '../node/status/event-reporter.ts';
 import type { Clock } from '../platform/clock.ts';
+import { labHooks } from '../platform/lab-hooks.ts';
 import { settleInSlices } from '../platform/slices.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
@@ -121,6 +122,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
    */
   static async open(options: RaftHostOptions): Promise<RaftHost> {
     assertValidHostOptions(options);
+    const lab = labHooks();
+    if (lab !== undefined) await lab.admit(options, MEMBERS_OF_ALL_GROUPS in options);
     const host = new RaftHost(options);
     const { identity } = await host.#storage.open();
     try {

@@ -9,6 +9,7 @@ import type { ConsistencyCheck, RepairStateOptions, StateRepaired } from '../com
 import type { NodeStatus } from '../common/status/node-status.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
+import { labHooks } from '../platform/lab-hooks.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
@@ -80,10 +81,13 @@ export class RaftNode<Command, Result, Query, Answer>
     options: RaftNodeOptions<Command, Result, Query, Answer>,
   ): Promise<RaftNode<Command, Result, Query, Answer>> {
     const raft = resolveRaftOptions(options);
-    const node = new RaftNode(options, raft);
+    const lab = labHooks();
+    if (lab !== undefined && hostingOf(options) === undefined) await lab.admit(options, false);
+    const node = new RaftNode(lab?.withObserver(options) ?? options, raft);
     await node.#parts.lifecycle.open();
     node.#clients?.updateTopology(node.#parts.replica.running?.state ?? null);
     node.#admin?.attach(node.group, { node, parts: node.#parts });
+    lab?.onOpened(node);
     return node;
   }
 

@@ -12,7 +12,6 @@ import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { channels } from '../node/base/channels.ts';
 import { hooks as machineHooks } from '../node/base/state-machine.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
-import { labHooks } from '../platform/lab-hooks.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { SERVICE_MEMBER } from '../raft/membership/configuration.ts';
@@ -39,11 +38,7 @@ const WAS_REMOVED =
 
 /** Runs the replicas of a service on this thread. */
 export function serveMember(port: MessagePort, settings: MemberSettings, module: MemberModule): void {
-  const create = (exports: MemberModule, platform: MemberPlatform): Member =>
-    new Member(port, settings, exports, platform);
-  const lab = labHooks();
-  if (lab === undefined) void create(module, nodePlatform).run();
-  else lab.runMember(module, nodePlatform, create);
+  void new Member(port, settings, module, nodePlatform).run();
 }
 
 const nodePlatform: MemberPlatform = {

@@ -1,4 +1,5 @@
 import { Histogram } from '../metrics/histogram.ts';
+import { registered } from '../platform/lab-hooks.ts';
 import type { Random } from '../platform/random.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import type { HardState } from '../raft/effect.ts';
@@ -50,7 +51,7 @@ interface Group {
 export function memoryStorage(platform: { readonly random?: Random } = {}): Storage {
   const random = platform.random ?? nodeRandom();
   const state: MemoryState = { identity: null, groups: new Map(), open: false };
-  return {
+  const storage: Storage = {
     async open(request: StorageOpenRequest): Promise<StorageInstance> {
       refuseBadName('id', request.id);
       if (state.open)
@@ -65,6 +66,7 @@ export function memoryStorage(platform: { readonly random?: Random } = {}): Stor
       return new MemoryInstance(state, state.identity, request.isShared === true);
     },
   };
+  return registered(storage, 'memory');
 }
 
 function identityFor(

@@ -1,4 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
+import { registered } from '../platform/lab-hooks.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { Envelope } from '../raft/message.ts';
 import { formatValue, unknownOptions } from '../raft/option-validation.ts';
@@ -71,7 +72,7 @@ export function memoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork
       : (deliver) => queueMicrotask(deliver),
   };
   return {
-    transport: (address) => new MemoryTransport(fabric, address),
+    transport: (address) => registered(new MemoryTransport(fabric, address), 'memory'),
     dial: ({ address }, { group }, owner) =>
       connectPair(owner, { toReplica: fabric.later, toClient: fabric.later }, () => {
         const endpoint = endpoints.get(address);

@@ -1,50 +1,16 @@
 // Scenario files against a user's own program: the service template, installed from the packed package, and the faults
 // and findings that take too long for the other tests.
 
-import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { parseScenario, type ServiceUnderFaultsOptions, serviceUnderFaults } from 'kontiki/lab';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { projectWith, SERVER } from '../cli/lab/scenarios/subject-project.ts';
-import { DIST } from '../service/support.ts';
-import { temporaryFolderForFile } from '../support/folders.ts';
+import { packedTemplate } from './packed-template.ts';
 
-const run = promisify(execFile);
 const timeout = 900_000;
 
 describe('the service template, from the packed package', { timeout }, () => {
-  const folder = temporaryFolderForFile();
-  const cwd = join(folder, 'shop');
-  const npm = async (...args: string[]) => {
-    const env = { ...process.env, TMPDIR: folder };
-    const { code = 0, stdout, stderr } = await run('npm', args, { cwd, env }).catch((error) => error);
-    console.log(stdout);
-    return { code, output: stdout + stderr };
-  };
-  const simulate = (scenario: string) =>
-    npm('exec', '--no', '--', 'kontiki', 'run', scenario, '--app', 'faults.mjs');
-  const plantBug = (pattern: string | RegExp, replacement: string) => {
-    const file = join(cwd, 'app.mjs');
-    const correct = readFileSync(file, 'utf8');
-    expect(correct).toMatch(pattern);
-    writeFileSync(file, correct.replace(pattern, replacement));
-    onTestFinished(() => writeFileSync(file, correct));
-  };
-
-  beforeAll(async () => {
-    const install = ['install', '--ignore-scripts', '--no-audit'];
-    writeFileSync(join(folder, 'package.json'), '{}');
-    const { stdout } = await run('npm', ['pack', '--silent', '--ignore-scripts', join(DIST, '..')], {
-      cwd: folder,
-    });
-    await run('npm', [...install, `./${stdout.trim()}`], { cwd: folder });
-    await run('npm', ['exec', '--no', '--', 'kontiki', 'init', 'shop', '--template', 'service'], {
-      cwd: folder,
-    });
-    await run('npm', install, { cwd });
-  }, timeout);
+  const { npm, kontiki, plantBug } = packedTemplate('service');
+  const simulate = (scenario: string) => kontiki('run', scenario, '--app', 'faults.mjs');
 
   it.each(['partition-leader', 'persist-failure', 'clock-skew'])('passes %s with --app', async (scenario) => {
     const { code, output } = await simulate(scenario);
@@ -57,14 +23,14 @@ describe('the service template, from the packed package', { timeout }, () => {
   });
 
   it('fails in the simulator without its fence', async () => {
-    plantBug('visits, { ifLock: lock }', 'visits');
+    plantBug('app.mjs', 'visits, { ifLock: lock }', 'visits');
     const { code, output } = await simulate('chaos.yaml');
     expect(output).toContain('two visits got the same count');
     expect(code).toBe(1);
   });
 
   it('fails on real processes if it acknowledges an order before writing it', async () => {
-    plantBug(/await (sql\.execute\(\s+'INSERT[^;]+);/, '$1.catch(() => {});');
+    plantBug('app.mjs', /await (sql\.execute\(\s+'INSERT[^;]+);/, '$1.catch(() => {});');
     const { code, output } = await npm('run', 'chaos');
     expect(output).toMatch(/[1-9]\d* of \d+ confirmed orders were lost/);
     expect(code).toBe(1);

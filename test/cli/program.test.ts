@@ -152,7 +152,10 @@ describe('the command line', () => {
       .split('\n')
       .map((line) => line.split(' ')[0]);
     expect(names.map((name) => `${name}.yaml`).sort()).toEqual(shipped.sort());
-    expect(out).toMatch(/^baseline +No faults are injected, so one leader serves the entire run\.$/m);
+    expect(out).toMatch(
+      /^baseline +--app --machine --command +No faults are injected, so one leader serves the entire run\.$/m,
+    );
+    expect(out).toMatch(/^remove-leader +--machine +The leader/m);
   });
 
   it('prints the same help for `help <command>` as for `--help`', async () => {

@@ -15,7 +15,7 @@ export const run = {
     '[scenarios...]': 'YAML files, folders, patterns such as "*.yaml", or names from `kontiki list`',
     ...simulatedSubjects,
     '--command <command>':
-      'run your program, which calls start(), on real processes; each instance gets its KONTIKI_* variables and a PORT',
+      'run your program on real processes; it takes its id, members and directory from the KONTIKI_* variables, and gets a PORT',
     '--test <command>':
       'with --command: run this during the faults, with the addresses in LAB_URLS, for LAB_DURATION_MS; it must exit with 0',
     '--seed <n>': 'first seed (default: 1); the same seed gives the same run',
@@ -59,7 +59,11 @@ export const list = {
   name: 'list',
   description: 'List the built-in scenarios, which `kontiki run` accepts by name.',
   help: `
-  kontiki list`,
+Each line has a name, the options of \`run\` that can put your own code under that
+scenario, and a description.
+
+  kontiki list
+  kontiki list | grep -e --command`,
 } as const satisfies CommandDefinition;
 
 export const replay = {

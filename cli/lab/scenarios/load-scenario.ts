@@ -1,4 +1,4 @@
-import { parseScenario } from '../../../lab/parser/parse.ts';
+import { parseForProgram, parseScenario } from '../../../lab/parser/parse.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';
@@ -8,9 +8,15 @@ import { shippedScenarioFile, shippedScenarioHint, shippedScenarios } from './sh
  * Loads a scenario from a file or, if there is no such file, the built-in scenario with that name. On
  * failure, appends the error messages to `problems` and returns null.
  */
-export function loadScenario(fileOrName: string, env: CliEnvironment, problems: string[]): Scenario | null {
+export function loadScenario(
+  fileOrName: string,
+  env: CliEnvironment,
+  problems: string[],
+  { app, command }: { readonly app?: string | undefined; readonly command?: string | undefined } = {},
+): Scenario | null {
+  const parse = (app ?? command) === undefined ? parseScenario : parseForProgram;
   try {
-    return parseScenario({ text: readScenarioText(fileOrName, env), file: fileOrName });
+    return parse({ text: readScenarioText(fileOrName, env), file: fileOrName });
   } catch (error) {
     if (!(error instanceof ScenarioError) && !(error instanceof FileRefused)) throw error;
     problems.push(...error.message.split('\n'));

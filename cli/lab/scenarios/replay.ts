@@ -20,7 +20,7 @@ export async function replayCommand(
   env: CliEnvironment,
 ): Promise<ExitCode> {
   const problems: string[] = [];
-  const scenario = loadScenario(args.scenario, env, problems);
+  const scenario = loadScenario(args.scenario, env, problems, args);
   const fromMs = durationOption('--from', args.from, problems);
   const untilMs = args.until === undefined ? undefined : durationOption('--until', args.until, problems);
   if (untilMs !== undefined && untilMs <= fromMs) {

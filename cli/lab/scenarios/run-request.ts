@@ -95,7 +95,7 @@ export function readRunRequest(
         : expandFiles(argument, ['.yaml', '.yml'], loadProblems);
     for (const name of names) {
       inputs.add(resolve(name));
-      const scenario = loadScenario(name, env, loadProblems);
+      const scenario = loadScenario(name, env, loadProblems, subject);
       if (scenario !== null) scenarios.push(scenario);
     }
     // Skip the value of an unknown option. In the mistyped `--sed 7`, `--sed` has already been reported, and

@@ -161,8 +161,8 @@ function formatRuns(runs: readonly FinishedRun[], { scenarios }: RunRequest, pal
   if (
     scenarios.length > 1 &&
     results.every(
-      ({ verdict, notExpressed = [], notes = [] }) =>
-        verdict === 'passed' && notExpressed.length + notes.length === 0,
+      ({ verdict, notExpressed = [], notes = [], testOutput = [] }) =>
+        verdict === 'passed' && notExpressed.length + notes.length + testOutput.length === 0,
     )
   )
     return formatBriefly(results, Math.max(...scenarios.map(({ name }) => name.length)), palette);

@@ -18,6 +18,7 @@ import { playOnMachine } from '../../../lab/state-machines/under-faults.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
 import { findUnsupported } from '../../../lab/world/subjects/limits.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
+import { typeScriptHint } from '../../../src/tooling/typescript-hint.ts';
 import { messageOf } from '../../environment.ts';
 import { type RunArguments, subjectsIn } from './run-request.ts';
 import { type ChosenWorld, validateToxiproxy } from './world.ts';
@@ -139,7 +140,7 @@ function ofService(result: RunResult, { cluster, network }: Scenario, options: r
     ...(result.notExpressed ?? []),
     ...(isDeepStrictEqual(cluster, usual)
       ? []
-      : ["`cluster`, except `replicas`: the service's own options apply"]),
+      : ["`cluster`, except `replicas`: the program's own options apply"]),
     ...(['tcp', 'regions'] as const).filter((key) => network[key]).map((key) => `\`network.${key}\``),
   ];
   return { ...result, notExpressed, again: replayCommand(result, options) };
@@ -165,7 +166,8 @@ async function loadOptions<Options>(
     if (options?.[key] !== undefined) return options;
     problems.push(`${option} ${file}: ${expected}`);
   } catch (error) {
-    problems.push(`${option} ${file}: cannot be loaded (${messageOf(error)}); ${expected}`);
+    const [advice = expected] = typeScriptHint(messageOf(error));
+    problems.push(`${option} ${file}: cannot be loaded (${messageOf(error)}); ${advice}`);
   }
   return null;
 }

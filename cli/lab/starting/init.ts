@@ -27,7 +27,11 @@ const servicePackages = {
   'prom-client': '^15.0.0',
 };
 
-const serviceScripts = { chaos: 'kontiki run chaos.yaml --command "node server.mjs" --test "node load.mjs"' };
+/** The scenario that `npm run chaos` injects, for the templates that have a `load.mjs`. */
+const chaosByTemplate: ReadonlyMap<string, string> = new Map([
+  ['service', 'chaos.yaml'],
+  ['counters', 'partition-leader'],
+]);
 
 /** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
 export function initCommand(
@@ -42,7 +46,12 @@ export function initCommand(
   }
   const source = join(packageFolder, 'examples', template);
   const folder = resolve(directory);
-  const [packages, scripts] = template === 'service' ? [servicePackages, serviceScripts] : [{}, {}];
+  const packages = template === 'service' ? servicePackages : {};
+  const chaos = chaosByTemplate.get(template);
+  const scripts =
+    chaos === undefined
+      ? {}
+      : { chaos: `kontiki run ${chaos} --command "node server.mjs" --test "node load.mjs"` };
   const programs = readdirSync(source).filter((file) => /\.(mjs|yaml)$|^Dockerfile$/.test(file));
   const folders = template === 'service' ? ['migrations'] : [];
   const existing = [...programs, ...folders].filter((file) => existsSync(join(folder, file)));
@@ -60,7 +69,9 @@ export function initCommand(
     const others = writeIfMissing(folder, '.gitignore', IGNORED);
     if (template === 'service') others.push(...writeIfMissing(folder, '.dockerignore', IGNORED));
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, packages, scripts));
-    env.print(formatNextSteps([...programs, ...folders, ...others], folder, testSummary, packages));
+    env.print(
+      formatNextSteps([...programs, ...folders, ...others], folder, { testSummary, packages, chaos }),
+    );
   } catch (error) {
     env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);
     return exitCode.badInput;
@@ -129,8 +140,7 @@ function canImport(folder: string, name: string): boolean {
 function formatNextSteps(
   written: readonly string[],
   folder: string,
-  testSummary: string,
-  packages: object,
+  { testSummary, packages, chaos }: { testSummary: string; packages: object; chaos: string | undefined },
 ): string {
   const here = relative('', folder);
   const absent = ['kontiki', ...Object.keys(packages)].filter((name) => !canImport(folder, name));
@@ -140,8 +150,8 @@ function formatNextSteps(
     ...(isInstalled || !written.includes('package.json') ? [] : ['npm install --ignore-scripts']),
     `node --test          # ${testSummary}`,
     'node cluster.mjs     # start three servers on this machine',
-    ...(['chaos.yaml', 'package.json'].every((file) => written.includes(file))
-      ? ['npm run chaos        # inject the faults of chaos.yaml into three real servers']
+    ...(chaos !== undefined && written.includes('package.json')
+      ? [`npm run chaos        # inject the faults of ${chaos} into three real servers`]
       : []),
   ];
   const missing =

@@ -20,11 +20,12 @@ export class FailurePage {
   readonly #recording = new RunRecording();
   readonly #group: ServiceGroup;
 
-  constructor({ calls }: RunContext) {
+  constructor({ calls, plan }: RunContext) {
     const inCluster = calls.filter(({ destination }) => destination === undefined);
     const isMost = (group: ServiceGroup): boolean =>
       inCluster.filter((call) => groupOf(call) === group).length * 2 > inCluster.length;
-    this.#group = (['sql', 'machine'] as const).find(isMost) ?? 'default';
+    // The result of a scenario lists the leaders of the default group, and its faults aim at them.
+    this.#group = (plan.scenario ? undefined : (['sql', 'machine'] as const).find(isMost)) ?? 'default';
   }
 
   /** Pass this to a repetition of the run. */

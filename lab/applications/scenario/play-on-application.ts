@@ -21,6 +21,11 @@ export interface ShownRun extends RecordedRun {
   readonly events: readonly { readonly atMs: number; text(): string }[];
 }
 
+interface PlayedRun {
+  readonly context: RunContext;
+  readonly scenarioFaults?: ScenarioFaults | undefined;
+}
+
 export interface PlayedApplication {
   readonly result: RunResult;
   /** Records the run, by running it again. */
@@ -132,21 +137,21 @@ class ApplicationPlay {
     const result = { ...subjectRun.outcome, ...this.#factsOf(context) };
     return {
       result: await this.#withNondeterminism(result, context),
-      show: repeaterOf(this.#options, context),
+      show: repeaterOf(this.#options, { context, scenarioFaults }),
     };
   }
 
   async #reportOther(run: RunContext, note: string): Promise<PlayedApplication> {
     const result: RunResult = {
       ...new FailurePage(run).recorded(run).result,
-      leaders: (await repeaterOf(this.#options, run)()).result.leaders,
+      leaders: (await repeaterOf(this.#options, { context: run })()).result.leaders,
       ...this.#factsOf(run),
       scenario: this.#scenario.name,
       file: this.#scenario.file,
       checkers: [{ name: APPLICATION_CHECKER, property: APPLICATION_PROPERTY, passed: false }],
       notes: [note],
     };
-    const show = repeaterOf(this.#options, run);
+    const show = repeaterOf(this.#options, { context: run });
     return { result: run.plan.number === 0 ? result : await this.#withNondeterminism(result, run), show };
   }
 
@@ -176,15 +181,19 @@ class ApplicationPlay {
 }
 
 /** The returned function keeps the plan but not the run, because the command holds one for each seed. Call it once. */
-function repeaterOf(options: AnyOptions, run: RunContext): () => Promise<ShownRun> {
+function repeaterOf(options: AnyOptions, first: PlayedRun): () => Promise<ShownRun> {
+  const run = first.context;
   const { plan } = run;
   const page = new FailurePage(run);
   // Real work that could not be prevented is not done a second time.
-  const unrepeatable = run.failure?.error instanceof NotSimulated ? run : null;
+  const unrepeatable = run.failure?.error instanceof NotSimulated ? first : null;
   return async () => {
     const repeat = (): Promise<ApplicationRun> =>
       new ApplicationRun(options, plan, { observe: page.observe }).execute();
-    const shown = unrepeatable ?? (await withSandbox(repeat)).context;
-    return { ...page.recorded(shown), events: eventsOf(shown) };
+    const { context, scenarioFaults } = unrepeatable ?? (await withSandbox(repeat));
+    const recorded = page.recorded(context);
+    // The charts show what the result counts. The application's calls have a table of their own.
+    if (scenarioFaults) recorded.recording.operations = scenarioFaults.subjectRun.probe.history.operations;
+    return { ...recorded, events: eventsOf(context) };
   };
 }

@@ -70,6 +70,13 @@ export class ScenarioFaults {
       this.#run.fail(`The scenario's \`${violation?.checker}\` was violated`, violation?.message);
   }
 
+  /** Call it before the instances are disposed of. A fault that is still active has met those that are alive now. */
+  end(): void {
+    const { nowMs } = this.#run;
+    for (const instance of this.#instances.values())
+      if (instance.livedSince(nowMs)) instance.diedAtMs = nowMs;
+  }
+
   #onBegun({ fault }: TimelineStep, { what, on, atMs }: Injection): void {
     for (const program of this.#programs)
       program.hadDiskFault ||= fault.kind === 'disk' && on.includes(program.instance.id);

@@ -2,13 +2,14 @@ import { appendFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { resolve, sep } from 'node:path';
 import threads from 'node:worker_threads';
-import type { PathUse } from '../../../src/platform/lab-hooks.ts';
+import type { PartKind, PathUse, ReplicaParts } from '../../../src/platform/lab-hooks.ts';
 import type { MemberSettings } from '../../../src/service/settings.ts';
-import type { Address } from '../../../src/transport/address.ts';
+import { type Address, formatAddress } from '../../../src/transport/address.ts';
 import type { PreloadSetup } from '../protocol.ts';
 
 const REFUSED_PATHS: Readonly<Record<PathUse, (path: string) => string>> = {
-  storage: (path) => `opens a storage in ${path}, which is not the lab's directory`,
+  storage: (path) =>
+    `opens a storage in ${path}, which is not the lab's directory. Give fileStorage the lab's KONTIKI_DIRECTORY, or a folder in it`,
   'state machine': (path) =>
     `keeps a state machine in ${path}, which is not the lab's directory. Use the \`directory\` that \`machine\` is given`,
   backup: (path) =>
@@ -18,6 +19,7 @@ const REFUSED_PATHS: Readonly<Record<PathUse, (path: string) => string>> = {
 /** Ends a program that is about to use a directory or a cluster other than the lab's. */
 export class Guard {
   readonly #setup: PreloadSetup;
+  readonly #kinds = new WeakMap<object, PartKind>();
   #hasCheckedService = false;
 
   constructor(setup: PreloadSetup) {
@@ -37,9 +39,36 @@ export class Guard {
       this.#expect(name, settings[name], member[name]);
   }
 
+  register(part: object, kind: PartKind): void {
+    this.#kinds.set(part, kind);
+  }
+
+  /**
+   * Checks a node or a host that the program opens itself, and returns whether it is the lab's member. One that lies wholly in
+   * memory can reach no deployment. One beside a service is left to the checks of its paths and connections.
+   */
+  checkReplica({ id, storage, transport }: ReplicaParts): boolean {
+    const { member } = this.#setup;
+    const [stored, served] = [this.#kinds.get(storage), this.#kinds.get(transport)];
+    if (this.#hasCheckedService || (stored === 'memory' && served === 'memory')) return false;
+    if (member === null) this.#refuse('opens a replica, but may only be a client');
+    if (typeof stored !== 'object' || !('directory' in stored))
+      this.#refuse(
+        'gives its replica a storage other than fileStorage, which the lab can neither guard nor inject faults into. Use fileStorage for this run, and test a custom storage with certify() of kontiki/lab',
+      );
+    if (typeof served !== 'object' || !('listen' in served))
+      this.#refuse(
+        'gives its replica a transport other than tcpTransport, which the lab can neither guard nor inject faults into. Use tcpTransport for this run',
+      );
+    this.checkPath('storage', stored.directory);
+    this.#expect('id', id, member.id);
+    this.#expect('listen', formatAddress(served.listen), member.listen);
+    return true;
+  }
+
   checkPath(use: PathUse, path: string): void {
     const { member } = this.#setup;
-    if (member === null || !resolve(path).startsWith(member.directory + sep))
+    if (member === null || !(resolve(path) + sep).startsWith(member.directory + sep))
       this.#refuse(REFUSED_PATHS[use](JSON.stringify(path)));
   }
 
@@ -51,15 +80,18 @@ export class Guard {
     return { host: url.hostname, port: Number(url.port) };
   }
 
-  /** An earlier release, for example in a bundle, calls no hooks. Its member is recognized by the data of its worker. */
-  refuseEarlierReleases(): void {
+  refuseEarlierRelease(): never {
+    this.#refuse('uses an earlier release of Kontiki than this command');
+  }
+
+  /** Releases before 0.5.0, for example in a bundle, call no hooks. Their member is recognized by the data of its worker. */
+  watchWorkers(): void {
     const Worker = new Proxy(threads.Worker, {
       construct: (target, args, subclass) => {
         const { port, settings } = Object(args[1]?.workerData);
         const isMember =
           port !== undefined && ['members', 'directory', 'certs'].every((key) => key in Object(settings));
-        if (isMember && !this.#hasCheckedService)
-          this.#refuse('uses an earlier release of Kontiki than this command');
+        if (isMember && !this.#hasCheckedService) this.refuseEarlierRelease();
         return Reflect.construct(target, args, subclass);
       },
     });
@@ -71,7 +103,7 @@ export class Guard {
     if (found === expected) return;
     const variable = `KONTIKI_${option.toUpperCase()}`;
     this.#refuse(
-      `sets \`${option}\` to ${JSON.stringify(found ?? null)}. Let start() take it from the lab's ${variable}`,
+      `sets \`${option}\` to ${JSON.stringify(found ?? null)}. ${this.#hasCheckedService ? 'Let start() take' : 'Take'} it from the lab's ${variable}`,
     );
   }
 

@@ -1,27 +1,45 @@
 // Node.js runs this file first on every thread of the user's commands, including those of tools such as npm. It therefore
-// loads the agent only when a member starts.
+// loads the agent only when a member starts. The build bundles it as CommonJS, because Node.js 22.0 to 22.11 cannot
+// `--require` an ES module.
 
+import { isMainThread } from 'node:worker_threads';
 import { LAB_HOOKS, LAB_VARIABLE, type LabHooks } from '../../../src/platform/lab-hooks.ts';
 import type { MemberSettings } from '../../../src/service/settings.ts';
-import type { PreloadSetup } from '../protocol.ts';
-import type { MemberParts } from './agent.ts';
+import type { MemberSetup, PreloadSetup } from '../protocol.ts';
+import type { Agent } from './agent.ts';
 import { Guard } from './guard.ts';
+import { recordDeath } from './record-death.ts';
 import { skewClocks } from './skew-clocks.ts';
 
 function install(setup: PreloadSetup): void {
   const { member } = setup;
   const guard = new Guard(setup);
+  let agent: Agent | undefined;
+  let connected: Promise<void> | undefined;
+  const connect = async (own: MemberSetup, isService: boolean): Promise<void> => {
+    agent = new (await import('./agent.ts')).Agent(own, isService);
+    await agent.started;
+  };
   const hooks: LabHooks = {
     checkService: (settings) => guard.checkService(settings as MemberSettings),
     checkPath: (use, path) => guard.checkPath(use, path),
     route: (address) => guard.route(address),
-    async runMember(module, platform, create) {
-      const { Agent } = await import('./agent.ts');
-      if (member !== null) new Agent(member, { module, platform, create } as MemberParts);
+    register: (part, kind) => guard.register(part, kind),
+    async admit(parts, isService) {
+      // The settings of a service were checked before its member's thread began.
+      if (!(isService || guard.checkReplica(parts)) || member === null) return;
+      connected ??= connect(member, isService);
+      await connected;
     },
+    withFaults: (disk) => agent?.withFaults(disk) ?? disk,
+    withObserver: (options) => agent?.withObserver(options) ?? options,
+    onOpened: (node) => agent?.onOpened(node),
   };
-  Reflect.defineProperty(globalThis, LAB_HOOKS, { value: hooks });
-  guard.refuseEarlierReleases();
+  // Only a member of release 0.5.0 calls `runMember`.
+  const value = { ...hooks, runMember: () => guard.refuseEarlierRelease() };
+  Reflect.defineProperty(globalThis, LAB_HOOKS, { value });
+  guard.watchWorkers();
+  if (member !== null && isMainThread) recordDeath(member.deathsFile);
   if (member?.clockFile) skewClocks(member.clockFile);
 }
 

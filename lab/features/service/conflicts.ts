@@ -24,6 +24,7 @@ export function findConflicts({
   replicas,
   spares,
   expect,
+  isForProgram,
 }: PartialScenario): Contradiction[] {
   const faults = (isMeant: (fault: Fault) => boolean): Paths =>
     timeline.filter(({ step }) => isMeant(step.fault)).map(({ faultPath }) => faultPath);
@@ -31,17 +32,24 @@ export function findConflicts({
     keys.filter((key) => written[part][key] !== undefined).map((key) => [part, key]);
   const refuse = (expected: string, ...paths: Paths[]): Contradiction[] =>
     paths.flat().map((path) => ({ path, expected }));
+  const namedGroups = (fault: Fault): string[] => (isForProgram ? [] : groupsIn(fault));
   if (written.workload.service === undefined)
-    return refuse(
-      'this only with `workload.service`',
-      faults((fault) => fault.kind in steps || groupsIn(fault).length > 0),
-    );
+    return [
+      ...refuse(
+        'this only with `workload.service`',
+        faults((fault) => fault.kind in steps),
+      ),
+      ...refuse(
+        'this only with `workload.service`, or when `--app` or `--command` runs your program',
+        faults((fault) => !(fault.kind in steps) && namedGroups(fault).length > 0),
+      ),
+    ];
 
   const service = Object(written.workload.service);
   const ofService = (...keys: string[]): Paths =>
     keys.filter((key) => service[key]).map((key) => ['workload', 'service', key]);
   const { alone, sql = true, machine, load, 'clients-on': clientsOn = [] } = service;
-  const has: Record<string, unknown> = { default: true, sql, machine };
+  const has = new Map<string, unknown>(Object.entries({ default: true, sql, machine }));
   const isMachine = (id: unknown): boolean =>
     replicas === null ||
     spares === null ||
@@ -66,7 +74,7 @@ export function findConflicts({
     ),
     ...refuse(
       'the leader of a group that the service has',
-      faults((fault) => groupsIn(fault).some((group) => !has[group])),
+      faults((fault) => namedGroups(fault).some((group) => !has.get(group))),
     ),
     ...refuse(
       'replicas or spares of the cluster',

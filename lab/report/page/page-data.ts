@@ -2,6 +2,7 @@ import { longestOutage } from '../../workload/availability.ts';
 import type { Operation } from '../../workload/history.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import { replayCommand } from '../replay.ts';
+import { operationsName } from '../terminal.ts';
 import { evidenceOf } from './evidence.ts';
 import { type PackedLines, packLines } from './packed-lines.ts';
 import type { StepBlock } from './recorded-steps.ts';
@@ -55,7 +56,7 @@ export function buildPageData(
       on,
     }),
   );
-  const outage = longestOutage(recording.operations, endMs);
+  const outage = result.probes ? result.probes.outage : longestOutage(recording.operations, endMs);
   const violation = evidenceOf(result, recording);
   const blocks = recording.steps.finish(endMs);
   const eventTimes = [
@@ -77,6 +78,7 @@ export function buildPageData(
     })),
     faults,
     operations: columnsOf(recording.operations, endMs),
+    operationsName: operationsName(result),
     outage,
     violation,
     blocks: blocks.map((block) => ({
@@ -87,7 +89,9 @@ export function buildPageData(
     replay:
       result.world === undefined ? replayCommand(result).replace('kontiki run', 'kontiki replay') : null,
   };
-  const operationLines = packLines(recording.operations.map(recording.describeOperation));
+  const operationLines = packLines(
+    recording.operations.map(result.probes ? describeProbe : recording.describeOperation),
+  );
   return { timeline, operationLines, blocks: blocks.map((block) => (kept.has(block) ? block : null)) };
 }
 
@@ -110,6 +114,10 @@ function selectBlocks(
     bytes += block.bytes.length;
   }
   return kept;
+}
+
+function describeProbe({ call }: Operation): string {
+  return `a probe of group ${call.key}`;
 }
 
 function pausesOf({ replica }: Lane, faults: readonly TimelineFault[]): Impairment[] {

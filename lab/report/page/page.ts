@@ -6,7 +6,7 @@ import { formatCount, formatCounted, formatMoment } from '../../../src/tooling/q
 import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
 import { rerunCommand } from '../replay.ts';
-import { operationsLine } from '../terminal.ts';
+import { operationsLine, repeatsTestOutput, testOutputLines } from '../terminal.ts';
 import { evidenceMarkup } from './evidence-markup.ts';
 import { element, escapeHtml } from './markup.ts';
 import { buildPageData } from './page-data.ts';
@@ -49,8 +49,8 @@ function renderRun({ result, recording }: RecordedRun): string {
   return `<main>
 <h1>${escapeHtml(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>
 ${renderViolation(result, timeline)}
-<p>Operations: ${escapeHtml(operationsLine(result.operations))}. ${describeStall(result)}The longest unavailability was ${formatMoment(result.longestUnavailableMs)}. To reproduce: <code>${escapeHtml(again)}</code></p>
-${renderOmissions(result)}${renderApplication(recording)}${renderEvents(result, timeline)}
+<p>${result.probes ? "The lab's probes" : 'Operations'}: ${escapeHtml(operationsLine(result.operations))}. ${describeStall(result)}The longest unavailability was ${formatMoment(result.longestUnavailableMs)}. To reproduce: <code>${escapeHtml(again)}</code></p>
+${renderOmissions(result)}${renderTestOutput(result)}${renderApplication(recording)}${renderEvents(result, timeline)}
 <section id="run" tabindex="0" aria-label="Timeline of the run. Arrow keys pan, plus and minus zoom, and comma and full stop go to the previous and next step.">
 <p class="tools">${buttons}</p>
 <canvas role="img" aria-describedby="seen"></canvas>
@@ -148,8 +148,15 @@ function renderEvents({ leaders }: RunResult, { faults, outage, violation }: Tim
   return element('nav', { 'aria-label': 'Events' }, element('ol', {}, ...items));
 }
 
-function renderTrace({ trace }: RunResult): string {
-  if (trace.length === 0) return '';
+function renderTestOutput(result: RunResult): string {
+  if (result.testOutput === undefined) return '';
+  const output = element('pre', {}, escapeHtml(testOutputLines(result).join('\n')));
+  return element('section', {}, "<h2>The end of the test's output</h2>", output);
+}
+
+function renderTrace(result: RunResult): string {
+  const { trace } = result;
+  if (trace.length === 0 || repeatsTestOutput(result)) return '';
   return element(
     'details',
     {},
@@ -158,13 +165,13 @@ function renderTrace({ trace }: RunResult): string {
   );
 }
 
-const headings = [
+const headingsOf = (results: readonly RunResult[]): string[] => [
   'scenario',
   'seed',
   'verdict',
   'faults',
   'leaders',
-  'acknowledged',
+  results.some(({ probes }) => probes) ? 'acknowledged probes' : 'acknowledged',
   'longest unavailable',
   'command',
 ];
@@ -205,7 +212,7 @@ function renderRunTable(results: readonly RunResult[], recorded: RunResult | nul
   const table = element(
     'table',
     {},
-    element('tr', {}, ...headings.map((head) => element('th', { scope: 'col' }, head))),
+    element('tr', {}, ...headingsOf(results).map((head) => element('th', { scope: 'col' }, head))),
     ...rows,
   );
   return element('section', { class: 'runs', tabindex: 0, 'aria-label': 'All runs' }, table);

@@ -79,6 +79,7 @@ export function drawThroughput(
   painter: Painter,
   { acknowledgedMs }: Operations,
   { throughput: band }: Layout,
+  name: TimelineData['operationsName'],
 ): void {
   painter.box(0, band.top, painter.width, band.height, 'field');
   const { fromMs, toMs } = painter.span;
@@ -96,7 +97,7 @@ export function drawThroughput(
     if (position !== null)
       painter.box(position.x, band.top + band.height - height, position.width + 0.5, height, 'leader');
   }
-  drawTitle(painter, band, `acknowledged operations, up to ${Math.round(most)} per second`);
+  drawTitle(painter, band, `acknowledged ${name}, up to ${Math.round(most)} per second`);
 }
 
 /**
@@ -115,11 +116,8 @@ const LINES = [
 const lineOf = (at: number): (typeof LINES)[number] => LINES[at % LINES.length] ?? LINES[0];
 
 export function drawIndexes(painter: Painter, { lanes }: TimelineData, { indexes: band }: Layout): void {
+  if (band === null) return;
   painter.box(0, band.top, painter.width, band.height, 'field');
-  if (lanes.every(({ indexes }) => indexes.length === 0)) {
-    painter.text('commit indexes were not recorded in this run', 4, band.top + 8, painter.width, 'faint');
-    return;
-  }
   const visible = lanes.map((lane) => visibleIndexes(lane, painter.span));
   const all = visible.flat().filter(({ atMs }) => atMs <= painter.span.toMs);
   const least = all.reduce((min, { applied }) => Math.min(min, applied), Number.POSITIVE_INFINITY);

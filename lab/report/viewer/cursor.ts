@@ -15,6 +15,7 @@ export interface Moment {
   readonly states: ReadonlyMap<string, StateParts> | null;
   /** The client operations that were pending at the time that the reader selected on the timeline. */
   readonly operations: readonly ClientOperation[];
+  readonly operationsName: string;
 }
 
 /**
@@ -22,9 +23,10 @@ export interface Moment {
  * latest changes highlighted, the pending client operations, and the events just before and after.
  */
 export function showMoment(
-  { atMs, steps, states, operations }: Moment,
+  moment: Moment,
   { panel, replay, goTo }: { panel: HTMLElement; replay: string | null; goTo: (atMs: number) => void },
 ): void {
+  const { atMs, steps, states } = moment;
   const heading = createElement('h2', {}, `At ${(atMs / 1000).toFixed(6)} s`);
   if (steps === null || states === null) {
     const from = Math.max(0, Math.floor(atMs / 1000) - 1);
@@ -35,20 +37,20 @@ export function showMoment(
       {},
       `The steps around this time were omitted from this page.${replayHint}`,
     );
-    panel.replaceChildren(heading, content, renderOperations(operations));
+    panel.replaceChildren(heading, content, renderOperations(moment));
     return;
   }
   panel.replaceChildren(
     heading,
     renderStates(states, changesAt(atMs, steps)),
-    renderOperations(operations),
+    renderOperations(moment),
     renderSteps(steps, atMs, goTo),
   );
 }
 
 const endings: Readonly<Record<string, string>> = { f: ', failed', u: ', unknown outcome' };
 
-function renderOperations(operations: readonly ClientOperation[]): HTMLElement {
+function renderOperations({ operations, operationsName }: Moment): HTMLElement {
   const content = operations
     .slice(0, OPERATIONS_MAX)
     .map(
@@ -56,7 +58,7 @@ function renderOperations(operations: readonly ClientOperation[]): HTMLElement {
         `${what} (from ${(calledMs / 1000).toFixed(3)} s, ${tookMs.toFixed(1)} ms${endings[outcome] ?? ''})`,
     );
   if (operations.length > OPERATIONS_MAX) content.push(`${operations.length - OPERATIONS_MAX} more`);
-  return createElement('p', {}, `Pending operations: ${content.join('; ') || 'none'}.`);
+  return createElement('p', {}, `Pending ${operationsName}: ${content.join('; ') || 'none'}.`);
 }
 
 function changesAt(atMs: number, steps: readonly Step[]): ReadonlyMap<string, StateParts> {

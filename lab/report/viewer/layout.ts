@@ -15,7 +15,8 @@ export interface Layout {
   readonly lanes: readonly Band[];
   readonly latencies: Band;
   readonly throughput: Band;
-  readonly indexes: Band;
+  /** Null if the run recorded no indexes, as on real processes. */
+  readonly indexes: Band | null;
   readonly axis: number;
   readonly height: number;
 }
@@ -34,8 +35,10 @@ export function layoutOf({ faults, lanes }: TimelineData): Layout {
   const lane = laneHeight(lanes.length);
   const latencies = { top: lanesTop + lanes.length * lane + GAP, height: 120 };
   const throughput = { top: latencies.top + latencies.height + GAP, height: 56 };
-  const indexes = { top: throughput.top + throughput.height + GAP, height: 90 };
-  const axis = indexes.top + indexes.height + GAP;
+  const hasIndexes = lanes.some(({ indexes }) => indexes.length > 0);
+  const indexes = hasIndexes ? { top: throughput.top + throughput.height + GAP, height: 90 } : null;
+  const last = indexes ?? throughput;
+  const axis = last.top + last.height + GAP;
   return {
     faultRows,
     lanes: lanes.map((_, at) => ({ top: lanesTop + at * lane, height: lane })),

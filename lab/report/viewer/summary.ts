@@ -6,7 +6,11 @@ import type { Span } from './span.ts';
 const ITEMS_MAX = 3;
 
 /** Returns a text summary of the visible part of the timeline: roles, faults and operations. */
-export function summarize({ lanes, faults }: TimelineData, operations: Operations, span: Span): string {
+export function summarize(
+  { lanes, faults, operationsName }: TimelineData,
+  operations: Operations,
+  span: Span,
+): string {
   const isVisible = ({ fromMs, toMs }: Span): boolean => toMs >= span.fromMs && fromMs <= span.toMs;
   const replicas = lanes.map(({ replica, roles, impairments }) => {
     const visible = roles.filter(isVisible);
@@ -32,6 +36,6 @@ export function summarize({ lanes, faults }: TimelineData, operations: Operation
     visibleFaults.length > ITEMS_MAX
       ? `${visibleFaults.length} faults.`
       : visibleFaults.map((what) => `${what}.`).join(' '),
-    `Operations: ${counts.o} acknowledged, ${counts.f} failed, ${counts.u} with unknown outcome.`,
+    `${operationsName === 'probes' ? 'Probes' : 'Operations'}: ${counts.o} acknowledged, ${counts.f} failed, ${counts.u} with unknown outcome.`,
   ].join(' ');
 }

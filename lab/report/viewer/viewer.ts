@@ -155,7 +155,7 @@ export class Viewer {
     ]);
     if (this.#cursorMs !== atMs) return;
     showMoment(
-      { atMs, steps, states, operations },
+      { atMs, steps, states, operations, operationsName: this.#timeline.operationsName },
       { panel: find('#moment'), replay: this.#timeline.replay, goTo: (then) => void this.#goTo(then) },
     );
   }
@@ -178,7 +178,7 @@ export class Viewer {
     if (isZoomedIn)
       drawTransits(painter, timeline, { layout, steps: this.#nearSteps(), cursorMs: this.#cursorMs });
     drawLatencies(painter, this.#operations, layout);
-    drawThroughput(painter, this.#operations, layout);
+    drawThroughput(painter, this.#operations, layout, timeline.operationsName);
     drawIndexes(painter, timeline, layout);
     drawOutage(painter, timeline, layout);
     const { violation } = timeline;

@@ -42,7 +42,7 @@ export function parseSelector(text: string): Parsed<Selector> {
   ) {
     return parsed({ kind: words });
   }
-  if (words.startsWith('leader of ')) return parseLeaderOf(words.slice('leader of '.length));
+  if (words.startsWith('leader of ')) return parseLeaderOf(text.trim().split(/\s+/).slice(2).join(' '));
   if (words === 'follower') return parsed({ kind: 'followers', count: 1 });
   if (/^all followers?$/.test(words)) return parsed({ kind: 'followers', count: 'all' });
   if (replicaId.test(words)) return parsed({ kind: 'ids', ids: [words] });
@@ -59,10 +59,12 @@ export function parseSelector(text: string): Parsed<Selector> {
   return expected(selectorExpected + spellingHint(words, selectorWords));
 }
 
-function parseLeaderOf(group: string): Parsed<Selector> {
-  return ['default', 'sql', 'machine'].includes(group)
+/** The name of a user's group keeps its case. */
+function parseLeaderOf(name: string): Parsed<Selector> {
+  const group = ['default', 'sql', 'machine'].find((one) => one === name.toLowerCase()) ?? name;
+  return /^[\w.-]{1,64}$/.test(group)
     ? parsed({ kind: 'leader', group })
-    : expected("the leader of a service's group: default, sql or machine");
+    : expected('the leader of a group, such as `leader of sql`');
 }
 
 export const partitionShapes = ['bridge', 'ring'] as const;

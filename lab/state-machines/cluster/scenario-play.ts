@@ -40,6 +40,7 @@ export class ScenarioPlay {
       world: cluster,
       cluster: {
         groups: new Map([[MAIN_GROUP, cluster]]),
+        mainGroup: MAIN_GROUP,
         ask: (id, _group, question) =>
           cluster.machine(id).call((node) => askNode(node, question)) ?? askNode(undefined, question),
       },

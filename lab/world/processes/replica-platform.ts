@@ -21,6 +21,7 @@ export class ReplicaPlatform {
   readonly clock: MachineClock;
   readonly kv: KvStateMachine;
   readonly #id: string;
+  readonly #realDisk: Disk;
   readonly #disk: DiskFaults;
   readonly #stateMachine: StateMachineFaults;
   /** The functions that end the active faults, by fault id. */
@@ -38,8 +39,8 @@ export class ReplicaPlatform {
     this.#id = id;
     this.random = SimulatedRandom.fromSeed(random.seed).stream(random.stream);
     this.clock = new MachineClock(paths.clock, trueNow);
+    this.#realDisk = paths.undo === null ? nodeDisk() : new UndoLog(paths.undo).wrap(nodeDisk());
     this.#disk = new DiskFaults({
-      disk: paths.undo === null ? nodeDisk() : new UndoLog(paths.undo).wrap(nodeDisk()),
       directory: paths.storage,
       random: this.random.stream('disk'),
       latency: scenario.disk.latency,
@@ -55,7 +56,7 @@ export class ReplicaPlatform {
   }
 
   get disk(): Disk {
-    return this.#disk.wrap();
+    return this.#disk.wrap(this.#realDisk);
   }
 
   get stateMachine(): StateMachine<KvCommand, KvResult, KvQuery, KvResult> {

@@ -58,6 +58,13 @@ export interface RunResult {
   readonly longestCommitStallMs?: number;
   /** The longest time in which clients waited and no operation was acknowledged. */
   readonly longestUnavailableMs: number;
+  /**
+   * Set for a run of the user's own code in which `operations`, `latencies` and the outages describe the lab's probes, and not
+   * the calls of that code. `outage` is the period that `longestUnavailableMs` measures.
+   */
+  readonly probes?: { readonly outage: { readonly fromMs: number; readonly toMs: number } | null };
+  /** The last lines that the command of `--test` printed. */
+  readonly testOutput?: readonly string[];
   /** The checkers that reached a verdict. */
   readonly checkers: readonly {
     readonly name: string;

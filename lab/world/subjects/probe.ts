@@ -8,6 +8,10 @@ import type { Answer, Question } from './questions.ts';
 export interface ProbedCluster {
   /** A service's groups are known only once its instances have started. */
   readonly groups: ReadonlyMap<string, GroupView>;
+  /** The group that `leader` and `when` refer to, and that the report shows. */
+  readonly mainGroup: string;
+  /** Whether the instance must run a replica of the group. By default, each instance runs every group. */
+  needsReplica?(id: NodeId, group: string): boolean;
   /** Rejects if the replica is down. While it is paused, the promise stays pending. */
   ask<Name extends Question>(id: NodeId, group: string, question: Name): Promise<Answer<Name>>;
   /** Describes why the program around the replicas is not ready, or resolves with null. */
@@ -64,6 +68,7 @@ export class Probe {
     const cluster = this.#cluster;
     const ofProgram = await cluster.whyNotServing?.(id);
     for (const group of cluster.groups.keys()) {
+      if (cluster.needsReplica?.(id, group) === false) continue;
       const why = await cluster.ask(id, group, 'whyNotReady').catch(messageOf);
       if (why !== null) return `${id}, in group ${group}: ${why}`;
     }

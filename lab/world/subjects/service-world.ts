@@ -30,9 +30,10 @@ export function unsupported(): never {
   throw new RangeError('this fault cannot be injected into a service');
 }
 
-/** The instances of a user's service, as a timeline and a probe act on them. The membership never changes. */
+/** The instances of a user's program, as a timeline and a probe act on them. The lab never changes their membership. */
 export class ServiceWorld implements World, ProbedCluster {
   readonly groups = new Map<string, GroupView>();
+  mainGroup = MAIN_GROUP;
   readonly machineIds: readonly NodeId[];
   readonly replicas: readonly NodeId[];
   readonly learners = [];
@@ -45,6 +46,8 @@ export class ServiceWorld implements World, ProbedCluster {
   readonly #instances: ReadonlyMap<NodeId, SubjectInstance>;
   readonly #keptDown: ReadonlyMap<NodeId, Holds>;
   readonly #nowMs: () => number;
+  /** The instances on which each group has a replica that is open. */
+  readonly #open = new Map<string, Set<NodeId>>();
 
   constructor(
     instances: ReadonlyMap<NodeId, SubjectInstance>,
@@ -65,16 +68,30 @@ export class ServiceWorld implements World, ProbedCluster {
   observe(event: WorldObservation, group: string | null): void {
     if (event.kind !== 'replica' || group === null) {
       for (const view of this.groups.values()) view.ended(event.replica);
+      if (event.kind === 'crashed') for (const ids of this.#open.values()) ids.delete(event.replica);
       return;
     }
     const { replica, observation } = event;
     this.#viewOf(group).observe(replica, observation);
-    if (observation.kind === 'step' && observation.state.stall.diskNearlyFull)
+    if (observation.kind === 'opened')
+      this.#open.set(group, (this.#open.get(group) ?? new Set()).add(replica));
+    else if (observation.kind === 'stopped') this.#open.get(group)?.delete(replica);
+    else if (observation.kind === 'step' && observation.state.stall.diskNearlyFull)
       this.machine(replica).effects.note('disk-full');
   }
 
+  /** A host runs only the groups that are placed on it. A replica that is still joining counts too. */
+  needsReplica(id: NodeId, group: string): boolean {
+    return this.#open.get(group)?.has(id) === true || this.groups.get(group)?.members.includes(id) === true;
+  }
+
+  /** Stops probing a group once all its replicas have been closed. */
+  forgetIfClosed(group: string): void {
+    if (this.#open.get(group)?.size === 0) this.groups.delete(group);
+  }
+
   leader(): NodeId | null {
-    return this.leaderOf(MAIN_GROUP);
+    return this.leaderOf(this.mainGroup);
   }
 
   leaderOf(group: string): NodeId | null {
@@ -98,7 +115,7 @@ export class ServiceWorld implements World, ProbedCluster {
     // A transfer may rightly fail during other faults.
     if (leader !== null)
       this.machine(leader)
-        .ask(MAIN_GROUP, 'handOver', to)
+        .ask(this.mainGroup, 'handOver', to)
         .catch(() => {});
   }
 

@@ -22,7 +22,7 @@ export interface SubjectRunOptions
   readonly properties: Readonly<Record<string, string>>;
 }
 
-/** The group that `leader` and `when` refer to, and that the report shows. */
+/** The main group of a subject, unless it has only groups with other names. */
 export const MAIN_GROUP = 'default';
 const PROBE_INTERVAL_MS = 200;
 const START_TIMEOUT_MS = 60_000;
@@ -46,6 +46,7 @@ export class SubjectRun {
   /** The first reason why the run is inconclusive. A violation takes precedence. */
   #doubt: Violation | null = null;
   #probedUntilMs: number | null = null;
+  #hasCompared = false;
 
   constructor(options: SubjectRunOptions) {
     const { scenario, cluster, schedule, nowMs, properties } = options;
@@ -115,7 +116,8 @@ export class SubjectRun {
       groupsIn(step)
         .filter((group) => !cluster.groups.has(group))
         .map(
-          (group) => `${scenario.file}:${step.line}: \`leader of ${group}\`: the service has no such group`,
+          (group) =>
+            `${scenario.file}:${step.line}: \`leader of ${group}\`: the program has no such group, but only ${[...cluster.groups.keys()].sort().join(', ')}`,
         ),
     );
     if (problems.length > 0 && !this.isViolated) throw new InvalidOptions(problems);
@@ -154,19 +156,29 @@ export class SubjectRun {
     if (scenario.timeline.length > 0 && timeline.injections.length === 0) this.doubt('no fault took effect');
   }
 
-  /** Has the members of each group compare their states at one index. */
-  async compareDigests(): Promise<void> {
+  /**
+   * Has the members of each group compare their states at one index.
+   *
+   * @param hasOwnMachine - Whether a group runs a state machine of the user's, whose states may be impossible to compare.
+   */
+  async compareDigests(
+    hasOwnMachine: (group: string) => boolean = (group) => group === 'machine',
+  ): Promise<void> {
     const { cluster, world } = this.#options;
     if (world.replicas.length === 1) return;
-    this.#properties.set(DIGESTS_AGREE, 'At the end, all members of each group have the same state.');
+    this.#properties.set(
+      DIGESTS_AGREE,
+      'At the end, all members of each compared group have the same state.',
+    );
     for (const [group, view] of cluster.groups) {
       if (this.isViolated) return;
       const { verdict, reason } = await this.#compare(group, view);
-      const unknown = `the states of group ${group} could not be compared: ${reason}`;
+      const unknown = `the states of group ${group} were not compared: ${reason}`;
+      this.#hasCompared ||= verdict === 'agreed';
       if (verdict === 'diverged')
         this.found({ checker: DIGESTS_AGREE, message: `group ${group} has diverged: ${reason}` });
       // Without a digest() hook, a user's state machine may write equal states as different bytes.
-      else if (verdict === 'unknown' && group === 'machine') this.notes.push(unknown);
+      else if (verdict === 'unknown' && hasOwnMachine(group)) this.notes.push(unknown);
       else if (verdict !== 'agreed') this.doubt(unknown, DIGESTS_AGREE);
     }
   }
@@ -177,19 +189,23 @@ export class SubjectRun {
     const { history } = this.probe;
     const { running, unknown, ...counts } = history.counts();
     const untilMs = this.#probedUntilMs ?? nowMs();
+    const isSkipped = (name: string): boolean =>
+      name === DIGESTS_AGREE ? !this.#hasCompared : this.#checks.hasSkipped(name);
     const hasVerdict = (name: string): boolean =>
-      name === violation?.checker || !(this.isViolated || this.#checks.hasSkipped(name));
+      name === violation?.checker || !(this.isViolated || isSkipped(name));
+    const outage = this.#checks.longestOutage(untilMs);
     return {
       scenario: scenario.name,
       file: scenario.file,
       verdict: verdictOf(violation),
       injections: timeline.injections,
       withoutEffect: timeline.withoutEffect,
-      leaders: cluster.groups.get(MAIN_GROUP)?.leaderships ?? [],
+      leaders: cluster.groups.get(cluster.mainGroup)?.leaderships ?? [],
       operations: { ...counts, unknown: unknown + running },
       latencies: latenciesOf(history.operations),
       longestCommitStallMs: this.#checks.longestOutage(untilMs, [])?.durationMs ?? 0,
-      longestUnavailableMs: this.#checks.longestOutage(untilMs)?.durationMs ?? 0,
+      longestUnavailableMs: outage?.durationMs ?? 0,
+      probes: { outage: outage === undefined ? null : { fromMs: outage.fromMs, toMs: outage.toMs } },
       checkers: [...this.#properties]
         .filter(([name]) => hasVerdict(name))
         .map(([name, property]) => ({ name, property, passed: name !== violation?.checker })),

@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
 import { type Link, pinDirectory, pinnedPath } from '../../platform/files/pinned-directories.ts';
-import { labHooks } from '../../platform/lab-hooks.ts';
+import { labHooks, registered } from '../../platform/lab-hooks.ts';
 import { platformKey, validateOptions } from '../../raft/option-validation.ts';
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
@@ -41,8 +41,14 @@ const SCRUB_BYTES_PER_SECOND = 4 * 1024 * 1024;
  */
 export function fileStorage(options: FileStorageOptions): Storage {
   const settings = fileStorageSettings(options);
-  if (options[platformKey(options)] !== undefined)
-    return { open: (request) => openDirectory(settings, request) };
+  const storage: Storage =
+    options[platformKey(options)] === undefined
+      ? onLocalDisk(settings)
+      : { open: (request) => openDirectory(settings, request) };
+  return registered(storage, { directory: settings.directory });
+}
+
+function onLocalDisk(settings: FileStorageSettings): Storage {
   let link: Link | null = null;
   return {
     open(request) {
@@ -94,9 +100,8 @@ export async function openDirectory(
   given: FileStorageSettings,
   request: StorageOpenRequest,
 ): Promise<FileStorageInstance> {
-  const settings = request.isShared === true ? { ...given, isShared: request.isShared } : given;
+  const settings = underLab(request.isShared === true ? { ...given, isShared: request.isShared } : given);
   const { directory, platform } = settings;
-  labHooks()?.checkPath('storage', directory);
   refuseBadName('id', request.id);
   await loadBackend(settings);
   try {
@@ -126,6 +131,15 @@ export async function openDirectory(
   } catch (error) {
     throw asRefusal(directory, error);
   }
+}
+
+/** Lets the lab, if it runs this program, check the directory and inject its faults into the disk. */
+function underLab(settings: FileStorageSettings): FileStorageSettings {
+  const lab = labHooks();
+  if (lab === undefined) return settings;
+  const { directory, platform } = settings;
+  lab.checkPath('storage', directory);
+  return { ...settings, platform: { ...platform, disk: lab.withFaults(platform.disk) } };
 }
 
 /**

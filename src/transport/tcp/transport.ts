@@ -1,4 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net';
+import { registered } from '../../platform/lab-hooks.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Envelope } from '../../raft/message.ts';
@@ -47,7 +48,8 @@ export interface TcpTransport extends Transport {
  * @throws TransportFailed if the options are invalid. The message lists every problem.
  */
 export function tcpTransport(options: TcpTransportOptions): TcpTransport {
-  return new TcpEndpoint(tcpSettings(options));
+  const settings = tcpSettings(options);
+  return registered(new TcpEndpoint(settings), { listen: settings.listen });
 }
 
 export class TcpEndpoint implements TcpTransport, NewCallers {

@@ -10,7 +10,6 @@ import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 import { rangeUs } from '../../simulated/machine.ts';
 
 export interface DiskFaultsOptions {
-  readonly disk: Disk;
   /** The directory whose files count towards the disk's capacity. */
   readonly directory: string;
   readonly random: SimulatedRandom;
@@ -56,8 +55,8 @@ export class DiskFaults {
   }
 
   /** Returns a `Disk` whose operations are subject to the active faults. */
-  wrap(): Disk {
-    const { disk, directory } = this.#options;
+  wrap(disk: Disk): Disk {
+    const { directory } = this.#options;
     return {
       open: async (path, options) => {
         const file = await this.#intercept('read', () => disk.open(path, options));

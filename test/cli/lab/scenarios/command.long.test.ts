@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startTimeOf } from '../../../../lab/world/processes/process-start-time.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
-import { projectWith, SERVER } from './subject-project.ts';
+import { NODE_PARTS, projectWith, SERVER } from './subject-project.ts';
 
 const ALONE = 'duration: 10m\ncluster: {replicas: 1}\ntimeline: [{at: 9m, for: 1s, crash: n1}]';
 const RUN = ['run', 'faults.yaml', '--command', 'node server.mjs'];
@@ -59,6 +59,25 @@ expect: {recovery-within: 60s, storage-reopened: true}`,
       ].map((program) => [program, 'keeps a state machine in']),
       ["await (await start()).backup(directory + '/latest.backup'); process.exit()", 'saves a backup as'],
       ['await start({ directory })', 'its preload is missing', 'NODE_OPTIONS= '],
+      ...[
+        ['RaftNode.open({ ...parts, stateMachine, id: "production" })', 'sets `id` to "production"'],
+        ['RaftHost.open({ ...parts, storage: fileStorage({ directory }) })', 'Give fileStorage the lab'],
+        [
+          "RaftNode.open({ ...parts, stateMachine, transport: tcpTransport({ listen: endpoints.split('=')[1] }) })",
+          "Take it from the lab's KONTIKI_LISTEN",
+        ],
+        [
+          'RaftNode.open({ ...parts, stateMachine, storage: { open: () => mkdir(directory + "/opened") } })',
+          'a storage other than fileStorage',
+        ],
+        [
+          'RaftHost.open({ ...parts, transport: new Proxy(parts.transport, {}) })',
+          'a transport other than tcpTransport',
+        ],
+      ].map(([program, message]) => [
+        `${NODE_PARTS}\nimport { mkdir } from 'node:fs/promises';\nawait ${program}`,
+        message,
+      ]),
     ].map(([program, message, prefix = '']) => ({ program, message, prefix })),
   )(
     'refuses a program before it touches another deployment: $message',

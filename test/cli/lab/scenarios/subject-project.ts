@@ -34,3 +34,16 @@ createServer((request, response) => {
   if (request.url === '/exit') process.exit(9);
   response.end(JSON.stringify({ now: new Date().getTime(), zone: process.env.KONTIKI_ZONE }));
 }).listen(process.env.PORT, '127.0.0.1');`;
+
+/** Defines `parts`, `members` and `stateMachine`, with which a program opens a node or a host as the lab's member. */
+export const NODE_PARTS = `import { RaftHost, RaftNode } from 'kontiki';
+import { fileStorage } from 'kontiki/storage';
+import { tcpTransport } from 'kontiki/transport';
+const { env } = process;
+const members = env.KONTIKI_ENDPOINTS.split(',').map((one) => one.split('=')).map(([id, address]) => ({ id, address }));
+const parts = {
+  id: env.KONTIKI_ID,
+  storage: fileStorage({ directory: env.KONTIKI_DIRECTORY }),
+  transport: tcpTransport({ listen: env.KONTIKI_LISTEN }),
+};
+const stateMachine = { apply() {}, query() {} };`;

@@ -1,7 +1,9 @@
 import { fc, parseScenario, serviceUnderFaults, underFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
 import { runCommand } from '../../../../cli/lab/scenarios/run.ts';
-import { findUnsupported } from '../../../../lab/world/subjects/limits.ts';
+import { parseForProgram } from '../../../../lab/parser/parse.ts';
+import { findUnsupported, groupsIn } from '../../../../lab/world/subjects/limits.ts';
+import { typeScriptHint } from '../../../../src/tooling/typescript-hint.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { noRunner } from '../../../support/cli.ts';
 
@@ -60,4 +62,18 @@ it('an application refuses a scenario that relies on TCP, which its simulated li
   const scenario = parseScenario('duration: 1s\nnetwork: {tcp: {}}');
   expect(findUnsupported(scenario, 'application')).toEqual([expect.stringContaining('`network.tcp`')]);
   expect(findUnsupported(scenario, 'command')).toEqual([]);
+});
+
+it('only a scenario for a program may name a group of its own', () => {
+  const source = {
+    text: 'duration: 5s\ntimeline: [{at: 1s, for: 1s, crash: leader of Orders}]',
+    file: 'a.yaml',
+  };
+  expect(parseForProgram(source).timeline.flatMap(groupsIn)).toEqual(['Orders']);
+  expect(() => parseScenario(source)).toThrow('when `--app` or `--command` runs your program');
+});
+
+it('a TypeScript subject that Node.js cannot load gets a hint, and no other error does', () => {
+  expect(typeScriptHint('Unknown file extension ".ts" for /app/faults.ts').join()).toContain('--import tsx');
+  expect(typeScriptHint('Unknown file extension ".yaml" for /app/faults.yaml')).toEqual([]);
 });

@@ -11,6 +11,7 @@ const project = [
   'counters.mjs',
   'counters.test.mjs',
   'kontiki.yaml',
+  'load.mjs',
   'members.mjs',
   'package.json',
   'server.mjs',

@@ -9,8 +9,8 @@ async function machine() {
   const directory = temporaryFolder();
   const random = SimulatedRandom.fromSeed(1);
   const latency = { fromMs: 0, toMs: 0 };
-  const faults = new DiskFaults({ disk: nodeDisk(), directory, random, latency });
-  const wrapped = faults.wrap();
+  const faults = new DiskFaults({ directory, random, latency });
+  const wrapped = faults.wrap(nodeDisk());
   const file = await wrapped.open(join(directory, 'log'), { create: true });
   onTestFinished(() => file.close());
   return { directory, faults, wrapped, file };
