@@ -3,6 +3,7 @@ import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../src/service/options.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
+import { mayHaveArrived } from './outside/network-errors.ts';
 import { ownLineOf } from './sandbox/call-site.ts';
 
 /** A call as the application wrote it. */
@@ -79,8 +80,7 @@ export function outcomeOf({ role, shape }: Call, result: unknown, atMs: number):
 
 export function failureOf(error: unknown, atMs: number): Call['outcome'] {
   const { name = 'an error', outcomeKnown, cause, code = cause?.code } = Object(error);
-  const isUnknown =
-    outcomeKnown === false || code === 'ETIMEDOUT' || code === 'ECONNRESET' || name === 'TimeoutError';
+  const isUnknown = outcomeKnown === false || mayHaveArrived(code) || name === 'TimeoutError';
   const why =
     cause === undefined || name !== 'TypeError' ? '' : ` because of ${brief(code ?? messageOf(cause))}`;
   return {

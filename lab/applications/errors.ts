@@ -1,4 +1,5 @@
 import { isTransient } from '../../src/coordination/connection.ts';
+import { isNetworkCode } from './outside/network-errors.ts';
 
 /** Thrown by `serviceUnderFaults`. The message describes the failure and its faults, and `cause` is the error behind it. */
 export class ApplicationAtFault extends Error {
@@ -19,14 +20,19 @@ export class ApplicationAtFault extends Error {
   }
 }
 
-const FAULT_CODES =
-  /^(ETIMEDOUT|ECONNREFUSED|ECONNRESET|SQLITE_(BUSY|INTERRUPT)|(TRANSACTION|CLIENT|KONTIKI)_CLOSED)/;
+const FAULT_CODES = /^(SQLITE_(BUSY|INTERRUPT)|(TRANSACTION|CLIENT|KONTIKI)_CLOSED)/;
 const CAUSES_MAX = 8;
 
 /** Whether a correct application must expect this error during a fault. An ORM passes such an error on as `cause`. */
 export function isCausedByFault(error: unknown, depth = 0): boolean {
   const { name, code, reason, cause } = Object(error);
-  if (isTransient(error) || FAULT_CODES.test(code) || name === 'TimeoutError' || name === 'AbortError')
+  if (
+    isTransient(error) ||
+    isNetworkCode(code) ||
+    FAULT_CODES.test(code) ||
+    name === 'TimeoutError' ||
+    name === 'AbortError'
+  )
     return true;
   if (reason === 'condition-failed' || reason === 'lease-not-found') return true;
   return cause !== undefined && depth < CAUSES_MAX && isCausedByFault(cause, depth + 1);

@@ -3,7 +3,7 @@ import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Boot, ServiceInstance } from '../world/simulated/service/instance.ts';
 import { type Call, groupOf, isInJobRetry, placeOf } from './calls.ts';
 import type { AnyRelease, ServiceFaultKind } from './options.ts';
-import { isRequestFault, type PlannedFault, pick, type RequestFaultKind } from './plan.ts';
+import { isRequestFault, type PlannedFault, pick, type RequestFaultKind, type RunPlan } from './plan.ts';
 import type { Disturbance, FaultFinder, InjectedFault, RunContext } from './run-context.ts';
 import type { UserProgram } from './user-program.ts';
 
@@ -73,12 +73,14 @@ function holdAnswersFromCommand({ threads }: Boot, call: Call): () => void {
 }
 
 const REQUEST_TIMEOUT_MS = 5000;
+/** The default of undici. Its 300 s for the headers and the body would make a run too long, so those last as other faults do. */
+const CONNECT_TIMEOUT_MS = 10_000;
 
 /** Returns the course of a request under a fault, and the sentence that describes it. */
 function disturbanceOf(
   { kind, variant, forMs }: PlannedFault,
   call: Call,
-  random: SimulatedRandom,
+  { random, plan }: { readonly random: SimulatedRandom; readonly plan: RunPlan },
 ): readonly [Disturbance, string] {
   const [id, place] = [call.instance, placeOf(call)];
   const timeout = { answer: 'ETIMEDOUT', answerAfterMs: REQUEST_TIMEOUT_MS } as const;
@@ -102,15 +104,35 @@ function disturbanceOf(
         { arrivesAfterMs: 0, answer: 504 },
         `${id} got status 504 for ${place}, which had taken effect`,
       ];
-    case 'reset':
+    case 'no-connection':
       return [
-        { arrivesAfterMs: 0, answer: 'ECONNRESET' },
+        { arrivesAfterMs: null, answer: 'UND_ERR_CONNECT_TIMEOUT', answerAfterMs: CONNECT_TIMEOUT_MS },
+        `${id} could not connect in time for ${place}, which had no effect`,
+      ];
+    case 'in-body': {
+      const answer = pick(random, ['UND_ERR_SOCKET', 'ECONNRESET', 'UND_ERR_BODY_TIMEOUT'] as const);
+      const answerAfterMs = answer === 'UND_ERR_BODY_TIMEOUT' ? forMs : 0;
+      return [
+        { arrivesAfterMs: 0, answer, answerAfterMs, isInBody: true },
+        `${id} lost the body of the response to ${place}, which had taken effect`,
+      ];
+    }
+    case 'reset':
+    case 'closed':
+      return [
+        { arrivesAfterMs: 0, answer: variant === 'reset' ? 'ECONNRESET' : 'UND_ERR_SOCKET' },
         `${id} lost its connection after ${place} had taken effect`,
       ];
     default: {
       // The longer wait lets the caller's own signal end a `fetch` first.
-      const answerAfterMs = call.role === 'fetch' ? forMs : REQUEST_TIMEOUT_MS;
-      return [{ ...timeout, arrivesAfterMs: 0, answerAfterMs }, `${id} lost the answer to ${place}`];
+      const ofFetch = {
+        answer: plan.plannedAs ? 'ETIMEDOUT' : 'UND_ERR_HEADERS_TIMEOUT',
+        answerAfterMs: forMs,
+      } as const;
+      return [
+        { ...(call.role === 'fetch' ? ofFetch : timeout), arrivesAfterMs: 0 },
+        `${id} lost the answer to ${place}`,
+      ];
     }
   }
 }
@@ -192,16 +214,16 @@ export class FaultInjector {
 
   /** Injects a fault into a request to the outside, and returns the fault's length and its sentence. */
   #disturb(fault: PlannedFault, call: Call, random: SimulatedRandom): readonly [number, string] {
-    const { outages, disturbances, nowMs } = this.#run;
+    const { outages, disturbances, nowMs, plan } = this.#run;
     const { destination, instance } = call;
-    if (fault.kind === 'outage') {
+    if (fault.kind === 'outage' && fault.variant === undefined) {
       outages.set(destination, Math.max(outages.get(destination) ?? 0, nowMs + fault.forMs));
       return [
         fault.forMs,
         `the provider was down for ${formatDuration(fault.forMs)} when ${instance} called ${placeOf(call)}`,
       ];
     }
-    const [disturbance, sentence] = disturbanceOf(fault, call, random);
+    const [disturbance, sentence] = disturbanceOf(fault, call, { random, plan });
     disturbances.set(call, disturbance);
     return [Math.max(disturbance.arrivesAfterMs ?? 0, disturbance.answerAfterMs ?? 0), sentence];
   }

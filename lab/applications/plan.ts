@@ -23,8 +23,15 @@ export interface PlannedFault {
   /** The fault's position in the plan before shrinking. */
   readonly id: number;
   readonly kind: ServiceFaultKind;
-  /** The second form of a `slow-request`, an `error-response` or a `lost-answer`, in that order. */
-  readonly variant?: 'after-timeout' | 'after-effect' | 'reset' | undefined;
+  /** A further form of a fault of a request. See `disturbanceOf`. */
+  readonly variant?:
+    | 'after-timeout'
+    | 'after-effect'
+    | 'reset'
+    | 'closed'
+    | 'in-body'
+    | 'no-connection'
+    | undefined;
   /** The fault occurs at the first call of the site that has at least this ordinal, or else at a time. */
   readonly trigger:
     | { readonly site: string; readonly ordinal: number; readonly edge: Edge }
@@ -42,6 +49,8 @@ export interface Window {
 /** The time between the scheduling of a rare job and its occurrence, in which the instances agree on the job's record. */
 export const JOB_LEAD_MS = 5000;
 
+export type EarlierRelease = '0.4.0' | '0.5.0';
+
 export interface RunPlan {
   readonly number: number;
   readonly seed: number;
@@ -49,8 +58,8 @@ export interface RunPlan {
   readonly faults: readonly PlannedFault[];
   /** The run injects this scenario's timeline, and checks its `expect`. */
   readonly scenario?: Scenario;
-  /** The run is planned as in release 0.4.0, so that a `replay` string from that release keeps its faults. */
-  readonly isLegacy?: boolean;
+  /** The run is planned as an earlier release did, so that a `replay` string from that release keeps its faults. */
+  readonly plannedAs?: EarlierRelease | undefined;
 }
 
 export interface Survey {
@@ -58,8 +67,8 @@ export interface Survey {
   readonly calls: readonly Call[];
   /** A fault of this length outlasts the application's leases and the timeout of its calls. */
   readonly outlastMs: number;
-  /** See `RunPlan.isLegacy`. */
-  readonly isLegacy: boolean;
+  /** See `RunPlan.plannedAs`. */
+  readonly plannedAs: EarlierRelease | undefined;
 }
 
 type Injection = readonly [ServiceFaultKind, Edge, PlannedFault['variant']?];
@@ -105,6 +114,9 @@ const INJECTIONS: Readonly<Record<Call['role'], readonly Injection[]>> = {
     ['lost-answer', 'before', 'reset'],
     ['error-response', 'before'],
     ['error-response', 'before', 'after-effect'],
+    ['lost-answer', 'before', 'closed'],
+    ['lost-answer', 'before', 'in-body'],
+    ['outage', 'before', 'no-connection'],
   ],
   callback: [
     ['pause', 'during'],
@@ -158,9 +170,7 @@ export class Planner {
             weight,
             injection: [kind, edge === 'after' && !ends ? 'during' : edge, variant],
           }));
-      const typical = INJECTIONS[call.role].filter(
-        ([kind, edge]) => !(survey.isLegacy && kind === 'crash' && edge === 'before'),
-      );
+      const typical = INJECTIONS[call.role].filter((injection) => isKnownTo(survey.plannedAs, injection));
       this.#typical.push(...targetsOf(typical));
       this.#others.push(
         ...targetsOf(
@@ -247,6 +257,12 @@ export class Planner {
   #long(random: SimulatedRandom): number {
     return Math.round((this.#survey.outlastMs * random.integer(130, 190)) / 100);
   }
+}
+
+function isKnownTo(release: EarlierRelease | undefined, [kind, edge, variant]: Injection): boolean {
+  if (release === undefined) return true;
+  if (release === '0.4.0' && kind === 'crash' && edge === 'before') return false;
+  return variant !== 'closed' && variant !== 'in-body' && variant !== 'no-connection';
 }
 
 function suits(kind: ServiceFaultKind, { role }: Call): boolean {

@@ -11,13 +11,15 @@ import { Simulation } from '../world/simulated/engine/simulation.ts';
 import { SimulatedNetwork } from '../world/simulated/network/network.ts';
 import { SimulatedThread } from '../world/simulated/service/thread.ts';
 import type { Call, Invocation } from './calls.ts';
-import { prepareRequest } from './fetch-handler.ts';
-import { legacyFormOf } from './invocations.ts';
+import { KeySightings } from './explanation/key-sightings.ts';
 import type { AnyOptions, ServiceFaultKind } from './options.ts';
+import { prepareRequest } from './outside/fetch-handler.ts';
+import type { NetworkCode } from './outside/network-errors.ts';
 import type { Edge, PlannedFault, RunPlan } from './plan.ts';
 import { callbackContext, enterThread, realWorkOf } from './sandbox/context.ts';
 import { type FetchArguments, fetchRoutes, providerThreads } from './sandbox/fetch.ts';
 import { type Exports, importAfresh } from './sandbox/fresh-modules.ts';
+import { legacyFormOf } from './tracing/invocations.ts';
 
 /** The date at which a simulated clock starts by default. */
 export const EPOCH_MS = Date.UTC(2026, 0, 1);
@@ -41,7 +43,9 @@ export interface Disturbance {
   /** The extra time until the request takes effect, or null if it never does. */
   readonly arrivesAfterMs: number | null;
   /** The code of an error or the HTTP status that the caller gets in place of the answer. */
-  readonly answer?: 'ETIMEDOUT' | 'ECONNREFUSED' | 'ECONNRESET' | number;
+  readonly answer?: NetworkCode | number;
+  /** Whether the status and the headers arrive, and only the reading of the body fails. */
+  readonly isInBody?: boolean;
   readonly answerAfterMs?: number;
 }
 
@@ -74,6 +78,7 @@ export class RunContext {
   /** The time until which each destination refuses requests. */
   readonly outages = new Map<string | undefined, number>();
   readonly calls: Call[] = [];
+  readonly sightings = new KeySightings();
   readonly faults: InjectedFault[] = [];
   readonly notes: { readonly atMs: number; readonly text: string }[] = [];
   /** The jobs, with the time at which each was first scheduled. */
@@ -134,7 +139,7 @@ export class RunContext {
   }
 
   addCall(instance: NodeId, given: Invocation): Call {
-    const invocation = this.plan.isLegacy ? legacyFormOf(given) : given;
+    const invocation = this.plan.plannedAs === '0.4.0' ? legacyFormOf(given) : given;
     const ordinal = this.#ordinals.get(invocation.site) ?? 0;
     this.#ordinals.set(invocation.site, ordinal + 1);
     const parent = callbackContext.getStore() as Call | undefined;

@@ -5,6 +5,7 @@ import { ApplicationRun, type RunSettings } from './application-run.ts';
 import { type Call, describeCall } from './calls.ts';
 import { type AnyOptions, DURATION_MS, faultKinds, isPath } from './options.ts';
 import {
+  type EarlierRelease,
   isRequestFault,
   JOB_LEAD_MS,
   type PlannedFault,
@@ -29,13 +30,13 @@ export class Search {
   readonly #planners: Planner[] = [];
   /** The last round in which each target was covered. */
   readonly #covered = new Map<string, number>();
-  readonly #isLegacy: boolean;
+  readonly #plannedAs: EarlierRelease | undefined;
   #round = 0;
   readonly #surveyed: RunContext[] = [];
 
-  /** @param isLegacy - See `RunPlan.isLegacy`. */
-  constructor(options: AnyOptions, seed: number, isLegacy = false) {
-    this.#isLegacy = isLegacy;
+  /** @param plannedAs - See `RunPlan.plannedAs`. */
+  constructor(options: AnyOptions, seed: number, plannedAs?: EarlierRelease) {
+    this.#plannedAs = plannedAs;
     this.#options = options;
     this.#random = SimulatedRandom.fromSeed(seed);
   }
@@ -170,7 +171,7 @@ export class Search {
       seed: this.#random.stream(`seed ${number}`).integer(0, 2 ** 31),
       window,
       faults,
-      isLegacy: this.#isLegacy,
+      plannedAs: this.#plannedAs,
     };
   }
 
@@ -190,12 +191,12 @@ export class Search {
     // With a previous release each run has a deploy already, and a single instance has no links.
     const kinds = faults
       .filter((kind) => !(kind === 'deploy' && previous) && !(kind === 'partition' && instances === 1))
-      .filter((kind) => !(this.#isLegacy && isRequestFault(kind)));
+      .filter((kind) => !(this.#plannedAs === '0.4.0' && isRequestFault(kind)));
     const survey = {
       window: run.plan.window,
       calls: run.calls,
       outlastMs: run.outlastMs,
-      isLegacy: this.#isLegacy,
+      plannedAs: this.#plannedAs,
     };
     this.#planners.push(new Planner(survey, kinds, this.#random.stream(`plans ${this.#planners.length}`)));
     this.#surveyed.push(run);

@@ -66,7 +66,7 @@ class ApplicationTest {
     this.#options = options;
     this.#seed = seed;
     this.#replayed = replayed;
-    this.#search = new Search(options, seed, replayed?.isLegacy);
+    this.#search = new Search(options, seed, replayed?.plannedAs);
     this.#deadlineMs = realNowMs() + timeMs;
   }
 

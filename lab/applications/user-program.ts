@@ -12,14 +12,14 @@ import {
 import type { ServiceMachine } from '../world/simulated/service/service-process.ts';
 import { SqlFiles } from '../world/simulated/service/sql-files.ts';
 import { GRACE_PERIOD_MS } from '../world/subjects/service-world.ts';
-import { CallTracer } from './call-tracer.ts';
 import { isBug, isCausedByFault } from './errors.ts';
 import { type AnyRelease, type Application, isPath } from './options.ts';
-import { OutsideWorld } from './outside-world.ts';
+import { OutsideWorld } from './outside/outside-world.ts';
 import type { RunContext } from './run-context.ts';
 import { enterThread } from './sandbox/context.ts';
 import { fetchRoutes } from './sandbox/fetch.ts';
-import { tracedService } from './traced-service.ts';
+import { CallTracer } from './tracing/call-tracer.ts';
+import { tracedService } from './tracing/traced-service.ts';
 
 /** With the default interval, heartbeats would be half of the cost of a run. A scenario measures time, so it keeps them. */
 const RAFT = { heartbeatIntervalMs: 250 };

@@ -20,7 +20,8 @@ export function describeFailure(run: RunContext): string[] {
   const related = relatedCalls(run);
   const deadlock = describeDeadlock(run.calls);
   const shown = new Set([
-    ...events.filter(({ source }) => source === null).slice(0, NOTES_MAX),
+    ...events.filter(({ source, isSighting }) => source === null && !isSighting).slice(0, NOTES_MAX),
+    ...events.filter(({ isSighting }) => isSighting),
     ...events.filter(({ source }) => source !== null && related.has(source)),
   ]);
   const calls = events
@@ -37,19 +38,23 @@ export function describeFailure(run: RunContext): string[] {
 interface Event {
   /** Null for a note, such as that of a restart. */
   readonly source: Call | null;
+  /** Whether a mirror or a watch has shown a key that the failure names. */
+  readonly isSighting?: boolean;
   readonly atMs: number;
   /** The text is made on demand, because formatting a stack is slow. */
   text(): string;
 }
 
-/** Returns the calls and the restarts in the order of time. Of calls that end together, the inner one comes first. */
-export function eventsOf({ calls, notes }: RunContext): Event[] {
+/** Returns the calls, the restarts and the sightings of the failure's keys in the order of time. Of calls that end together, the inner one comes first. */
+export function eventsOf({ calls, notes, sightings, failure }: RunContext): Event[] {
+  const sighted = failure === null ? [] : sightings.describe(messageOf(failure.error));
   const events = [
     ...calls.toReversed().map((call) => ({
       source: call,
       atMs: endOf(call),
       text: () => describeCall(call),
     })),
+    ...sighted.map(({ atMs, text }) => ({ source: null, isSighting: true, atMs, text: () => text })),
     ...notes.map(({ atMs, text }) => ({ source: null, atMs, text: () => text })),
   ];
   return events.sort((a, b) => a.atMs - b.atMs);

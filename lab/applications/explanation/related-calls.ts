@@ -10,10 +10,15 @@ const FAILURES_PER_SITE = 2;
 /** A word that occurs in at most this many calls identifies something, such as an order. */
 const ID_CALLS_MAX = 8;
 
-export function relatedCalls({ calls, faults, failure }: RunContext): Set<Call> {
+export function relatedCalls({ calls, faults, failure, sightings }: RunContext): Set<Call> {
   const ended = calls.toSorted((a, b) => endOf(a) - endOf(b));
   const mentioning = indexOfIds(ended);
   const named = failure === null ? [] : mentioning(messageOf(failure.error));
+  // The sightings of a key mean little without the writes that they follow or miss.
+  const sightedKeys = failure === null ? [] : sightings.keysIn(messageOf(failure.error));
+  const writes = sightedKeys.flatMap((key) =>
+    ended.filter(({ role, data }) => role === 'write' && data.includes(`kv ${key}`)).slice(-LAST_CALLS),
+  );
   const failed = firstFailures(ended);
   const disturbed = faults.flatMap(({ call }) => call ?? []);
   const race = findRace(ended);
@@ -22,6 +27,7 @@ export function relatedCalls({ calls, faults, failure }: RunContext): Set<Call> 
   const mostLikelyFirst = new Set([
     ...steps,
     ...named.slice(0, ID_CALLS_MAX),
+    ...writes,
     ...race,
     ...suspects.flatMap(({ text }) => mentioning(text)),
     ...failed,

@@ -88,3 +88,24 @@ itInBrowser('a failure that does not recur still has a report of its calls', asy
   expect(await page.locator('.calls code').innerText()).toBe("kv.put('key', 1)");
   await page.locator('#seen:not(:empty)').waitFor();
 });
+
+it('the message shows what mirrors and watches gave for the key that it names, and for no other', async () => {
+  const { message } = await serviceUnderFaults({
+    ...SMALL,
+    async app({ kv }) {
+      const [mirror, watch] = [await kv.mirror('seats/'), kv.watch({ prefix: 'seats/' })];
+      await watch.ready();
+      mirror.get('seats/a');
+      await kv.put('seats/ab', 'other');
+      await kv.put('seats/a', 'sold');
+      await kv.delete('seats/a');
+      for await (const { type } of watch) if (type === 'delete') break;
+      expect([...mirror].length).toBeGreaterThan(0);
+    },
+    check: () => expect.fail('seats/a was sold twice.'),
+  }).catch((error) => error);
+  expect(message).toMatch(
+    /on n1, a mirror returned nothing for 'seats\/a'[\s\S]*kv.put\('seats\/a', 'sold'\)[\s\S]*a watch delivered 'sold' for 'seats\/a'\n.*a watch delivered a deletion/,
+  );
+  expect(message).not.toContain("for 'seats/ab'");
+});

@@ -10,8 +10,16 @@ import { ROUND, SMALL } from './small-runs.ts';
 afterEach(() => void vi.unstubAllGlobals());
 
 it.each([
-  ['outage', ['TypeError ECONNREFUSED, then 0, finally 0']],
-  ['lost-answer', ['TypeError ETIMEDOUT, then 1, finally 1', 'TypeError ECONNRESET, then 1, finally 1']],
+  [
+    'outage',
+    ['TypeError ECONNREFUSED, then 0, finally 0', 'TypeError UND_ERR_CONNECT_TIMEOUT, then 0, finally 0'],
+  ],
+  [
+    'lost-answer',
+    ['UND_ERR_HEADERS_TIMEOUT', 'ECONNRESET', 'UND_ERR_SOCKET'].map(
+      (code) => `TypeError ${code}, then 1, finally 1`,
+    ),
+  ],
   ['slow-request', ['TypeError ETIMEDOUT, then 0, finally 1']],
   ['error-response', ['busy, then 0, finally 0', '504, then 1, finally 1']],
 ] as const)(
@@ -97,7 +105,7 @@ it('a job that lets the errors of fetch through passes, and so does an applicati
         isJob ? jobs.schedule('bill', '0 3 * * *', charge, { retryDelayMs: 10 }) : charge(),
       check: (_cluster, charges) => charges.length > 0,
     });
-    expect(faults).toBe(3);
+    expect(faults).toBe(4);
   }
 });
 

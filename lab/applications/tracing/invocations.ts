@@ -1,7 +1,7 @@
-import { roleOf } from '../../src/sqlite/database/statements.ts';
-import { brief, type Invocation } from './calls.ts';
-import { applicationFrames, captureStack } from './sandbox/call-site.ts';
-import type { FetchArguments } from './sandbox/fetch.ts';
+import { roleOf } from '../../../src/sqlite/database/statements.ts';
+import { brief, type Invocation } from '../calls.ts';
+import { applicationFrames, captureStack } from '../sandbox/call-site.ts';
+import type { FetchArguments } from '../sandbox/fetch.ts';
 
 const SHAPE_WORDS = 3;
 const NAME_LENGTH_MAX = 70;
@@ -113,7 +113,7 @@ function shapeOf(method: string, name: string): string {
   return [method, ...words.slice(0, SHAPE_WORDS)].join(' ');
 }
 
-/** Release 0.4.0 aimed its faults at shapes, and took each SQL statement for a write. See `RunPlan.isLegacy`. */
+/** Release 0.4.0 aimed its faults at shapes, and took each SQL statement for a write. See `RunPlan.plannedAs`. */
 export function legacyFormOf(invocation: Invocation): Invocation {
   const { shape, role } = invocation;
   return {

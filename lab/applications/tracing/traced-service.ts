@@ -1,16 +1,21 @@
-import type { JobHandler, JobOptions, Jobs } from '../../src/coordination/index.ts';
-import type { Schedule } from '../../src/coordination/jobs/schedule.ts';
-import { readSchedule } from '../../src/coordination/jobs/schedule-spelling.ts';
-import type { Service } from '../../src/service/service.ts';
-import type { Invocation } from './calls.ts';
+import type { JobHandler, JobOptions, Jobs, Mirror } from '../../../src/coordination/index.ts';
+import type { Schedule } from '../../../src/coordination/jobs/schedule.ts';
+import { readSchedule } from '../../../src/coordination/jobs/schedule-spelling.ts';
+import type { Service } from '../../../src/service/service.ts';
+import type { Invocation } from '../calls.ts';
+import type { Sighting } from '../explanation/key-sightings.ts';
+import { threadContext } from '../sandbox/context.ts';
+import { refuse } from '../sandbox/real-io.ts';
 import { callbackOf, invocationOf } from './invocations.ts';
-import { threadContext } from './sandbox/context.ts';
-import { refuse } from './sandbox/real-io.ts';
+import { overlay } from './overlay.ts';
+import { sightedMirror, sightedWatch } from './sighted-keys.ts';
 
 export interface Tracer {
   /** Records a call, and lets faults occur around it. */
   trace<Result>(invocation: Invocation, call: () => Result | PromiseLike<Result>): Promise<Result>;
   onSchedule(name: string, schedule: Schedule): void;
+  /** Called with each key that the application reads from a mirror, or that a watch delivers. */
+  onSighting(sighting: Sighting): void;
   /** Called with each time to live that the application asks for. */
   onLease(ttlMs: number): void;
   /** Called when the application closes its service, or one of the service's clients. */
@@ -29,7 +34,7 @@ const SQL = ['execute', 'batch', 'migrate', 'executeMultiple', 'commit', 'rollba
 /** Returns a view of the service that passes the application's calls through `tracer`, but not Kontiki's own. */
 export function tracedService(service: Service, tracer: Tracer): Service {
   const parts = {
-    kv: traced('kv', service.kv, tracer),
+    kv: tracedKeys(service.kv, tracer),
     locks: traced('locks', service.locks, tracer),
     leases: traced('leases', service.leases, tracer),
     elections: traced('elections', service.elections, tracer),
@@ -88,10 +93,22 @@ function traced<Target extends object>(prefix: string, target: Target, tracer: T
       const result = await tracer.trace(invocation, () =>
         (Reflect.get(target, name) as Method).apply(target, given),
       );
-      return method === 'sql.transaction' ? traced('transaction', result as object, tracer) : result;
+      return tracedResult(method, result, tracer);
     };
   }
   return overlay(target, methods);
+}
+
+function tracedResult(method: string, result: unknown, tracer: Tracer): unknown {
+  if (method === 'kv.mirror')
+    return sightedMirror(result as Mirror<unknown>, (one) => tracer.onSighting(one));
+  return method === 'sql.transaction' ? traced('transaction', result as object, tracer) : result;
+}
+
+function tracedKeys(kv: Service['kv'], tracer: Tracer): Service['kv'] {
+  const watch: Service['kv']['watch'] = (options) =>
+    sightedWatch(kv.watch(options), (one) => tracer.onSighting(one));
+  return overlay(traced('kv', kv, tracer), { watch });
 }
 
 function reportLeases(given: readonly unknown[], tracer: Tracer): void {
@@ -115,15 +132,4 @@ function tracedJobs(jobs: Jobs, tracer: Tracer): Jobs {
     return job;
   };
   return overlay(jobs, { schedule });
-}
-
-/** Returns a view of `target` with some members replaced. The other methods are bound, because they use private fields. */
-function overlay<Target extends object>(target: Target, members: object): Target {
-  return new Proxy(target, {
-    get(_target, key) {
-      if (Object.hasOwn(members, key)) return Reflect.get(members, key);
-      const value: unknown = Reflect.get(target, key);
-      return typeof value === 'function' && key !== 'constructor' ? value.bind(target) : value;
-    },
-  });
 }

@@ -1,20 +1,16 @@
 import { STATUS_CODES } from 'node:http';
-import { onAbort } from '../../src/platform/on-abort.ts';
-import { sleep } from '../../src/platform/timer.ts';
-import type { SimulatedThread } from '../world/simulated/service/thread.ts';
-import type { CallTracer } from './call-tracer.ts';
-import { type Call, isInJobRetry, placeOf } from './calls.ts';
-import { isBug } from './errors.ts';
-import { invocationOf, invocationOfFetch } from './invocations.ts';
-import type { ApplicationContext } from './options.ts';
-import type { Disturbance, RunContext } from './run-context.ts';
-import type { FetchRoute } from './sandbox/fetch.ts';
+import { onAbort } from '../../../src/platform/on-abort.ts';
+import { sleep } from '../../../src/platform/timer.ts';
+import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
+import { type Call, isInJobRetry, placeOf } from '../calls.ts';
+import { isBug } from '../errors.ts';
+import type { ApplicationContext } from '../options.ts';
+import type { Disturbance, RunContext } from '../run-context.ts';
+import type { FetchRoute } from '../sandbox/fetch.ts';
+import type { CallTracer } from '../tracing/call-tracer.ts';
+import { invocationOf, invocationOfFetch } from '../tracing/invocations.ts';
+import { networkError, withBrokenBody } from './network-errors.ts';
 
-const NETWORK_ERRORS = {
-  ETIMEDOUT: 'timed out',
-  ECONNREFUSED: 'was refused',
-  ECONNRESET: 'lost its connection',
-};
 const UNDISTURBED: Disturbance = { arrivesAfterMs: 0 };
 const REFUSED: Disturbance = { arrivesAfterMs: null, answer: 'ECONNREFUSED' };
 const LATENCY_MS = { from: 1, to: 20 };
@@ -67,24 +63,31 @@ export class OutsideWorld {
     this.#failedAtMs.delete(call.site);
     return new Promise((resolve, reject) => {
       const stopListening = onAbort(signal, reject);
-      void this.#exchange(call, effect, course).then(resolve, reject).then(stopListening);
+      void this.#exchange(call, effect, course, signal).then(resolve, reject).then(stopListening);
     }).finally(() => {
       const hasFailed = course.answer !== undefined || (course !== UNDISTURBED && signal?.aborted);
       if (call.role === 'fetch' ? hasFailed : course === REFUSED) this.#failedAtMs.set(call.site, run.nowMs);
     });
   }
 
-  async #exchange(call: Call, effect: () => unknown, course: Disturbance): Promise<unknown> {
+  async #exchange(
+    call: Call,
+    effect: () => unknown,
+    course: Disturbance,
+    signal?: AbortSignal,
+  ): Promise<unknown> {
     const { arrivesAfterMs, answer, answerAfterMs = 0 } = course;
     const result = arrivesAfterMs === null ? null : this.#deliver(call, effect, arrivesAfterMs);
     const handled = result?.catch((error) => isBug(error) && this.#run.fail('The application threw', error));
-    if (answer === undefined || arrivesAfterMs === 0) await handled;
-    await travel(this.#thread, answerAfterMs);
+    const response = answer === undefined || arrivesAfterMs === 0 ? await handled : null;
+    // A response without a body, and the plain object of a stub, are lost as a whole.
+    const hasBody = course.isInBody === true && response instanceof Response && response.body !== null;
+    await travel(this.#thread, hasBody ? 0 : answerAfterMs);
     if (answer === undefined) return result;
     if (typeof answer === 'number') return errorResponse(answer);
-    const error = Object.assign(new Error(`the request '${call.destination}' ${NETWORK_ERRORS[answer]}`), {
-      code: answer,
-    });
+    const error = networkError(answer, call.destination);
+    if (hasBody)
+      return withBrokenBody(response, error, { clock: this.#thread.clock, afterMs: answerAfterMs, signal });
     throw call.role === 'fetch' ? new TypeError('fetch failed', { cause: error }) : error;
   }
 
