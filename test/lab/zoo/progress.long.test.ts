@@ -42,6 +42,7 @@ it.each([
     /SQLITE_BUSY.*waited for only 1250 ms/,
     service('', '', CAUSES, 'bursts: {every: 1s}'),
   ],
+  ['sql-budget-is-halved', /SQLITE_FULL.*although/, service('disks: [3MiB], checkpoint: 64KiB', '', CAUSES)],
   ['leader-is-unready-without-a-follower', /n1 is not ready/, service('', '{at: 0s, crash: n3}', CAUSES)],
 ])('the mutant %s is caught with %s, and the product is not', async (mutant, message, text) => {
   const run = await firstViolation(await mutatedBuild(mutant), text, 1);

@@ -18,6 +18,13 @@ export const progressMutants: readonly Mutant[] = [
     edits: [{ find: 'const isBehind = ', plant: 'const isBehind = false; ' }],
   },
   {
+    name: 'sql-budget-is-halved',
+    description: 'A disk of four times the database refuses inserts, because the budget counts space twice.',
+    source: 'Kontiki 0.5.0',
+    file: 'src/node/peers/disk-room.js',
+    edits: [{ find: 'usable / 3', plant: 'usable / 6' }],
+  },
+  {
     name: 'transaction-waits-half-its-time',
     description:
       'A transaction that waits behind others of its client fails with `SQLITE_BUSY` at half of `busyTimeoutMs`.',

@@ -118,6 +118,10 @@ export class ServiceRefusals {
   #whyNotFull(call: SqlCall): string | null {
     const { run, viewOf } = this.#context;
     const demand = this.#sql.demandAround(call);
+    this.#disks.sample();
+    // A fault can keep an old measurement in use for any time, so this counts the largest database of the whole run.
+    if (run.cluster.members.every((id) => this.#disks.hasRoom(id, demand, 0)))
+      return 'every disk has always had four times the size of the database with this write, plus the log';
     const term = viewOf('sql')?.leaderships.at(-1)?.term ?? 0;
     if (demand.rewrites || demand.growthBytes > SMALL_BYTES)
       return this.#whySpaceSufficed(call, 'sql', demand, null);
