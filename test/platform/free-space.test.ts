@@ -1,11 +1,6 @@
 import { constants } from 'node:os';
 import { describe, expect, test } from 'vitest';
-import {
-  type FileSystemCounts,
-  isOutOfSpaceError,
-  isQuotaError,
-  spaceOf,
-} from '../../src/platform/files/free-space.ts';
+import { type FileSystemCounts, isOutOfSpaceError, spaceOf } from '../../src/platform/files/free-space.ts';
 
 const [EXT4, FUSE] = [0xef53, 0x65735546];
 const [KIB, MIB] = [1024, 1024 ** 2];
@@ -53,7 +48,6 @@ test.skipIf(process.platform === 'win32')(
       { code: 'ENOSPC', errno: -constants.errno.ENOSPC },
       { code: 'EIO', errno: -constants.errno.EIO },
     ];
-    expect(errors.map(isQuotaError)).toEqual([true, false, false]);
     expect(errors.map(isOutOfSpaceError)).toEqual([true, true, false]);
   },
 );

@@ -58,6 +58,6 @@ export function isOutOfSpaceError(error: unknown): boolean {
 }
 
 /** Node has no name for this error, and reports it as an unknown one with the system's number. */
-export function isQuotaError(error: unknown): boolean {
+function isQuotaError(error: unknown): boolean {
   return codeOf(error) === 'EDQUOT' || Object(error).errno === -Number(constants.errno.EDQUOT);
 }

@@ -70,6 +70,15 @@ it.each([
   }),
 );
 
+it('a follower pauses for its quota also on a disk that is too full for the probe', () =>
+  onSharedDisks([40, 40, 0.6], async (cluster, _n1, _n2, n3) => {
+    n3.device.resize(0.85 * MIB - n3.device.freeBytes);
+    n3.files.setQuota(0);
+    await cluster.client().execute(grow(5));
+    await cluster.sleep(2000);
+    expect([...new Set(n3.events)]).toEqual(['writer-restarted', 'writer-paused']);
+  }));
+
 it('a member stops for a failed write that no quota explains', () =>
   onSharedDisks([40], async (cluster, n1) => {
     failOnce(Writer.prototype, 'run', Object.assign(new Error('disk I/O error'), { errcode: 778 }));
