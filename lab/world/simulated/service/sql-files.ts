@@ -18,8 +18,9 @@ import {
 import { serveQueries } from '../../../../src/sqlite/database/queries/answer-queries.ts';
 import { serveWriter } from '../../../../src/sqlite/database/writer/serve-writer.ts';
 import { WRITER_MODULE } from '../../../../src/sqlite/database/writer/writer-link.ts';
+import type { Connect } from '../../../../src/sqlite/driver.ts';
 import type { SimulatedDevice } from '../disk/device.ts';
-import type { SqlDisk } from './driver-on-disk.ts';
+import { onDisk, type SqlDisk } from './driver-on-disk.ts';
 import { FileAccess } from './file-access.ts';
 import { NativeReferences } from './native-references.ts';
 import { SimulatedChild } from './sql-child.ts';
@@ -46,6 +47,9 @@ export class SqlFiles {
   #premises = new SqlPremises();
   /** The functions that close the connections and files that are open. */
   readonly #closers = new Set<() => void>();
+  /** The functions that end the read transactions of other programs. */
+  readonly #outsideReaders = new Set<() => void>();
+  #connectOutside: Connect | null = null;
   readonly #references = new NativeReferences();
 
   get directory(): string {
@@ -71,6 +75,29 @@ export class SqlFiles {
     return this.#volume?.databaseBytes ?? 0;
   }
 
+  /** What keeps the files from using the free space of their disk. */
+  get hindrances(): ('reader' | 'quota')[] {
+    const hasQuota = Number.isFinite(this.#volume?.quotaBytes);
+    return [
+      ...(this.#outsideReaders.size > 0 ? (['reader'] as const) : []),
+      ...(hasQuota ? (['quota'] as const) : []),
+    ];
+  }
+
+  /** Opens a read transaction as another program would. It lasts until the returned function is called, or the instance ends. */
+  beginReader(): () => void {
+    const path = join(this.directory, 'state.db');
+    const reader = fileSizeOf(path) > 0 ? this.#connectOutside?.(path) : undefined;
+    reader?.exec('PRAGMA query_only = ON; BEGIN; PRAGMA user_version');
+    const end = (): void => {
+      if (!this.#outsideReaders.delete(end)) return;
+      reader?.exec('ROLLBACK');
+      reader?.close();
+    };
+    this.#outsideReaders.add(end);
+    return end;
+  }
+
   /** Puts the files on a machine's disk. Without one, their space is unlimited and a power cut loses nothing. */
   storeOn(device: SimulatedDevice): void {
     if (device !== this.#device) device.registerUsage(() => this.#volume?.usedBytes ?? 0);
@@ -85,6 +112,7 @@ export class SqlFiles {
       device: this.#device,
       onViolation: (message) => this.onViolation?.(message),
     };
+    this.#connectOutside = (path) => onDisk(driver(path), path, shared);
     const { disk, connect } = new FileAccess(thread, driver, this.#closers, this.#references, shared);
     const spawn: Spawn = ({ module }, owner) => {
       const own = thread.spawn();
@@ -127,7 +155,7 @@ export class SqlFiles {
   /** Leaves the files as the kill of their process found them. */
   onKilled(power = false): void {
     this.leftOpen = this.#closers.size;
-    if (this.leftOpen > 0) this.#volume?.preserveDuring(() => this.#closeAll());
+    if (this.leftOpen + this.#outsideReaders.size > 0) this.#volume?.preserveDuring(() => this.#closeAll());
     if (power && this.#device !== null) this.#volume?.losePower(this.#device.random);
   }
 
@@ -155,6 +183,7 @@ export class SqlFiles {
   }
 
   #closeAll(): void {
+    for (const end of this.#outsideReaders) end();
     for (const close of [...this.#closers].reverse()) close();
     this.#closers.clear();
   }

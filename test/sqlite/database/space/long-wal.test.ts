@@ -15,7 +15,7 @@ describe('behind a long reader', () => {
 
   it('a follower pauses while its checkpoint still fits, opens again, and resumes when the reader ends', () =>
     onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
-      const endReader = n3.read();
+      const endReader = n3.files.beginReader();
       await churn(cluster);
       expect(n3.events).toEqual(['writer-paused']);
       expect(n3.device.freeBytes).toBeGreaterThan(150 * PAGE + 0.2 * MIB);
@@ -32,7 +32,7 @@ describe('behind a long reader', () => {
 
   it('a follower with room does not pause, and frees its WAL although no write follows', () =>
     onSharedDisks([40, 40, 8], async (cluster, _n1, _n2, n3) => {
-      const endReader = n3.read();
+      const endReader = n3.files.beginReader();
       await churn(cluster);
       expect(n3.files.sizeOf('state.db-wal')).toBeGreaterThan(4 * MIB);
       endReader();
@@ -43,7 +43,7 @@ describe('behind a long reader', () => {
 
   it('the log of a paused follower leaves the space of the checkpoint', () =>
     onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
-      const endReader = n3.read();
+      const endReader = n3.files.beginReader();
       await churn(cluster);
       for (let round = 0; round < 30; round += 1) {
         await cluster.client().execute('UPDATE bulk SET body = ? WHERE id = 1', ['x'.repeat(30_000)]);
@@ -58,7 +58,7 @@ describe('behind a long reader', () => {
 
   it('a follower does not commit a large write that would take the space of the checkpoint', () =>
     onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
-      const [db, endReader] = [cluster.client(), n3.read()];
+      const [db, endReader] = [cluster.client(), n3.files.beginReader()];
       for (const sql of [grow(280), rewrite(280), rewrite(280)]) await db.execute(sql);
       await cluster.sleep(40_000);
       expect(n3.isPaused).toBe(true);
@@ -77,7 +77,7 @@ describe('behind a long reader', () => {
       const db = cluster.client();
       await db.execute(grow(30));
       await cluster.sleep(100);
-      const endReader = n1.read();
+      const endReader = n1.files.beginReader();
       const updates = async () => {
         for (let round = 0; round < 40; round += 1) await db.execute(rewrite(30));
       };

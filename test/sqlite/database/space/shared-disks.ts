@@ -1,6 +1,4 @@
-import { join } from 'node:path';
 import { fileStorage } from 'kontiki/storage';
-import { connectSqlite } from '../../../../bench/support/sqlite-driver.ts';
 import { SimulatedDisk } from '../../../../lab/world/simulated/disk/disk.ts';
 import { SqlFiles } from '../../../../lab/world/simulated/service/sql-files.ts';
 import { Deployments, FIRST } from '../../migrations/deployments.ts';
@@ -89,16 +87,6 @@ export class Member {
     for (const name of ['writer-paused', 'writer-restarted', 'snapshot-failed'] as const)
       this.node.on(name, () => this.events.push(name));
     this.node.on('stopped', ({ error }) => error === null || this.events.push('stopped'));
-  }
-
-  /** Opens a read transaction as another program would, and returns the function that ends it. */
-  read(): () => void {
-    const reader = connectSqlite(join(this.files.directory, 'state.db'));
-    reader.exec('BEGIN; PRAGMA user_version');
-    return () => {
-      reader.exec('ROLLBACK');
-      reader.close();
-    };
   }
 }
 
