@@ -191,6 +191,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
       room: () => this.replica.running?.budget?.room() ?? null,
       storageSpace: () => this.disk.last,
+      spareSnapshotBytes: () => this.replica.running?.budget?.spareSnapshotBytes ?? 0,
       admitsUntried: (bytes) => this.replica.running?.budget?.admitsUntried(bytes) ?? true,
       lackingFunctions: () => this.replica.running?.functions?.lacking() ?? new Map(),
     });

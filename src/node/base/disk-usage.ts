@@ -46,6 +46,8 @@ export interface SharedRoom extends DiskRoom {
   readonly member: string;
   /** The free space that a trial must leave on this member's disk. */
   readonly freeBytesMin: number;
+  /** The size of a database that fits three times on this member. It is never below `databaseBytesMax`. */
+  readonly ownBudgetBytes: number;
   /** The size of the pages that were in use at this member's latest measurement. */
   readonly usedBytes: number;
 }
@@ -55,6 +57,8 @@ export interface RoomSource {
   room(): SharedRoom | null;
   /** Returns the latest report of the log's storage on its disk, or null if it makes none. */
   storageSpace(): StorageSpace | null;
+  /** Returns the size of the unfinished and older snapshots, whose space will soon be free. */
+  spareSnapshotBytes(): number;
   /** Returns whether there is ample room for a command of this encoded size that skips its trial, and sets it aside. */
   admitsUntried(bytes: number): boolean;
 }

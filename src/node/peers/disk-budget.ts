@@ -12,7 +12,7 @@ import type { GroupSpace } from '../../storage/local-files.ts';
 import type { BootActions } from '../base/boot.ts';
 import type { DiskRoom, DiskUsage, RoomSource, SharedRoom, SpaceHooks } from '../base/disk-usage.ts';
 import { type BootService, Change } from '../base/service.ts';
-import { encodeRoom, isCramped, parseRoom, roomOf, type StorageUsage } from './disk-room.ts';
+import { budgetOf, encodeRoom, isCramped, parseRoom, roomOf, type StorageUsage } from './disk-room.ts';
 import type { Negotiation } from './negotiation/negotiation.ts';
 
 export interface DiskBudgetParts {
@@ -53,7 +53,7 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
   readonly #timer: Timer;
   readonly #input: BootActions['input'];
   readonly #reports = new Map<NodeId, DiskRoom>();
-  #own: { readonly usage: DiskUsage; readonly room: DiskRoom } | null = null;
+  #own: { readonly usage: DiskUsage; readonly room: DiskRoom; readonly budgetBytes: number } | null = null;
   #shared: SharedRoom | null = null;
   #sent = { room: NO_ROOM, lastIndex: 0, repeats: REPEATS };
   #isMeasuring = false;
@@ -98,6 +98,11 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
     return this.#own?.usage ?? null;
   }
 
+  get spareSnapshotBytes(): number {
+    const { snapshotBytes = 0, neededSnapshotBytes = 0 } = this.#groupSpace ?? {};
+    return snapshotBytes - neededSnapshotBytes;
+  }
+
   get isPaused(): boolean {
     return this.#writer.isPaused;
   }
@@ -132,7 +137,7 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
     this.#timer.start(MEASURE_EVERY_MS, () => this.#tick());
     this.#setHandicap(this.isPaused || this.#isCramped);
     if (this.isPaused) this.#report(NO_ROOM);
-    else if (!this.#isMeasuring) void this.#measure();
+    if (!this.#isMeasuring) void this.#measure();
   }
 
   #setHandicap(isPresent: boolean): void {
@@ -159,9 +164,9 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
       this.#measuredBytes = this.#untriedUpTo.bytes;
       this.#untriedUpTo = { bytes: this.#untriedBytes, index: state.log.lastIndex };
     }
-    this.#own = { usage, room: roomOf(usage, storage) };
+    this.#own = { usage, room: roomOf(usage, storage), budgetBytes: budgetOf(usage, storage) };
     this.#update();
-    this.#report(this.#own.room);
+    if (!this.isPaused) this.#report(this.#own.room);
   }
 
   stop(): void {
@@ -221,6 +226,7 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
           diskBytes: this.#reports.get(member)?.diskBytes || own.diskBytes,
           member,
           freeBytesMin: this.#freeBytesMin(usage, filesBytesMax),
+          ownBudgetBytes: this.#own.budgetBytes,
           usedBytes: usage.usedBytes,
         }
       : null;

@@ -23,17 +23,13 @@ const HEADROOM_SHARE_MAX = 1 / 8;
  * and the space of the next snapshot, which growth has left free.
  */
 export function roomOf(usage: DiskUsage, storage: StorageUsage): DiskRoom {
-  const { freeBytes, totalBytes, fileBytes, walBytes, blockedWalBytes, databaseBytes, headroomBytes } = usage;
-  const capacity = Math.max(
-    0,
-    freeBytes + fileBytes + walBytes + storage.snapshotBytes - storage.reserveBytes,
-  );
-  const usable = capacity - Math.min(headroomBytes, HEADROOM_SHARE_MAX * capacity);
+  const { totalBytes, blockedWalBytes, databaseBytes } = usage;
+  const [capacity, budget] = [capacityOf(usage, storage), budgetOf(usage, storage)];
   const filesBytesMax = Math.max(0, capacity - storage.neededSnapshotBytes - blockedWalBytes);
   const databaseBytesMax = Math.min(
-    usable / 3,
+    budget,
     // After a `VACUUM`, the latest snapshot takes more than its share until it is replaced.
-    Math.max(0, usable - storage.latestSnapshotBytes) / 2,
+    Math.max(0, 3 * budget - storage.latestSnapshotBytes) / 2,
     // A new page needs its space twice until the checkpoint.
     (filesBytesMax + databaseBytes) / 2,
   );
@@ -43,6 +39,19 @@ export function roomOf(usage: DiskUsage, storage: StorageUsage): DiskRoom {
     unvacuumedBytesMax: filesBytesMax,
     diskBytes: totalBytes,
   };
+}
+
+/** Returns the size of a database that fits three times, whatever its WAL and its snapshots take at the moment. */
+export function budgetOf(usage: DiskUsage, storage: StorageUsage): number {
+  const capacity = capacityOf(usage, storage);
+  return (capacity - Math.min(usage.headroomBytes, HEADROOM_SHARE_MAX * capacity)) / 3;
+}
+
+function capacityOf(
+  { freeBytes, fileBytes, walBytes }: DiskUsage,
+  { snapshotBytes, reserveBytes }: StorageUsage,
+): number {
+  return Math.max(0, freeBytes + fileBytes + walBytes + snapshotBytes - reserveBytes);
 }
 
 /**

@@ -79,7 +79,7 @@ function hooksOf(state: ReplicaState): StateMachineHooks {
     },
     environment: () => state.status.environment,
     digest() {
-      stream.settle();
+      state.prepareView();
       return link.ask('digest');
     },
     digestIsConcurrent: true,

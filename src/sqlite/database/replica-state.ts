@@ -245,17 +245,21 @@ export class ReplicaState {
     return usage;
   }
 
+  /** Call it before a snapshot or a digest, which delays a checkpoint or a `VACUUM` that is due for as long as it runs. */
+  prepareView(): void {
+    this.stream.settle();
+    // The commit ends a transaction's speculation. Its error stops the replica.
+    this.stream.commit().catch(() => {});
+    void this.measure();
+  }
+
   /** A generator would not release the snapshot if it were closed before its first chunk. */
   snapshot(): AsyncIterableIterator<Uint8Array> {
     const id = ++this.#snapshots;
-    this.stream.settle();
-    // Only a commit resumes a checkpoint that did not fit, and an idle database makes none. Its error stops the replica.
-    this.stream.commit().catch(() => {});
-    const progress = { remainingBytes: 0 };
+    this.prepareView();
+    const progress = { remainingBytes: 0, awaitsVacuum: false };
     this.wal.snapshots.add(progress);
-    const begun = this.link.ask('beginSnapshot', id).then((bytes) => {
-      progress.remainingBytes = bytes;
-    });
+    const begun = this.link.ask('beginSnapshot', id).then((known) => Object.assign(progress, known));
     begun.catch(() => {});
     const end = async (): Promise<IteratorResult<Uint8Array>> => {
       this.wal.snapshots.delete(progress);
@@ -329,7 +333,11 @@ export class ReplicaState {
   }
 
   get #spaceSettings(): SpaceSettings {
-    return { room: this.host?.room() ?? null, reserveBytes: this.host?.storageSpace()?.enoughBytes ?? 0 };
+    return {
+      room: this.host?.room() ?? null,
+      reserveBytes: this.host?.storageSpace()?.enoughBytes ?? 0,
+      spareSnapshotBytes: this.host?.spareSnapshotBytes() ?? 0,
+    };
   }
 
   /** Queries make way for it. The pool is stopped while the database is replaced or closed, and then nothing happens. */

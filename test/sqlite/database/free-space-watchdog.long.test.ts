@@ -15,6 +15,7 @@ it('a trial is stopped while it runs once the disk has too little free space', a
     member: 'n1',
     unvacuumedBytesMax: bytes,
     diskBytes: bytes,
+    ownBudgetBytes: bytes,
     usedBytes: 0,
   };
   const spy = vi.spyOn(DiskBudget.prototype, 'room').mockReturnValue(room);

@@ -22,7 +22,7 @@ export const progressMutants: readonly Mutant[] = [
     description: 'A disk of four times the database refuses inserts, because the budget counts space twice.',
     source: 'Kontiki 0.5.0',
     file: 'src/node/peers/disk-room.js',
-    edits: [{ find: 'usable / 3', plant: 'usable / 6' }],
+    edits: [{ find: 'Math.min(budget,', plant: 'Math.min(budget / 2,' }],
   },
   {
     name: 'transaction-waits-half-its-time',

@@ -8,13 +8,15 @@ import { isWriteError } from '../../driver.ts';
 import { probeQuota } from '../../files/quota.ts';
 import type { OpenState } from '../../open-state.ts';
 import { NoRoom } from './no-room.ts';
-import { needsVacuum } from './write-fit.ts';
+import { needsVacuum, vacuumPeakOf } from './write-fit.ts';
 
 /** What a writer knows of the disks beyond its own measurements. */
 export interface SpaceSettings {
   readonly room: SharedRoom | null;
   /** The free space that the log's storage needs in order to accept entries. */
   readonly reserveBytes: number;
+  /** See `RoomSource.spareSnapshotBytes`. */
+  readonly spareSnapshotBytes: number;
 }
 
 export interface WriterUsage extends DiskUsage {
@@ -22,6 +24,8 @@ export interface WriterUsage extends DiskUsage {
   readonly isWalLong: boolean;
   /** Whether a snapshot or a digest of this member delays the checkpoints. */
   readonly isWalHeld: boolean;
+  /** See `OwnSpace.awaitsVacuum`. */
+  readonly awaitsVacuum: boolean;
 }
 
 export interface OpenDatabase {
@@ -72,6 +76,31 @@ export class OwnSpace {
     return this.#availableBytes - this.#settings.reserveBytes;
   }
 
+  /**
+   * Whether only free pages keep the database beyond the budget, as a rebuilt table leaves them. A member with more room than
+   * the quorum removes them too, because as a leader it would otherwise let inserts fill them.
+   */
+  get wantsVacuum(): boolean {
+    const [{ size }, { room }] = [this.#database.state.database, this.#settings];
+    if (room === null || size.databaseBytes <= room.databaseBytesMax) return false;
+    // The budget may date from a shortage that has just ended, so a budget below the data's size is no reason to keep them.
+    const ownBytesMax = Math.max(room.ownBudgetBytes, size.usedBytes);
+    return (
+      [room.databaseBytesMax, ownBytesMax].some((bytesMax) => needsVacuum(size, bytesMax)) &&
+      this.#platform.clock.now() >= this.#vacuumedAt + VACUUM_INTERVAL_MS
+    );
+  }
+
+  /**
+   * Whether a `VACUUM` is wanted, and will fit once no snapshot or reader is in its way. A snapshot with the free pages, or
+   * further rows, could take its space for good.
+   */
+  get awaitsVacuum(): boolean {
+    const { size } = this.#database.state.database;
+    const bytesMax = this.#availableBytes - this.#marginBytes + this.#settings.spareSnapshotBytes;
+    return this.wantsVacuum && vacuumPeakOf(size, size.checkpointBytes) <= bytesMax;
+  }
+
   /** Frees what it can, and measures. Resolves with null if the database is damaged or being replaced. */
   async review(settings = this.#settings): Promise<WriterUsage | null> {
     this.#settings = settings;
@@ -107,25 +136,22 @@ export class OwnSpace {
       return {
         ...{ freeBytes, totalBytes: space.totalBytes, fileBytes, walBytes, databaseBytes, usedBytes },
         ...{ blockedWalBytes, headroomBytes: 3 * size.checkpointBytes, isWalLong, isWalHeld: isHeld },
+        awaitsVacuum: this.awaitsVacuum,
       };
     } catch {
       return null;
     }
   }
 
-  /**
-   * Removes the free pages of a database that they keep beyond the budget, as a rebuilt table leaves them. Members may do so
-   * at different entries, because no command can see the layout of the pages.
-   */
+  /** Members may remove their free pages at different entries, because no command can see the layout of the pages. */
   async vacuumIfNeeded(): Promise<void> {
-    const [{ state }, { room }] = [this.#database, this.#settings];
+    const { state } = this.#database;
     const { size, isHeld } = state.database;
-    if (room === null || state.isInTransaction || isHeld || !needsVacuum(size, room)) return;
-    if (size.isWalLong || this.#platform.clock.now() < this.#vacuumedAt + VACUUM_INTERVAL_MS) return;
+    if (state.isInTransaction || isHeld || size.isWalLong || !this.wantsVacuum) return;
     await this.measure();
     if (size.vacuumPeakBytes > this.#availableBytes - this.#marginBytes) return;
     await state.vacuum();
-    if (needsVacuum(size, room)) this.#vacuumedAt = this.#platform.clock.now();
+    if (this.wantsVacuum) this.#vacuumedAt = this.#platform.clock.now();
   }
 
   /**

@@ -5,7 +5,14 @@ import type { Footprint, Pages } from '../../files/database-size.ts';
 import { isQuery } from '../statements.ts';
 import { NoRoom } from './no-room.ts';
 import type { OpenDatabase, OwnSpace } from './own-space.ts';
-import { beyondBudget, type Demand, inKiB, whyNotFitting, withRebuildAdvice } from './write-fit.ts';
+import {
+  beyondBudget,
+  type Demand,
+  inKiB,
+  vacuumPeakOf,
+  whyNotFitting,
+  withRebuildAdvice,
+} from './write-fit.ts';
 
 export interface WriteLimits extends WorkLimits {
   readonly room?: SharedRoom | undefined;
@@ -128,7 +135,7 @@ export class TrialSpace {
       mustFitBudget: databaseBytes > Math.max(budgetBytes, before.databaseBytes) && !isUnfinished,
       peakBytes: walBytes && fileBytes + walBytes + Math.max(journalBytes, databaseBytes - fileBytes),
       worstPeakBytes: fileBytes + 2 * (spilledBytes + freedBytes),
-      vacuumPeakBytes: databaseBytes + checkpointBytes + 2 * usedBytes,
+      vacuumPeakBytes: vacuumPeakOf(after, checkpointBytes),
     };
   }
 

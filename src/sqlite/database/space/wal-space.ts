@@ -18,6 +18,8 @@ export interface WalSpaceParts {
 /** A snapshot that is being read from the writer. */
 export interface SnapshotProgress {
   remainingBytes: number;
+  /** Whether it has the free pages that a `VACUUM` is about to remove. */
+  awaitsVacuum: boolean;
 }
 
 const POLL_MS = 100;
@@ -27,7 +29,7 @@ const POLL_MS = 100;
  *
  * A WAL grows while a reader, a snapshot or a digest delays its checkpoint. Entries wait before it takes the space that
  * the checkpoint or the rest of the snapshot will need, or the reserve of the log. Unlike a writer that is replaced for lack
- * of space, this wait ends no snapshot, so a snapshot completes under any load.
+ * of space, this wait ends no snapshot, so a snapshot completes under any load. Entries also wait for a `VACUUM` that is due.
  */
 export class WalSpace {
   /** Whether an entry waits for something other than this member's own snapshot or digest. */
@@ -35,7 +37,7 @@ export class WalSpace {
   readonly snapshots = new Set<SnapshotProgress>();
   readonly #parts: WalSpaceParts;
   readonly #closed = new AbortController();
-  /** The latest measurement, while the WAL is long. */
+  /** The latest measurement, or null if a later commit has found the WAL short. */
   #usage: WriterUsage | null = null;
   /** Whether a snapshot has made way for a write, and none has completed since. */
   #hasMadeWay = false;
@@ -45,7 +47,7 @@ export class WalSpace {
   }
 
   get isFull(): boolean {
-    if (this.#usage === null) return false;
+    if (!this.#usage?.isWalLong || this.#usage.awaitsVacuum) return this.#usage?.awaitsVacuum === true;
     const reserveBytes = this.#parts.storageSpace()?.enoughBytes ?? 0;
     // One more transaction may be on its way to the writer.
     return this.#usage.freeBytes - this.#owedBytes < reserveBytes + this.#usage.headroomBytes / 3;
@@ -53,7 +55,7 @@ export class WalSpace {
 
   /** @param usage - Null if the WAL is known to be short. */
   onMeasured(usage: WriterUsage | null): void {
-    this.#usage = usage?.isWalLong ? usage : null;
+    this.#usage = usage;
   }
 
   /** Resolves once the WAL may grow again, and rejects after `close`. */
@@ -61,7 +63,7 @@ export class WalSpace {
     try {
       await this.#pollWhile(() => {
         const usage = this.isFull ? this.#usage : null;
-        const isPaused = usage !== null && !usage.isWalHeld;
+        const isPaused = usage !== null && usage.blockedWalBytes > 0 && !usage.isWalHeld;
         if (isPaused && !this.isPaused) this.#parts.onPaused(describePause(usage));
         this.isPaused = isPaused;
         return usage !== null;
@@ -73,23 +75,21 @@ export class WalSpace {
 
   /** See `SpaceHooks.whileFitting`. */
   async *whileFitting(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    let lackingBytes = 0;
+    let obstacle: string | null = null;
     for await (const chunk of chunks) {
-      lackingBytes = await this.#lackingBytes(chunk);
-      // A trial or a transaction may have the space only for a moment.
-      if (lackingBytes > 0) lackingBytes = await this.#parts.review().then(() => this.#lackingBytes(chunk));
-      if (lackingBytes > 0) break;
+      // A trial or a transaction may have the space only for a moment, so a second look follows the writer's work.
+      obstacle =
+        (await this.#obstacleTo(chunk)) && (await this.#parts.review().then(() => this.#obstacleTo(chunk)));
+      if (obstacle !== null) break;
       yield chunk;
     }
-    if (lackingBytes <= 0) {
+    if (obstacle === null) {
       this.#hasMadeWay = false;
       return;
     }
-    const error = new Error(
-      `there is not enough space for a snapshot of the SQL database: ${lackingBytes} more bytes must be free`,
-    );
-    if (!this.#usage?.isWalHeld) throw error;
-    // A large write has taken the space. The next attempt has it again, once the snapshot's digest has let go of the WAL.
+    const error = new Error(`there is not enough space for a snapshot of the SQL database: ${obstacle}`);
+    if (!this.#usage?.isWalLong && !this.#usage?.awaitsVacuum) throw error;
+    // A large write has taken the space. The next attempt can have it again, once this one's digest has let go of the WAL.
     await this.#pollWhile(() => this.#usage?.isWalHeld === true);
     throw Object.assign(error, { code: WRITER_RESTARTED });
   }
@@ -107,16 +107,19 @@ export class WalSpace {
 
   /** The free space that the checkpoint and the snapshots in progress will take. */
   get #owedBytes(): number {
-    const { databaseBytes = 0, fileBytes = 0 } = this.#usage ?? {};
+    const { databaseBytes = 0, fileBytes = 0 } = this.#usage?.isWalLong ? this.#usage : {};
     const checkpointBytes = Math.max(0, databaseBytes - fileBytes);
     return [...this.snapshots].reduce((sum, { remainingBytes }) => sum + remainingBytes, checkpointBytes);
   }
 
-  /** How much space the storage's disk lacks for this chunk and all that is owed. */
-  async #lackingBytes(chunk: Uint8Array): Promise<number> {
+  /** Returns null if the storage's disk has room for this chunk, and for all that is owed. */
+  async #obstacleTo(chunk: Uint8Array): Promise<string | null> {
+    if ([...this.snapshots].some(({ awaitsVacuum }) => awaitsVacuum))
+      return 'its free pages must first be removed, which a long reader can delay';
     const directory = this.#parts.storageSpace()?.directory;
     const space = directory === undefined ? null : await this.#parts.disk.space(directory).catch(() => null);
-    return space === null ? 0 : chunk.length + this.#owedBytes - space.freeBytes;
+    const lackingBytes = space === null ? 0 : chunk.length + this.#owedBytes - space.freeBytes;
+    return lackingBytes > 0 ? `${lackingBytes} more bytes must be free` : null;
   }
 
   async #pollWhile(condition: () => boolean): Promise<void> {

@@ -1,5 +1,5 @@
 // Decides whether a write fits on the disks. See docs/reference/disk-space.md for the rule.
-import type { DiskRoom, SharedRoom } from '../../../node/base/disk-usage.ts';
+import type { SharedRoom } from '../../../node/base/disk-usage.ts';
 import type { Pages } from '../../files/database-size.ts';
 
 /** The space that a write needs, together with the earlier writes of its transaction. */
@@ -10,7 +10,7 @@ export interface Demand extends Pages {
   readonly peakBytes: number;
   /** Like `peakBytes`, but it assumes the worst of the temporary files. */
   readonly worstPeakBytes: number;
-  /** The most that the files would take during a `VACUUM` after the write. */
+  /** See `vacuumPeakOf`. */
   readonly vacuumPeakBytes: number;
 }
 
@@ -21,7 +21,7 @@ const OVERHEAD = 1.25;
 const MIB = 2 ** 20;
 
 /** Whether only its free pages put a database beyond the budget. A snapshot copies them too, so the members remove them. */
-export function needsVacuum(pages: Pages, { databaseBytesMax }: DiskRoom): boolean {
+export function needsVacuum(pages: Pages, databaseBytesMax: number): boolean {
   const { databaseBytes } = pages;
   return (
     databaseBytes > databaseBytesMax &&
@@ -29,11 +29,16 @@ export function needsVacuum(pages: Pages, { databaseBytesMax }: DiskRoom): boole
   );
 }
 
+/** The most that the files take during a `VACUUM` that finds a WAL of the usual size. */
+export function vacuumPeakOf({ databaseBytes, usedBytes }: Pages, checkpointBytes: number): number {
+  return databaseBytes + 2 * usedBytes + 1.5 * checkpointBytes;
+}
+
 /** Returns the text of the refusal, or null if the write fits. */
 export function whyNotFitting(demand: Demand, room: SharedRoom): string | null {
   const { databaseBytes, peakBytes } = demand;
   const mayVacuum =
-    needsVacuum(demand, room) &&
+    needsVacuum(demand, room.databaseBytesMax) &&
     databaseBytes <= room.unvacuumedBytesMax &&
     demand.vacuumPeakBytes <= room.filesBytesMax;
   const exceedsBudget = demand.mustFitBudget && !mayVacuum;

@@ -21,6 +21,7 @@ import { failureOf } from '../run-statements.ts';
 import { NoRoom } from '../space/no-room.ts';
 import { OwnSpace, type SpaceSettings, type WriterUsage } from '../space/own-space.ts';
 import { TrialSpace, type WriteLimits } from '../space/trial-space.ts';
+import type { SnapshotProgress } from '../space/wal-space.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
 import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
@@ -72,7 +73,7 @@ export interface TrialSummary {
 export interface CommitReport {
   /** Whether queries must make way for a checkpoint. */
   readonly isBlocked: boolean;
-  /** Null unless the WAL is still long. */
+  /** Null unless the WAL is still long, or a `VACUUM` was wanted. */
   readonly usage: WriterUsage | null;
 }
 
@@ -197,10 +198,11 @@ export class Writer {
     const { database } = state;
     await state.commit(null);
     if (forcesCheckpoint) await database.forceCheckpoint();
-    await this.#space.vacuumIfNeeded();
+    const { wantsVacuum } = this.#space;
+    if (wantsVacuum) await this.#space.vacuumIfNeeded();
     return {
       isBlocked: database.isBlocked,
-      usage: database.size.isWalLong ? await this.#space.measure() : null,
+      usage: database.size.isWalLong || wantsVacuum ? await this.#space.measure() : null,
     };
   }
 
@@ -313,10 +315,10 @@ export class Writer {
     return this.#space.quotaBehind(error);
   }
 
-  /** Returns about how large the snapshot will be. */
-  beginSnapshot(id: number): number {
+  beginSnapshot(id: number): SnapshotProgress {
     this.#snapshots.set(id, this.#engine.snapshot()[Symbol.asyncIterator]());
-    return this.#engine.state.database.size.databaseBytes;
+    const { databaseBytes } = this.#engine.state.database.size;
+    return { remainingBytes: databaseBytes, awaitsVacuum: this.#space.awaitsVacuum };
   }
 
   nextChunk(id: number): Promise<IteratorResult<Uint8Array>> {

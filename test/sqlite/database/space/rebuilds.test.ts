@@ -3,7 +3,7 @@ import { Negotiation } from '../../../../src/node/peers/negotiation/negotiation.
 import { WalDatabase } from '../../../../src/sqlite/files/wal-database.ts';
 import type { Deployments } from '../../migrations/deployments.ts';
 import { valuesOf } from '../sql-cluster.ts';
-import { FULL, grow, MIB, onSharedDisks, SCHEMA } from './shared-disks.ts';
+import { FULL, grow, type Member, MIB, onSharedDisks, SCHEMA } from './shared-disks.ts';
 
 /** What an ORM writes for a changed column. */
 const REBUILD = [
@@ -55,6 +55,49 @@ it.each(Object.keys(WAYS))(
       }
     }),
 );
+
+it.each([
+  { name: 'a snapshot in progress', hold: (member: Member) => member.beginSnapshot() },
+  { name: 'a long reader', hold: (member: Member) => member.files.beginReader() },
+])('neither snapshots nor inserts take the space of a VACUUM that $name delays', ({ hold }) =>
+  onDatabase([40, 40, 5.8], async (cluster, _n1, _n2, n3) => {
+    const db = cluster.client();
+    await db.execute(grow(1));
+    await cluster.sleep(100);
+    const release = hold(n3);
+    await cluster.sleep(100);
+    await WAYS['a batch'](cluster);
+    await cluster.sleep(100);
+    const next = n3.node.snapshot().catch(() => {});
+    for (let round = 0; round < 6; round += 1) await db.execute(grow(25)).then(() => cluster.sleep(100));
+    await Promise.all([release(), next]);
+    for (let round = 0; round < 2; round += 1) {
+      await db.execute(grow(1));
+      await cluster.sleep(2000);
+      await n3.node.snapshot();
+    }
+    expect(n3.files.sizeOf('state.db')).toBeLessThan(1.7 * MIB);
+    expect(await cluster.runs()).toEqual([]);
+  }),
+);
+
+it('a member removes the free pages before its first snapshot after a time without room', () =>
+  onDatabase([40, 40, 5.8], async (cluster, _n1, _n2, n3) => {
+    n3.device.resize(2.6 * MIB);
+    await cluster.sleep(1000);
+    await WAYS['a batch'](cluster);
+    await cluster.sleep(1000);
+    expect(n3.isPaused).toBe(true);
+    n3.device.resize(5.8 * MIB);
+    while (n3.node.status().appliedIndex < n3.node.status().commitIndex) await cluster.sleep(1);
+    await n3.node.snapshot();
+    for (let round = 0; round < 2; round += 1) {
+      await cluster.client().execute(grow(1));
+      await cluster.sleep(2000);
+      await n3.node.snapshot();
+    }
+    expect(n3.files.sizeOf('state.db')).toBeLessThan(1.5 * MIB);
+  }));
 
 it('a member keeps the free pages of a rebuild that are within its budget', () =>
   onDatabase([9], async (cluster, n1) => {
