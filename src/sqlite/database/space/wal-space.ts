@@ -47,7 +47,8 @@ export class WalSpace {
   }
 
   get isFull(): boolean {
-    if (!this.#usage?.isWalLong || this.#usage.awaitsVacuum) return this.#usage?.awaitsVacuum === true;
+    if (this.#usage?.awaitsVacuum) return true;
+    if (!this.#usage?.isWalLong) return false;
     const reserveBytes = this.#parts.storageSpace()?.enoughBytes ?? 0;
     // One more transaction may be on its way to the writer.
     return this.#usage.freeBytes - this.#owedBytes < reserveBytes + this.#usage.headroomBytes / 3;
@@ -116,9 +117,11 @@ export class WalSpace {
   async #obstacleTo(chunk: Uint8Array): Promise<string | null> {
     if ([...this.snapshots].some(({ awaitsVacuum }) => awaitsVacuum))
       return 'its free pages must first be removed, which a long reader can delay';
-    const directory = this.#parts.storageSpace()?.directory;
+    const { directory, enoughBytes = 0 } = this.#parts.storageSpace() ?? {};
+    // A snapshot may use the reserve, but not while a reader delays the checkpoint, whose space the log would take next.
+    const floorBytes = this.#usage?.blockedWalBytes ? enoughBytes : 0;
     const space = directory === undefined ? null : await this.#parts.disk.space(directory).catch(() => null);
-    const lackingBytes = space === null ? 0 : chunk.length + this.#owedBytes - space.freeBytes;
+    const lackingBytes = space === null ? 0 : chunk.length + this.#owedBytes + floorBytes - space.freeBytes;
     return lackingBytes > 0 ? `${lackingBytes} more bytes must be free` : null;
   }
 

@@ -154,7 +154,8 @@ export class EntryStream {
   }
 
   readonly #onDelayOver = (): void => {
-    if (this.#isDirty || !this.#owner.isServingTransaction()) this.#commitSoon();
+    // Even the commit of a mere position adds to a WAL that may not grow.
+    if (this.#isDirty || !(this.#owner.isServingTransaction() || this.#owner.wal.isFull)) this.#commitSoon();
   };
 
   get #mustWait(): boolean {

@@ -56,6 +56,27 @@ describe('behind a long reader', () => {
       expect(await cluster.runs()).toEqual([]);
     }));
 
+  it('neither entries without SQL nor a snapshot take the space of the checkpoint', () =>
+    onSharedDisks([40, 40, 4], async (cluster, n1, _n2, n3) => {
+      const [db, endReader] = [cluster.client(), n3.files.beginReader()];
+      await db.execute(grow(150));
+      await cluster.sleep(100);
+      const snapshotBytes = n3.files.databaseBytes + 70 * KIB;
+      while (n3.device.freeBytes > 150 * PAGE + snapshotBytes + 150 * KIB) {
+        await db.execute(rewrite(15));
+        await cluster.sleep(50);
+      }
+      await expect(n3.node.snapshot()).rejects.toThrow('not enough space');
+      for (let entries = 0; entries < 300; entries += 1) {
+        await n1.node.propose(['unlock', 0]);
+        await cluster.sleep(30);
+      }
+      expect(n3.device.freeBytes).toBeGreaterThan(150 * PAGE);
+      endReader();
+      await cluster.sleep(2000);
+      await n3.node.snapshot();
+    }));
+
   it('a follower does not commit a large write that would take the space of the checkpoint', () =>
     onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
       const [db, endReader] = [cluster.client(), n3.files.beginReader()];
