@@ -162,6 +162,8 @@ export interface ServiceSpec {
   readonly jobs: boolean;
   /** The sizes of the members' disks, in bytes. Default: unlimited. */
   readonly disks?: readonly number[] | undefined;
+  /** The size of each member's disk, in bytes, on which a table is rebuilt and written behind long readers. */
+  readonly upkeep?: number | undefined;
   /** The size of SQLite's write-ahead log at which a checkpoint is due, in bytes. */
   readonly checkpoint?: number | undefined;
   readonly 'shared-commits'?: boolean | undefined;

@@ -23,6 +23,7 @@ const NEEDS: [mutant: RegExp, scenario: RegExp][] = [
   [/isolate/, /isolate:/],
   [/^memory-guard/, /heap:/],
   [/fills-every-disk|full-member/, /disks:/],
+  [/^sql-(wal-takes|idle-wal|rebuild|spare|quota)/, /upkeep:/],
   [/skips-its-sync/, /power: true/],
   [/caller-left|^hung-writer/, /rate-recovers:/],
   [/^shared-commit/, /shared-commits:/],

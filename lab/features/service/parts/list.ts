@@ -15,6 +15,7 @@ import { smallDisks } from './small-disks.ts';
 import { smallHeapPart } from './small-heap.ts';
 import { sqlArgumentsPart } from './sql-arguments.ts';
 import { trialPremisesPart } from './trial-premises.ts';
+import { upkeepPart } from './upkeep.ts';
 import { writerPremisesPart } from './writer-premises.ts';
 
 /** The generators and hooks of the parts are called in this order. */
@@ -30,6 +31,7 @@ export const serviceParts: readonly ServicePart[] = [
   readPremisesPart,
   hangsPart,
   smallDisks,
+  upkeepPart,
   databaseFiles,
   sharedCommitsPart,
   sqlArgumentsPart,

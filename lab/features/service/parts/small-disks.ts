@@ -12,7 +12,16 @@ import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract
 import type { Demand } from './progress/disk-rule.ts';
 
 /** Other faults take space that the budget cannot foresee, such as that of a quarantined copy, or change the quorum. */
-const NEUTRAL_FAULTS = ['crash', 'pause', 'suspend', 'partition', 'network', 'clock', 'deploy', 'writer'];
+export const NEUTRAL_FAULTS = [
+  'crash',
+  'pause',
+  'suspend',
+  'partition',
+  'network',
+  'clock',
+  'deploy',
+  'writer',
+];
 const ROW_BYTES = 4000;
 const CREATE = 'CREATE TABLE IF NOT EXISTS bulk (id INTEGER PRIMARY KEY, body)';
 const GROW = `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ?)

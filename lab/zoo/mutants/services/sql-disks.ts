@@ -21,6 +21,60 @@ export const sqlDiskMutants: readonly Mutant[] = [
     edits: [{ find: "if (codeOf(error) !== 'SQLITE_FULL')", plant: 'if (true)' }],
   },
   {
+    name: 'sql-wal-takes-the-space-of-its-checkpoint',
+    description: 'Behind a long reader, the WAL grows until its own checkpoint no longer fits.',
+    source: 'Kontiki 0.5.0',
+    testOnly: true,
+    file: 'src/sqlite/database/space/own-space.js',
+    edits: [
+      { find: 'if (size.hasSpilled && size.databaseBytes', plant: 'if (false && size.databaseBytes' },
+      { find: 'isWalLong, isWalHeld', plant: 'isWalHeld' },
+    ],
+  },
+  {
+    name: 'sql-idle-wal-is-never-checkpointed',
+    description:
+      'A long WAL gets another checkpoint only once it has grown further, which a full disk prevents.',
+    source: 'Kontiki 0.4.0',
+    testOnly: true,
+    file: 'src/sqlite/database/space/own-space.js',
+    edits: [{ find: 'await state.retryCheckpoint();', plant: '' }],
+  },
+  {
+    name: 'sql-rebuild-keeps-its-free-pages',
+    description:
+      'A rebuild is accepted with the pages in use, and its free pages then keep the snapshots from fitting.',
+    source: 'src/sqlite/database/space/write-fit.ts: a snapshot copies the free pages too',
+    testOnly: true,
+    file: 'src/sqlite/database/space/own-space.js',
+    edits: [{ find: 'await state.vacuum();', plant: '' }],
+  },
+  {
+    name: 'sql-rebuild-counts-its-free-pages',
+    description:
+      'A rebuild whose peak fits is refused, because the pages of the old table count toward the budget.',
+    source: 'Kontiki 0.5.0',
+    testOnly: true,
+    file: 'src/sqlite/database/space/write-fit.js',
+    edits: [{ find: 'demand.mustFitBudget && !mayVacuum', plant: 'demand.mustFitBudget' }],
+  },
+  {
+    name: 'sql-spare-snapshot-takes-the-space-of-the-next',
+    description: 'Older snapshots are kept on a disk that has room for only two.',
+    source: 'Kontiki 0.5.0',
+    testOnly: true,
+    file: 'src/storage/disk/snapshots/snapshot-sizes.js',
+    edits: [{ find: 'const AMPLE_FACTOR = 64;', plant: 'const AMPLE_FACTOR = 0;' }],
+  },
+  {
+    name: 'sql-quota-stops-a-member',
+    description: 'A write that a quota fails is taken for a broken disk.',
+    source: 'Kontiki 0.5.0',
+    testOnly: true,
+    file: 'src/sqlite/files/quota.js',
+    edits: [{ find: 'isOutOfSpaceError(error) ? writtenBytes : null', plant: 'null' }],
+  },
+  {
     name: 'sql-writer-skips-its-sync',
     description: 'The log is compacted although the commits of the database are not durable.',
     source: 'rqlite #2458, #2461',

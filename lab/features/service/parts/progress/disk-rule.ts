@@ -15,11 +15,13 @@ interface Sample {
   readonly atMs: number;
   /** The largest database of any member. The others will reach that size too. */
   readonly databaseBytes: number;
-  /** For each member, its disk less the log and all other files that are not the database's or its snapshots. */
+  /** See `spaceOf`. */
   readonly spaceBytes: ReadonlyMap<NodeId, number>;
 }
 
 const DEFAULT_CHECKPOINT_BYTES = 4 * 2 ** 20;
+/** A member resumes this long after a long reader has ended, or its quota was raised. */
+const RESUMES_WITHIN_MS = { reader: 1000, quota: 60_000 };
 /** Allows for the pages that the bookkeeping of sessions and locks adds. */
 const MARGIN_BYTES = 64 * 1024;
 
@@ -32,6 +34,8 @@ export class DiskRule {
   readonly #fixedBytes: number;
   readonly #walBytes: number;
   readonly #samples: Sample[] = [];
+  /** The times until which a reader or a quota explains that a member has no room. */
+  readonly #hinderedUntilMs = new Map<NodeId, number>();
 
   constructor(context: ServiceRun) {
     const { run, spec } = context;
@@ -45,11 +49,18 @@ export class DiskRule {
     const { run, instances } = this.#context;
     const members = instances().filter(({ id, runsOn }) => id === runsOn);
     const limited = members.filter(({ machine }) => machine.hardware.device.isLimited);
+    const { nowMs } = run.cluster;
+    const hinderedUntilMs = (id: NodeId): number => this.#hinderedUntilMs.get(id) ?? 0;
+    for (const { id, sqlFiles } of limited)
+      for (const hindrance of sqlFiles.hindrances)
+        this.#hinderedUntilMs.set(id, Math.max(hinderedUntilMs(id), nowMs + RESUMES_WITHIN_MS[hindrance]));
     this.#samples.push({
-      atMs: run.cluster.nowMs,
+      atMs: nowMs,
       databaseBytes:
         limited.length === 0 ? 0 : Math.max(...members.map(({ sqlFiles }) => sqlFiles.databaseBytes)),
-      spaceBytes: new Map(limited.map((member) => [member.id, spaceOf(member)])),
+      spaceBytes: new Map(
+        limited.map((member) => [member.id, nowMs < hinderedUntilMs(member.id) ? 0 : spaceOf(member)]),
+      ),
     });
   }
 
@@ -64,7 +75,8 @@ export class DiskRule {
   }
 }
 
-function spaceOf({ machine: { hardware }, sqlFiles }: ServiceInstance): number {
+/** Returns the member's disk less the log and all other files that are not the database's or its snapshots. */
+export function spaceOf({ machine: { hardware }, sqlFiles }: ServiceInstance): number {
   const { disk, device } = hardware;
   const folders = disk
     .sizesIn(SERVICE_DIRECTORY)

@@ -46,7 +46,7 @@ export const progressPart: ServicePart = {
 function withLastingFaults(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { timeline, expect, duration } = document;
   // Once a table has filled equal disks, no majority has room.
-  const { disks: _, ...service } = Object(document.workload.service);
+  const { disks: _, upkeep: __, ...service } = Object(document.workload.service);
   // A long fault and a fixed rate have checks that need the whole duration.
   if (duration > 8 || 'rate-recovers' in expect || !random.chance(LASTING_PER_MILLE)) return document;
   const shortened = {

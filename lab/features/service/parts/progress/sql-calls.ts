@@ -6,6 +6,7 @@ import { hasFault } from '../../../../scenario/fault-traits.ts';
 import { followCalls, type OnCallEnded } from '../../../../world/simulated/follow-calls.ts';
 import type { ServiceRun } from '../contract.ts';
 import { demandOfBulk } from '../small-disks.ts';
+import { demandOfUpkeep } from '../upkeep.ts';
 import type { Demand } from './disk-rule.ts';
 
 /** One call of an SQL client. A transaction is one more, which lasts from its beginning to its end. */
@@ -140,5 +141,7 @@ function demandOf([first, values]: readonly unknown[]): Demand | null {
     growthBytes: SMALL_WRITE_BYTES + Number(/zeroblob\((\d+)\)/.exec(sql)?.[1] ?? 0),
     rewrites: false,
   });
-  return writes.map(([sql, args]) => demandOfBulk(sql, args) ?? small(sql)).reduce(sumOf);
+  return writes
+    .map(([sql, args]) => demandOfBulk(sql, args) ?? demandOfUpkeep(sql, args) ?? small(sql))
+    .reduce(sumOf);
 }
