@@ -37,6 +37,12 @@ export class ManualClock implements Clock {
     for (const callback of this.#turns.splice(0)) callback();
   }
 
+  /** Lets time pass as in a paused process. The timers that have become due then fire late. */
+  pause(forMs: number): void {
+    this.#now += forMs;
+    this.advance(0);
+  }
+
   /** Advances the time, and fires the timers that become due, in order. */
   advance(byMs: number): void {
     const until = this.#now + byMs;

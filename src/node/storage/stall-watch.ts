@@ -7,7 +7,8 @@ export interface StallActions {
   /**
    * Called when the storage or the state machine has stopped making progress.
    *
-   * @param forMs - The time since that component last finished anything or was given work.
+   * @param forMs - The time since that component last finished anything or was given work, less the
+   *   pauses of this process.
    */
   stalled(component: Stalled, forMs: number): void;
   resumed(component: Stalled): void;
@@ -89,6 +90,9 @@ function combined(actions: StallActions): StallActions {
   };
 }
 
+/** The number of checks within one time limit. A pause of this process counts for at most one interval between two. */
+const CHECKS_PER_LIMIT = 4;
+
 /** A watchdog for one activity that is expected to make progress. */
 class Watch {
   readonly #component: Stalled;
@@ -133,8 +137,12 @@ class Watch {
     this.#timer.stop();
   }
 
-  #arm(delayMs: number): void {
+  #arm(leftMs: number): void {
+    const delayMs = Math.min(leftMs, Math.ceil(this.#limitMs / CHECKS_PER_LIMIT));
+    const dueAt = this.#clock.now() + delayMs;
     this.#timer.start(delayMs, () => {
+      // A late timer shows that this process was paused or blocked, and the activity could not go on meanwhile.
+      if (this.#since !== null) this.#since += Math.max(0, this.#clock.now() - Math.max(dueAt, this.#since));
       // Check at the end of the event-loop turn, so that I/O that completed while the process was paused is
       // handled first and not reported as a stall.
       this.#clock.endOfTurn(() => this.#check());
@@ -155,8 +163,7 @@ class Watch {
       this.#isStalled = true;
       this.#actions.stalled(this.#component, forMs);
     }
-    if (!this.#timer.isRunning)
-      this.#arm(forMs < this.#limitMs && forMs >= 0 ? this.#limitMs - forMs : this.#limitMs);
+    if (!this.#timer.isRunning) this.#arm(forMs < this.#limitMs ? this.#limitMs - forMs : this.#limitMs);
   }
 
   #clearStall(): void {

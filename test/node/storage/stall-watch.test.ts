@@ -11,8 +11,10 @@ function setUp() {
     resumed: (component) => events.push(`${component} resumed`),
   });
   const pass = (ms: number): void => {
-    clock.advance(ms);
-    clock.endTurn();
+    for (let passed = 0; passed < ms; passed += 1) {
+      clock.advance(1);
+      clock.endTurn();
+    }
   };
   return { clock, events, applied, watch, pass };
 }
@@ -55,6 +57,35 @@ describe('a disk write watched by the stall detector (StallWatch)', () => {
     expect(events).toEqual([]);
   });
 
+  it.each([100, 101, 5000])('is not reported if it completes soon after a pause of %i ms', (pauseMs) => {
+    const { clock, watch, events, pass } = setUp();
+    watch.writeBegun();
+    clock.pause(pauseMs);
+    pass(50);
+    watch.writeEnded();
+    expect(events).toEqual([]);
+  });
+
+  it('is reported if it hangs in a process that runs only now and then', () => {
+    const { clock, watch, events } = setUp();
+    watch.writeBegun();
+    for (let turn = 0; turn < 4; turn += 1) {
+      clock.pause(5000);
+      clock.endTurn();
+    }
+    expect(events).toEqual(['storage for 100']);
+  });
+
+  it('is not reported on a slow disk that works through a long queue', () => {
+    const { watch, events, pass } = setUp();
+    for (let write = 0; write < 20; write += 1) watch.writeBegun();
+    for (let write = 0; write < 20; write += 1) {
+      pass(99);
+      watch.writeEnded();
+    }
+    expect(events).toEqual([]);
+  });
+
   it('is no longer watched after stop()', () => {
     const { clock, watch, events, pass } = setUp();
     watch.writeBegun();
@@ -94,14 +125,23 @@ describe('state machine commands watched by the stall detector (StallWatch)', ()
       pass(900);
       applied.index = i;
     }
-    pass(1000);
+    pass(999);
     expect(events).toEqual([]);
-    pass(1000);
+    pass(251);
     expect(events).toEqual(['state-machine for 1000']);
     applied.index = 6;
-    pass(1000);
+    pass(250);
     expect(events).toEqual(['state-machine for 1000', 'state-machine resumed']);
     watch.applyEnded();
     expect(events).toHaveLength(2);
+  });
+
+  it('are not reported if a command and the SQL writer go on after a pause of the machine', () => {
+    const { clock, watch, events, pass } = setUp();
+    watch.applyBegun();
+    watch.writerProgressed(true);
+    clock.pause(60_000);
+    pass(500);
+    expect(events).toEqual([]);
   });
 });
