@@ -129,8 +129,21 @@ describe('the query pool', () => {
     void pool.run([READ], false, undefined);
     expect(children).toHaveLength(2);
     expect(children[0].kill).not.toHaveBeenCalled();
-    await clock.advance(400);
+    await clock.advance(450);
     expect(children[0].kill).toHaveBeenCalled();
+  });
+
+  it.each([
+    { how: 'runs for 4.9 s', pauseMs: 0, runMs: 4900, isEnded: false },
+    { how: 'runs for 5.1 s', pauseMs: 0, runMs: 5100, isEnded: true },
+    { how: 'runs for 1 s after its machine was paused', pauseMs: 6000, runMs: 1000, isEnded: false },
+  ])('ends a query that $how: $isEnded', ({ pauseMs, runMs, isEnded }) => {
+    const { clock, children, pool } = poolOf();
+    void pool.run([READ], false, undefined);
+    children[0].onMessage(['start']);
+    clock.pause(pauseMs);
+    clock.advance(runMs);
+    expect(children[0].kill).toHaveBeenCalledTimes(Number(isEnded));
   });
 
   it('repeats a job if a direct read may have ended its process, but only then', async () => {

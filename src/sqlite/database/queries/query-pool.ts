@@ -183,8 +183,10 @@ export class QueryPool {
     process.reviews += 1;
     // One of the group's queries is slow. The client sends each again alone, so that the others need not wait for it.
     if (isGroup(job) && isStuck(process)) job.settle(UNANSWERED);
+    // The time is counted in reviews, so that a pause of the machine is not held against the query.
+    const ranMs = (process.reviews - 1) * REVIEW_MS;
     if (isAborted(job)) this.#end(process, STOPPED);
-    else if (isStuck(process) && elapsedMs >= (isGroup(job) ? GROUP_MS_MAX : limits.timeMs))
+    else if (ranMs >= (isGroup(job) ? GROUP_MS_MAX : limits.timeMs))
       this.#end(process, refusalAfter({ cause: '', exceeded: 'timeMs' }, 'query', limits));
   }
 
