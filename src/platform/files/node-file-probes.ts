@@ -8,6 +8,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
+import { codeOf } from '../thrown-value.ts';
 import { pinnedPath } from './pinned-directories.ts';
 
 /**
@@ -23,12 +24,15 @@ export function truncateFile(path: string, bytes: number): void {
   truncateSync(pinnedPath(path), bytes);
 }
 
-/** Returns a number that changes when a local file is replaced by another, or null if the file cannot be found. */
-export function fileIdOf(path: string): bigint | null {
+/**
+ * Returns a number that changes when a local file is replaced by another. The result is null if there is no such file, and
+ * undefined if an error leaves that open.
+ */
+export function fileIdOf(path: string): bigint | null | undefined {
   try {
     return statSync(pinnedPath(path), { bigint: true }).ino;
-  } catch {
-    return null;
+  } catch (error) {
+    return codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR' ? null : undefined;
   }
 }
 

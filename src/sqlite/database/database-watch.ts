@@ -14,7 +14,7 @@ export class DatabaseWatch {
   readonly #timer: Timer;
   readonly #intervalMs: number | undefined;
   readonly #onLost: (why: string) => void;
-  #ids: readonly (bigint | null)[] | null = null;
+  #ids: ReturnType<typeof fileIdOf>[] | null = null;
   #stops = 0;
 
   /** @param intervalMs - See `Disk.checkIntervalMs`. */
@@ -52,8 +52,14 @@ export class DatabaseWatch {
   /** Describes the loss, or returns null if the files are those that the writer has open. */
   findLoss(): string | null {
     const ids = this.#ids;
-    const path = ids && this.#paths.find((one, at) => fileIdOf(one) !== ids[at]);
-    return path ? `${path} was deleted or replaced` : null;
+    if (ids === null) return null;
+    for (const [at, path] of this.#paths.entries()) {
+      const id = fileIdOf(path);
+      // An I/O error proves no loss, whether it happens now or happened at the start.
+      if (ids[at] === undefined) ids[at] = id;
+      if (id !== undefined && id !== ids[at]) return `${path} was deleted or replaced`;
+    }
+    return null;
   }
 
   #schedule(intervalMs: number, findings: number): void {
