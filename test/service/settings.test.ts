@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { snapshotPolicy } from 'kontiki';
 import { readMigrations } from 'kontiki/sqlite';
 import { expect, it } from 'vitest';
@@ -90,24 +90,37 @@ it.each([
   expect(() => memberSettings(options as never, {})).toThrow(problem);
 });
 
+function createStorage(directory: string): void {
+  mkdirSync(join(directory, 'shard-0'), { recursive: true });
+  writeFileSync(join(directory, 'identity'), '');
+}
+
 it('a storage directory is not mistaken for an empty one', () => {
   const directory = temporaryFolder();
-  writeFileSync(join(directory, 'identity'), '');
+  createStorage(directory);
+  expect(() => memberSettings({ directory }, {})).toThrow('is a storage directory');
+  createStorage(join(directory, 'raft'));
   expect(() => memberSettings({ directory }, {})).toThrow('is a storage directory');
 });
+
+it.each(['identity', 'identity/key.pem', 'local/identity'])(
+  "the application's own file %s is not mistaken for a storage",
+  (name) => {
+    const directory = temporaryFolder();
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), 'a private key');
+    expect(memberSettings({ directory }, {}).directory).toBe(directory);
+  },
+);
 
 it.each(['n1/raft', 'n1', 'raft/raft'])(
   'restored data that was moved to %s does not start an empty cluster',
   (place) => {
     const directory = temporaryFolder();
     const options = { directory, id: 'n1', endpoints: ['n1=127.0.0.1:7001'] };
-    const createStorage = (name: string): void => {
-      mkdirSync(join(directory, name), { recursive: true });
-      writeFileSync(join(directory, name, 'identity'), '');
-    };
-    createStorage(place);
+    createStorage(join(directory, place));
     expect(() => memberSettings(options, {})).toThrow('move its contents into');
-    createStorage('raft');
+    createStorage(join(directory, 'raft'));
     expect(memberSettings(options, {}).directory).toBe(directory);
   },
 );

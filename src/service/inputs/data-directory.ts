@@ -48,10 +48,12 @@ export function hasData(path: string): boolean {
  * would form an empty cluster, and grant fencing tokens from 1 again.
  */
 export function misplacedData(path: string, id: string): string | null {
-  const isStorage = (folder: string): boolean => existsSync(join(folder, 'identity'));
+  // The directory may be shared with the application, which can have an `identity` of its own.
+  const isStorage = (folder: string): boolean =>
+    ['identity', 'shard-0'].every((name) => existsSync(join(folder, name)));
   const [storage, nested] = [join(path, 'raft'), join(path, id)];
   if (isStorage(path)) return `${path} is a storage directory; move its contents into ${storage}`;
-  if (isStorage(storage)) return null;
+  if (existsSync(join(storage, 'identity'))) return null;
   if (isStorage(join(nested, 'raft')))
     return `${path} has no data of its own, but ${nested} has; name that directory, or move its contents into ${path}`;
   const stray = [nested, join(storage, 'raft')].find(isStorage);
