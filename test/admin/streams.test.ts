@@ -71,6 +71,18 @@ describe('a backup', () => {
       expect(storage.pins).toBe(0);
     }));
 
+  it('is not ended for a reader that is slow, but keeps reading', () =>
+    AdminWorld.play(async (world) => {
+      const { admin, leader } = await startAlone(world);
+      const stream = admin.backup();
+      const chunks = [];
+      for (let read = 0; read < 2; read += 1) {
+        chunks.push((await stream.next()).value);
+        await world.cluster.sleep(100_000);
+      }
+      expect(Buffer.concat([...chunks, await bytesOf(stream)])).toEqual(await bytesOf(leader.backup()));
+    }));
+
   type Context = { world: AdminWorld; stream: AsyncGenerator<Uint8Array>; abort: AbortController } & Awaited<
     ReturnType<typeof startAlone>
   >;

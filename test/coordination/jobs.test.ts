@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import type { JobHandler, JobOptions } from '../../src/coordination/index.ts';
 import { scheduleOf } from '../../src/coordination/jobs/schedule.ts';
@@ -53,6 +54,22 @@ describe('a job', () => {
     }
     expect(fleet.runs.length).toBe(10);
     expect(fleet.reported).toEqual([['abandoned', 20_000, 20_000, 1]]);
+  });
+
+  it('finishes an occurrence that a rolling restart has interrupted nine times', async () => {
+    const fleet = await Fleet.ready();
+    fleet.schedule = 20_000;
+    fleet.handler = ({ attempt, signal }) => attempt < 10 && once(signal, 'abort');
+    let instance = fleet.start('a');
+    await fleet.until(20_500);
+    for (let count = 0; count < 9; count += 1) {
+      const next = fleet.start(`a${count}`);
+      await fleet.close(instance);
+      await fleet.cluster.sleep(500);
+      instance = next;
+    }
+    const [status] = await fleet.cluster.settle(instance.coordinator.jobs.status());
+    expect([status?.last, fleet.reported]).toMatchObject([{ result: 'succeeded', attempt: 10 }, []]);
   });
 
   it('retries a handler that throws, then gives up and loses no occurrence', async () => {

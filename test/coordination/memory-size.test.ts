@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { memoryHooks } from '../../src/common/memory-hooks.ts';
+import { memoryOf } from '../../src/coordination/machine/memory.ts';
 import { hooks } from '../../src/index.ts';
 import { Machine } from './machine.ts';
 
@@ -20,4 +21,20 @@ it.each([
   expect(store.query('status')).toMatchObject({ storeBytes: Buffer.byteLength(key + value) });
   store.run(['delete', '', null, false]);
   expect(sizeOf(store)).toBe(0);
+});
+
+it.each([
+  { heap: 'has room', storeMiB: 350, usedMiB: 400, isShort: false },
+  { heap: 'is mostly garbage that awaits its collection', storeMiB: 100, usedMiB: 930, isShort: false },
+  { heap: 'could not hold a second copy', storeMiB: 450, usedMiB: 500, isShort: true },
+  { heap: 'was filled by other code', storeMiB: 100, usedMiB: 1000, isShort: true },
+])('a store whose heap $heap is short of memory: $isShort', ({ storeMiB, usedMiB, isShort }) => {
+  const keys = { size: 1, bytes: storeMiB * 2 ** 20, memoryBytes: storeMiB * 2 ** 20 };
+  const state = { keys, leases: { size: 0 }, locks: { size: 0 } };
+  const memory = memoryOf(
+    () => state,
+    0,
+    () => ({ limit: 2 ** 30, used: usedMiB * 2 ** 20 }),
+  );
+  expect(memory.size() >= memory.capacity()).toBe(isShort);
 });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ClockWatch } from '../../src/platform/clock-watch.ts';
 import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { nodeRandom } from '../../src/platform/system/node-random.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { Nodes } from './nodes.ts';
 
 describe('the detector of machine suspensions, which compares the wall clock with the monotonic clock (ClockWatch)', () => {
@@ -61,3 +62,28 @@ describe('a leader whose machine was suspended', () => {
     },
   );
 });
+
+it.each([
+  { of: 'the leader', byMs: 3_600_000 },
+  { of: 'the leader', byMs: -3_600_000 },
+  { of: 'every member', byMs: 3_600_000 },
+])('a step of $byMs ms in the date of $of costs no election, call or session', ({ of, byMs }) =>
+  VirtualCluster.play(async (cluster) => {
+    const stepsMs = { n1: 0, n2: 0, n3: 0 };
+    const { leader } = await cluster.bootstrap(Object.keys(stepsMs), (id) => ({
+      sessionTimeoutMs: 60_000,
+      platform: {
+        clock: { ...cluster.clock, wall: () => cluster.clock.wall() + stepsMs[id] },
+        random: cluster.clientPlatform.random,
+      },
+    }));
+    const [session, { term }] = [await leader.session(), leader.status()];
+    await session.propose(1);
+    for (const id of of === 'the leader' ? [leader.id] : cluster.ids) stepsMs[id] = byMs;
+    expect(await leader.read('total', { timeoutMs: 100 })).toBe(1);
+    await cluster.sleep(300);
+    expect(cluster.nodes.map((node) => node.status().notReady)).toEqual([null, null, null]);
+    await cluster.sleep(20_000);
+    expect([await session.propose(1), leader.status().term]).toEqual([2, term]);
+  }),
+);

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { StorageFailed } from '../../src/storage/errors.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import type { Transport } from '../../src/transport/index.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { gate, nextTurn, until } from '../support/waiting.ts';
 import { Nodes, next } from './nodes.ts';
 import { wrapInstance } from './wrap-instance.ts';
@@ -85,3 +86,17 @@ describe('a node that is closed while its storage is being reopened', () => {
     }
   });
 });
+
+it.each([
+  [9000, []],
+  [11_000, ['transport']],
+])('a node whose transport takes %i ms to close leaves %j behind', (ms, leftBehind) =>
+  VirtualCluster.play(async (cluster) => {
+    const [closing, finishClosing] = gate();
+    const transport = slowToClose(cluster.network.transport('a'), closing);
+    const node = await cluster.open('a', { bootstrap, transport });
+    const stopped = next(node, 'stopped');
+    await Promise.all([node.close(), cluster.sleep(ms).then(finishClosing)]);
+    expect(await stopped).toEqual({ error: null, leftBehind });
+  }),
+);

@@ -29,6 +29,14 @@ it('a lasting bad state is logged at growing intervals, and so is its end, but a
     'n1 is ready again (after 200 s)',
   ]);
   const peers = [{ labels: { peer: 'n2', incarnation: '1' }, value: 0 }];
+  // A rolling deploy restarts a peer, and holds a migration back for some minutes.
+  metrics = { ...healthy, raft_state_machine_version_max: 9, raft_peer_match_lag: peers };
+  await cluster.sleep(18_000);
+  metrics = { ...healthy, raft_state_machine_version_max: 9 };
+  await cluster.sleep(270_000);
+  metrics = healthy;
+  await cluster.sleep(7000);
+  expect(lines).toEqual([]);
   metrics = { ...healthy, raft_state_machine_version_max: 9, raft_peer_match_lag: peers };
   await cluster.sleep(310_000);
   expect(lines.map(({ text }) => text.slice(0, 11))).toEqual([

@@ -104,6 +104,11 @@ it('liveness fails while the worker is blocked, and a replica that stops fails t
     .toMatchObject({ reason: 'the worker does not answer' });
   await blocking;
   await expect.poll(() => service.liveness(), PATIENTLY).toMatchObject({ ok: true });
+  // The application's own thread may be blocked for longer than the probe's timeout.
+  await new Promise((resolve) => setImmediate(resolve));
+  const probe = service.liveness();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
+  expect(await probe).toMatchObject({ ok: true });
 
   const failed = once(service, 'error');
   await expect(counter.propose('throw')).rejects.toMatchObject({ outcomeKnown: false });

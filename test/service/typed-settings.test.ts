@@ -150,3 +150,21 @@ it('the variables of Kubernetes and of the application cause no warning', () => 
     [],
   );
 });
+
+it.each([
+  'db_1.internal.',
+  '10-0-0-1.shop.pod.cluster.local',
+  '1password',
+  'bücher.example',
+  '[fe80::1%eth0]',
+])('the unusual host %s is accepted', (host) => {
+  expect(read({ ...CLUSTER, KONTIKI_ENDPOINTS: `a=one:1,b=${host}:1` }).warnings).toEqual([]);
+});
+
+it.each(['shop#2', 'My Shop (old)', 'data~', 'a=b', '100%', 'price$'])(
+  'the unusual directory %s is accepted',
+  (name) => {
+    const directory = join(HOME, name);
+    expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: directory })).toMatchObject({ directory, warnings: [] });
+  },
+);

@@ -1,4 +1,4 @@
-import { cpSync, renameSync } from 'node:fs';
+import { chmodSync, cpSync, linkSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { fileStorage } from '../../src/storage/index.ts';
@@ -18,3 +18,34 @@ it.skipIf(process.platform === 'win32').each(['data', 'data/mark', 'data/hard-st
     expect((await localFilesOf(storage).findLoss())?.what).toMatch('was replaced by a copy');
   },
 );
+
+it.skipIf(process.platform === 'win32').each([
+  ['links its files, as a backup does', (data) => linkSync(join(data, 'mark'), `${data}-mark`)],
+  ['changes its permissions', (data) => chmodSync(join(data, 'hard-state-2'), 0o640)],
+  ['adds a folder', (data) => mkdirSync(join(data, 'lost+found'))],
+  [
+    'moves it, and leaves a link in its place',
+    (data) => {
+      renameSync(data, `${data}-moved`);
+      symlinkSync(`${data}-moved`, data);
+    },
+  ],
+  [
+    'makes it fail every access, as an outage of a network volume does',
+    (data) => {
+      renameSync(data, `${data}-away`);
+      symlinkSync(data, data);
+      onTestFinished(() => {
+        rmSync(data);
+        renameSync(`${data}-away`, data);
+      });
+    },
+  ],
+])('an open storage is not lost if another program %s', async (_, change) => {
+  const directory = join(temporaryFolder(), 'data');
+  const storage = await fileStorage({ directory }).open({ id: 'a', onSpace() {} });
+  onTestFinished(() => storage.close());
+  expect(await localFilesOf(storage).findLoss()).toBeNull();
+  change(directory);
+  expect(await localFilesOf(storage).findLoss()).toBeNull();
+});

@@ -41,6 +41,18 @@ describe('a leader that applies more slowly than its followers', () => {
     }),
   );
 
+  it('stays, and fails no call, if a few slow commands precede many quick ones', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n1 = 150;
+      const offered = cluster.offer(cluster.leader, 500, 2);
+      await cluster.sleep(600);
+      cluster.applyMs.n1 = 0;
+      expect(countOf(await (await offered).outcomes, 'ok')).toBe(1000);
+      await cluster.sleep(10_000);
+      expect(cluster.transfers).toEqual([]);
+    }));
+
   it('stays, and holds nothing, during one long command', () =>
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', equals);

@@ -71,8 +71,32 @@ it.each([
   `${step('b')}-- Rollback:\n-- DELETE FROM runs`,
   'CREATE TABLE votes (up,\n/* down */\n"a\u00a0b") -- it’s\u00a0fine',
   step('\n-- Rollback\n\u00a0'),
+  `${step('a')}\ufeff${step('b')}`,
+  "CREATE TABLE größe (名前 DEFAULT '“new”', [it’s])",
 ])('%j causes no doubt', (text) => {
   expect(outlookOf({ '2.sql': text }).obstacle).toBe(null);
+});
+
+it.each([
+  ['3_b_backup.sql', step('b')],
+  ['2_b_2.sql', step('b')],
+  ['2_backup.sql', step('b')],
+  ['3_again.sql', step('a')],
+])('%s with %j is no copy of 2_b.sql', (name, text) => {
+  const before = { '2_b.sql': step('a') };
+  expect(outlookOf({ ...before, [name]: text }, before)).toMatchObject({ obstacle: null, pending: 1 });
+});
+
+it.each([
+  ['V2__mail.sql', `SELECT 'Dear \${name}'`, true],
+  ['2_mail.sql', `-- +goose Up\n-- +goose ENVSUB ON\nSELECT '\${NAME}'`, true],
+  ['2_mail.sql', `-- +goose Up\nSELECT 'Dear \${name}'`, false],
+  ['2_mail.sql', `SELECT 'Dear \${name}'`, false],
+  ['V2__price.sql', `SELECT '{"price": "$5"}' ->> '$.price'`, false],
+])('%s with %j has a placeholder: %s', (name, text, isRefused) => {
+  expect(outlookOf({ [name]: text }).obstacle).toEqual(
+    isRefused ? expect.stringContaining('has placeholders') : null,
+  );
 });
 
 it('a confirmation with a blank line below it is no edit', () => {

@@ -138,6 +138,16 @@ describe('with a journal', () => {
       expect(cluster.status.pending).toEqual([]);
     }),
   );
+
+  it("'utc' and 'localtime' are accepted as data and in comments", () =>
+    alone(async (cluster) => {
+      const sql = `CREATE TABLE v (
+        zone DEFAULT (lower('UTC')) CHECK (zone IN ('utc', 'localtime')),
+        at DEFAULT (datetime('now')) -- not datetime('now', 'localtime')
+      )`;
+      await cluster.deploy([FIRST, sql]);
+      expect([cluster.messages, cluster.status.pending]).toEqual([[], []]);
+    }));
 });
 
 describe('a database of 0.3.0', () => {

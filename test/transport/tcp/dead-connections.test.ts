@@ -143,6 +143,18 @@ describe('between replicas', () => {
     expect([b.received, a.events, b.events]).toEqual([50, [], []]);
   });
 
+  it('a replica that is paused while it awaits an answer keeps its connections', async () => {
+    const { a, b, pass, repeat, send } = await connected({ latencyMs: 100 });
+    const both = () => [URGENT, append(10)].map((message) => send(message)());
+    await repeat(both, 1000);
+    const resume = a.process.holdPaused();
+    await pass(8000);
+    resume();
+    await repeat(both, 1000);
+    await pass(5000);
+    expect([b.received, a.events, b.events]).toEqual([40, [], []]);
+  });
+
   it('a large entry crosses a slow link on its first connection, beside heartbeats', async () => {
     const { a, b, repeat, send } = await connected({ bytesPerSecond: 8 * KiB });
     send(append(256 * KiB))();
