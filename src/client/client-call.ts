@@ -14,7 +14,7 @@ import type { PriorityOptions } from '../common/requests/priority.ts';
 import { Request, type RequestLimits, type RequestOwner } from '../common/requests/request.ts';
 import type { ClusterPin, PinOptions } from './cluster-identity.ts';
 import type { DispatchedCall, Dispatcher, FailureOptions } from './dispatcher.ts';
-import type { Outcome } from './replica-link.ts';
+import type { Outcome, ReplicaLink } from './replica-link.ts';
 
 /** Any outcome that a replica can report for a request, except a failure. */
 export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
@@ -36,6 +36,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   readonly begunAt: number;
   readonly pin: ClusterPin | undefined;
   readonly isHighPriority: boolean;
+  link: ReplicaLink | null = null;
   timesBehind = 0;
   /**
    * True if some attempt of this call failed in a way that leaves open whether the cluster executed it, for
@@ -47,6 +48,8 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   readonly #onEnded: () => void;
   #failures = 0;
   #lastFailure: KontikiError | null = null;
+  /** The replicas that have refused this call for a condition that the others may not have. */
+  #refusedBy: Set<ReplicaLink> | null = null;
 
   constructor(dispatcher: Dispatcher, limits: CallLimits, onEnded: () => void) {
     this.#dispatcher = dispatcher;
@@ -145,8 +148,22 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
     this.#lastFailure = error;
     this.#failures += 1;
     if (isBehind(error)) this.timesBehind += 1;
-    if (this.#dispatcher.isClosing || !this.mayRetry(error)) this.end(error);
+    const hasOtherRoute = concernsReplica(error) && this.#passOverReplica();
+    if (this.#dispatcher.isClosing || !(this.mayRetry(error) || hasOtherRoute)) this.end(error);
     else this.#dispatcher.retry(this, this.#failures);
+  }
+
+  /**
+   * Leaves the follower that has refused the latest attempt, and returns whether the route now leads to a replica that has
+   * not. Each replica is asked once, so a refusal that all of them share reaches the caller at once.
+   */
+  #passOverReplica(): boolean {
+    const { cluster } = this.#dispatcher;
+    this.#refusedBy ??= new Set();
+    if (this.link === null || this.#refusedBy.has(this.link)) return false;
+    this.#refusedBy.add(this.link);
+    cluster.passOverFollower(this.link);
+    return cluster.routeToLeader !== null && !this.#refusedBy.has(cluster.routeToLeader);
   }
 }
 
@@ -163,6 +180,10 @@ function isRetryable(error: KontikiError, outcomeUnknown: boolean): boolean {
     error instanceof OutcomeUnknown ||
     isBehind(error)
   );
+}
+
+function concernsReplica(error: KontikiError): boolean {
+  return 'reason' in error && (error.reason === 'disk-nearly-full' || error.reason === 'isolated');
 }
 
 function isBehind(error: KontikiError): boolean {

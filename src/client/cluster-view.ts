@@ -121,10 +121,9 @@ export class ClusterView {
     );
   }
 
-  /** If the route to the leader is a follower, makes that follower the last choice. */
-  passOverFollower(): void {
-    const link = this.#routeToLeader;
-    if (link === null || link === this.leaderLink) return;
+  /** If this link is the route to the leader and leads to a follower, makes it the last choice. */
+  passOverFollower(link: ReplicaLink | null): void {
+    if (link === null || link !== this.#routeToLeader || link === this.leaderLink) return;
     this.#links.delete(link.id);
     this.#links.set(link.id, link);
     this.#routeToLeader = this.#findRouteToLeader();

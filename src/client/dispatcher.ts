@@ -27,6 +27,8 @@ export interface DispatchedCall extends ResponseHandler {
   readonly timeoutMs: number;
   readonly begunAt: number;
   readonly pin?: ClusterPin | undefined;
+  /** The connection of the latest attempt. The dispatcher sets it. */
+  link: ReplicaLink | null;
   /** The number of attempts that a replica refused because it was behind what the client has seen. */
   readonly timesBehind: number;
   /** Whether the next attempt may go to a follower that is faster than the leader. */
@@ -116,6 +118,7 @@ export class Dispatcher {
     }
     this.cluster.isUsed = true;
     call.request.inLog = true;
+    call.link = link;
     const tooLarge = link.send(
       call.adaptTo?.(link, request) ?? request,
       Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER),
@@ -168,15 +171,14 @@ export class Dispatcher {
   }
 
   /**
-   * A follower can answer pings and still be unable to serve, for example because its disk is full or its state machine
-   * hangs. A client that depends on it to reach the leader then tries another. Calls from before the last switch prove
-   * nothing about the current follower.
+   * A follower can answer pings and still be unable to serve, for example because its state machine hangs. A client that
+   * depends on it to reach the leader then tries another. Calls from before the last switch prove nothing about the
+   * current follower.
    */
   onCallFailed({ begunAt }: DispatchedCall, error: unknown): void {
     if (!isInstance(error, KontikiError) || !('reason' in error) || begunAt < this.#routedAt) return;
-    const isUnanswered = error.reason === 'timed-out' && this.clock.now() - begunAt >= UNANSWERED_MS_MIN;
-    if (isUnanswered || error.reason === 'disk-nearly-full' || error.reason === 'isolated')
-      this.cluster.passOverFollower();
+    if (error.reason === 'timed-out' && this.clock.now() - begunAt >= UNANSWERED_MS_MIN)
+      this.cluster.passOverFollower(this.cluster.routeToLeader);
   }
 
   /**

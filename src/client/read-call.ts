@@ -18,8 +18,7 @@ export interface ReadCallContext<Answer> {
 export class ReadCall<Answer> extends ClientCall<Answer> {
   readonly #context: ReadCallContext<Answer>;
   readonly #clientRequest: ClientRequest;
-  /** The connection and the request id of the latest attempt. */
-  #link: ReplicaLink | null = null;
+  /** The request id of the latest attempt. */
   #id = 0;
   /** Whether the caller or a replica has said that the query may be long. */
   isDeclaredLong = false;
@@ -49,17 +48,16 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
     return this.isLong ? request : { ...request, kind: 'short-read' };
   }
 
-  onSent(link: ReplicaLink, id: number): void {
-    this.#link = link;
+  onSent(_link: ReplicaLink, id: number): void {
     this.#id = id;
   }
 
   /** Reports an abort to the replica, which notices a timeout by itself. */
   override giveUp(isSent: boolean, why: string, options: FailureOptions): KontikiError {
-    if (options.reason === 'aborted') this.#link?.cancel(this.#id);
+    if (options.reason === 'aborted') this.link?.cancel(this.#id);
     const note =
       isSent && this.isLong
-        ? `; the query may be long, so it is not resent while ${this.#link?.id} may still be running it`
+        ? `; the query may be long, so it is not resent while ${this.link?.id} may still be running it`
         : '';
     return super.giveUp(isSent, `${why}${note}`, options);
   }
@@ -77,12 +75,9 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
 
   /** Every retry goes to the leader, which may serve a read that a nearby follower has no room for. */
   protected override mayRetry(error: KontikiError): boolean {
-    const wasNearby = this.mayReadNearby && this.#link !== this.#context.dispatcher.cluster.routeToLeader;
+    const wasNearby = this.mayReadNearby && this.link !== this.#context.dispatcher.cluster.routeToLeader;
     this.mayReadNearby = false;
-    const concernsReplica =
-      error instanceof Overloaded ||
-      (error instanceof ReadFailed && (error.reason === 'disk-nearly-full' || error.reason === 'isolated'));
-    return (wasNearby && concernsReplica) || super.mayRetry(error);
+    return (wasNearby && error instanceof Overloaded) || super.mayRetry(error);
   }
 
   protected onDelivered(outcome: DeliveredOutcome): void {

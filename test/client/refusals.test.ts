@@ -119,6 +119,42 @@ it.each([
   }),
 );
 
+it.each([
+  ['the first follower', 1, 'served'],
+  ['both followers', 2, 'disk-nearly-full'],
+])('a client that cannot reach the leader asks each follower once, if %s had no space', (_, full, outcome) =>
+  VirtualCluster.play(async (cluster) => {
+    const { leader } = await cluster.bootstrap(ids, { serveClients: true });
+    const { clock, dial: reach } = cluster.clientPlatform;
+    const refusers = ids.filter((id) => id !== leader.id).slice(0, full);
+    const refusals: string[] = [];
+    const dial: Dial = (to, hello, owner) => {
+      if (to.id === leader.id) return { send() {}, close() {}, queuedBytes: 0 };
+      const channel = reach(to, hello, owner);
+      if (refusers.includes(to.id))
+        channel.send = (message) => {
+          const { id } = decodeClientRequest(message).head;
+          const answer = encodeClientAnswer({ id, ...failed(new Overloaded('disk-nearly-full', 'full')) });
+          refusals.push(to.id);
+          clock.setTimer(1, () => owner.receive(answer));
+        };
+      return channel;
+    };
+    for (const kind of ['read', 'propose'] as const) {
+      const { client } = new VirtualClient(cluster, ids, { platform: { dial } });
+      await cluster.sleep(100);
+      const call = kind === 'read' ? client.read(null) : client.propose(1);
+      expect(
+        await call.then(
+          () => 'served',
+          ({ reason }) => reason,
+        ),
+      ).toBe(outcome);
+      expect(refusals.splice(0)).toEqual(refusers);
+    }
+  }),
+);
+
 it("a host's client waits for a group to open, but not for one that refuses clients or was recreated", async () => {
   const transport = tcpTransport({ listen: '127.0.0.1:0', reconnect: { fromMs: 1, toMs: 5 } });
   const host = await RaftHost.open({ id: 'a', storage: memoryStorage(), transport });
