@@ -22,7 +22,7 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
   readonly name = 'durable-before-send';
   readonly property =
     'Votes and acknowledgements are durable before they are sent to another replica (paper, figure 2).';
-  readonly watches = ['opened', 'sent', 'step'] as const;
+  readonly watches = ['opened', 'sent', 'step', 'stopped'] as const;
   hasExamined = false;
   readonly #leading = new Map<NodeId, Term>();
 
@@ -37,6 +37,8 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
     if (world.kind !== 'replica') return null;
     const { observation } = world;
     switch (observation.kind) {
+      // A leader sends entries before it issues their write (dissertation 10.2.1), and can stop in between.
+      case 'stopped':
       case 'opened':
         this.#leading.delete(replica);
         return null;

@@ -14,12 +14,8 @@ const OTHER_WORKLOADS = ['coordination', 'placement', 'overload', 'service'];
 
 /** Lets the faults of a minority stay in a share of the key-value scenarios. */
 export function withLastingFaults(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  const { cluster, workload, timeline } = document;
-  // An isolated member refuses reads, although the simulator counts it as healthy.
-  const isolates =
-    Object(cluster.hooks).isolate &&
-    timeline.some(({ fault }) => /corrupt|misapply/.test(Object(fault.consistency).do));
-  if (cluster.replicas < 3 || OTHER_WORKLOADS.some((key) => key in workload) || isolates) return document;
+  const { cluster, workload } = document;
+  if (cluster.replicas < 3 || OTHER_WORKLOADS.some((key) => key in workload)) return document;
   return random.chance(LASTING_PER_MILLE)
     ? restrictToFaultModel(withOneThatStays(random, document))
     : document;

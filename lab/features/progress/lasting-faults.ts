@@ -68,7 +68,7 @@ export class LastingFaults {
       { settlesWithinMs, electionTimeoutMs: this.#electionTimeoutMs },
       this.#nowMs,
     );
-    const calls = this.#hooks.flatMap((hooks) => hooks.callsOn(members, this.#fastestOf(members)));
+    const calls = this.#hooks.flatMap((hooks) => hooks.callsOn?.(members, this.#fastestOf(members)) ?? []);
     do {
       for (const { name, make } of calls) {
         const beganAtMs = this.#nowMs;

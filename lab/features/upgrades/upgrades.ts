@@ -52,6 +52,10 @@ export class Upgrades implements Extension {
         this.#stamps ?? [],
       ].flat(),
       newStateMachine: (machine) => this.#newStateMachine(machine),
+      // An isolated replica serves no call (docs/reference/consistency.md#isolation). `TrueVerdicts` objects if it has no cause.
+      majority: {
+        isHealthy: (machine) => !this.#run.cluster.machine(machine).node?.status().consistency.isolated,
+      },
       // The new cluster uses the indexes again that the former one had after its backup or its survivors.
       onClusterReplaced: (machines) => {
         this.#stamps &&= new Stamps();

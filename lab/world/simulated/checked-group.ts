@@ -68,7 +68,7 @@ export interface MajorityHooks {
    *
    * @param prompt - Those of the members that cannot have fallen behind the others.
    */
-  callsOn(members: readonly NodeId[], prompt: readonly NodeId[]): OwedCall[];
+  callsOn?(members: readonly NodeId[], prompt: readonly NodeId[]): OwedCall[];
 }
 
 export interface OwedCall {

@@ -29,6 +29,17 @@ duration: 2s`);
   expect(leaders.map(({ replica }) => replica)).toEqual(['n1', 'n3']);
 });
 
+it('a member that has isolated itself owes no calls', async () => {
+  const { violation, checkers } = await run(`
+cluster: {${FAST}, hooks: {digest: true}}
+workload: {clients: 1, operations-per-second: 5}
+duration: 1s
+timeline: [{at: 100ms, consistency: {on: n2, do: corrupt}}, {at: 200ms, consistency: {on: leader, do: check}}]
+expect: {majority-serves-within: 1s}`);
+  expect(violation).toBeNull();
+  expect(checkers.find(({ name }) => name === 'serves-while-it-can')?.passed).toBe(true);
+});
+
 it('a burst starts 10 to 30 calls at once', async () => {
   const { calls, violation } = await run(`
 workload: {clients: 1, operations-per-second: 5, outside: all, bursts: {every: 500ms}}

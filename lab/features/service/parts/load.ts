@@ -3,7 +3,7 @@ import { statementsIn } from '../../../../src/sqlite/database/commands.ts';
 import { effective, type FaultHandle, skipped, type Targets } from '../../../faults/active-fault.ts';
 import type { ScenarioDocument, Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
-import type { FeatureFault } from '../../../scenario/fault-traits.ts';
+import { type FeatureFault, hasFault } from '../../../scenario/fault-traits.ts';
 import type { ServiceLoad } from '../../../scenario/feature-specs.ts';
 import type { Fault } from '../../../scenario/scenario.ts';
 import { duration, integer, section, selector } from '../../../scenario/settings.ts';
@@ -17,6 +17,11 @@ import { followWriters, workDoneBy } from './writer-calls.ts';
 /** The other users of the table `tally` stay below this number. */
 const FIRST_NUMBER = 1_000_000_000;
 const ENDLESS_MS = 3_600_000;
+/**
+ * After a partition, TCP can resume one direction of a connection seconds before the other. A client waits this long on a
+ * connection that has just recovered (docs/reference/clients.md#connections).
+ */
+const RECOVERED_CONNECTION_MS = 4000;
 const insertTaking = (ms: number): string => `INSERT INTO tally /* takes ${ms} ms */ SELECT ?, 0`;
 const COST = /\/\* takes ([\d.]+) ms \*\//;
 
@@ -112,7 +117,7 @@ function generateBacklog(random: SimulatedRandom, document: ScenarioDocument): S
       keys: 1,
       service: { alone: true, jobs: false, clients: pick(random, [0, 1]), load: steady },
     },
-    duration: 10,
+    duration: 'partition' in fault ? 10 + RECOVERED_CONNECTION_MS / 1000 : 10,
     timeline: [{ at: 1500, for: random.integer(2500, 4000), fault }],
     expect: { 'recovery-within': '30s', 'rate-recovers': true },
   };
@@ -136,7 +141,10 @@ class Load implements ServiceDriver {
 
   constructor(context: ServiceRun, spec: ServiceLoad) {
     const { scenario, faultTimes } = context.run;
-    const checker = new RateRecovers(faultTimes, spec.timeoutMs, () =>
+    const lingers = Boolean(context.spec.clients) && hasFault(scenario, 'partition');
+    const effectTimes = (): readonly number[] =>
+      faultTimes().flatMap((atMs) => (lingers ? [atMs, atMs + RECOVERED_CONNECTION_MS] : atMs));
+    const checker = new RateRecovers(effectTimes, spec.timeoutMs, () =>
       this.#writes.map(({ atMs, outcome }) => ({ atMs, hasSucceeded: outcome === 'ok' })),
     );
     this.#context = context;

@@ -104,6 +104,20 @@ describe('the checker that state is durable before a message relies on it (durab
     expect(against([1, 2], [2, 2])).toBe(null);
   });
 
+  test('accepts the match index of an entry that the leader sent, and did not write because it stopped', () => {
+    const violation = check((stream) =>
+      stream
+        .opened('n1')
+        .opened('n2')
+        .wroteDurably('n1', { term: 3, vote: 'n1' })
+        .step('n1', { role: 'leader', term: 3 })
+        .stopped('n1')
+        .wroteDurably('n2', { term: 3, entries: [noop(1, 3)] })
+        .sent('n2', 'n1', accepted(3, 1)),
+    );
+    expect(violation).toBe(null);
+  });
+
   test.each([
     ['a refused vote', vote(9, false)],
     ['a pre-vote', preVote(9)],

@@ -42,6 +42,8 @@ export class ServiceRefusals {
   readonly #ledger: QueueLedger;
   /** The term in which the SQL leader has refused small writes, and when it did so first and last. */
   #full: { readonly term: number; readonly sinceMs: number; lastAtMs: number } | null = null;
+  /** When the leader of any group has last told a successor to campaign. */
+  #handedOverAtMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
 
   constructor(context: ServiceRun, disks: DiskRule, isHealthy: (machine: NodeId) => boolean) {
@@ -80,6 +82,8 @@ export class ServiceRefusals {
 
   observe(member: NodeId, group: ServiceGroup, observation: Observation): void {
     this.#lags.observe(member, group, observation);
+    if (observation.kind === 'sent' && observation.envelope.message.kind === 'TimeoutNow')
+      this.#handedOverAtMs = this.#context.run.cluster.nowMs;
   }
 
   sample(): void {
@@ -169,6 +173,8 @@ export class ServiceRefusals {
     if (this.#isStopped) return;
     run.examined.add(refusalsChecker);
     if (sinceMs >= dueMs || !hasSteadyLeader || this.#lags.behindAtMs(id) >= dueMs) return;
+    // A group has no leader between a hand-over and the election that follows it.
+    if (this.#handedOverAtMs >= dueMs) return;
     if (!this.#roomyMembers(NO_DEMAND, askedAtMs).includes(id)) return;
     run.report(
       refusalsChecker,
