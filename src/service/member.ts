@@ -159,7 +159,9 @@ export class Member {
       serveAdmin: { insecure: isServed && (tls === undefined || insecure) },
       ...{ [MEMBERS_OF_ALL_GROUPS]: members },
       initialGroups: this.#groups.map((name) => ({ name, members })),
-      onGroupOpened: ({ group }) => {
+      onGroupOpened: ({ group, clusterId }) => {
+        // A new cluster can bootstrap this group while the others are still being opened.
+        if (group === 'default' && clusterId === null) this.#added.clear();
         if (group === 'machine' && this.#isMachineInMemory) needsRestart.add(group);
       },
       groups: async (name) => {
@@ -181,7 +183,6 @@ export class Member {
       host.on(name, (event: object) => this.#post({ kind: 'event', group: null, name, event }));
     for (const { group } of stoppedReplicasOf(host.nodes.values()))
       if (!stopped.contain(group, this.#errors.get(group))) throw this.#errors.get(group);
-    if (host.nodes.get('default')?.clusterId === null) this.#added.clear();
     for (const [group, node] of host.nodes) {
       const { voters } = node.status().configuration;
       if (members.length > 1 && voters.length === 1 && voters[0]?.id === id) this.#alone.add(group);

@@ -94,6 +94,22 @@ it('three members write through a close of the leader, which releases its lock, 
   expect(await upgraded[2]?.liveness()).toMatchObject({ status: 200 });
 });
 
+it('the members of a new cluster start only once a group that opens slowly has a leader', async () => {
+  const slowDriver = join(temporaryFolder(), 'driver.cjs');
+  writeFileSync(
+    slowDriver,
+    `if (/writer-process/.test(process.argv[1])) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3000);
+    module.exports = require(${JSON.stringify(driver)});`,
+  );
+  const ids = ['a', 'b', 'c'];
+  const endpoints = await endpointsOf(...ids);
+  const termsAtStart = async (id: string) => {
+    const service = await started({ id, endpoints, sql: { driver: slowDriver } });
+    return (await service.metrics.nodes()).map((node) => node.metrics().raft_term);
+  };
+  expect((await Promise.all(ids.map(termsAtStart))).flat()).not.toContain(0);
+});
+
 it('liveness fails while the worker is blocked, and a replica that stops fails the member', async () => {
   const service = await started({ module: moduleWith(COUNTER), probeTimeoutMs: 200 });
   const counter = service.machine();
