@@ -11,6 +11,7 @@ import { hostsFeature } from './hosts/feature.ts';
 import { jobsFeature } from './jobs/feature.ts';
 import { longQueriesFeature } from './long-queries/feature.ts';
 import { membersFeature } from './members/feature.ts';
+import { priorityFeature } from './members/priority-leads.ts';
 import { overloadFeature } from './overload/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
@@ -51,6 +52,8 @@ export const features: readonly Feature[] = [
   telemetryFeature,
   placementFeature,
   overloadFeature,
+  // It precedes the service, whose last check closes the members.
+  priorityFeature,
   serviceFeature,
   slicesFeature,
   readsFeature,

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
+import { defaultRaftOptions } from '../../src/raft/options.ts';
 import type { ClusterSpec } from './scenario.ts';
 
 /** Returns the cluster's settings with those of `cluster.members` for one machine. */
@@ -10,6 +11,10 @@ export function specOfMember(cluster: ClusterSpec, id: NodeId): ClusterSpec {
     ...(applyLatency && { applyLatency }),
     ...(priority !== undefined && { options: { ...cluster.options, raft } }),
   };
+}
+
+export function priorityOfMember(cluster: ClusterSpec, id: NodeId): number {
+  return specOfMember(cluster, id).options?.raft?.electionPriority ?? defaultRaftOptions.electionPriority;
 }
 
 /** Returns the longest time that any member takes for a command without a fault. */

@@ -2,7 +2,7 @@ import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { EveryCallServed } from '../../checkers/liveness/every-call.ts';
 import { isQuorumEnough, serviceChecker } from '../../checkers/liveness/service-obligations.ts';
-import { specOfMember } from '../../scenario/member-settings.ts';
+import { priorityOfMember, specOfMember } from '../../scenario/member-settings.ts';
 import type { Leadership } from '../../world/group-view.ts';
 import type { CheckedGroup, MajorityHooks } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
@@ -139,7 +139,7 @@ export class LastingFaults {
   }
 
   #priorityOf(id: NodeId): number {
-    return specOfMember(this.#group.scenario.cluster, id).options?.raft?.electionPriority ?? 100;
+    return priorityOfMember(this.#group.scenario.cluster, id);
   }
 
   get #nowMs(): number {

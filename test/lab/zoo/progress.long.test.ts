@@ -38,6 +38,11 @@ it.each([
     service(TIGHT, '', `majority-serves-within: 40s, ${CAUSES}`),
   ],
   [
+    'priority-zero-keeps-leading',
+    /n1 still led with priority 0/,
+    'cluster: {members: [{priority: 0}]}\nworkload: {clients: 1, operations-per-second: 2}\nduration: 1s',
+  ],
+  [
     'transaction-waits-half-its-time',
     /SQLITE_BUSY.*waited for only 1250 ms/,
     service('', '', CAUSES, 'bursts: {every: 1s}'),

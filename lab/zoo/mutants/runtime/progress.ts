@@ -18,6 +18,14 @@ export const progressMutants: readonly Mutant[] = [
     edits: [{ find: 'const isBehind = ', plant: 'const isBehind = false; ' }],
   },
   {
+    name: 'priority-zero-keeps-leading',
+    description:
+      'A priority only delays campaigns, so leadership that reaches a member of priority 0 stays there.',
+    source: 'Kontiki 0.5.0',
+    file: 'src/raft/election/fitness.js',
+    edits: [{ find: ' || one.priority - other.priority', plant: '' }],
+  },
+  {
     name: 'sql-budget-is-halved',
     description: 'A disk of four times the database refuses inserts, because the budget counts space twice.',
     source: 'Kontiki 0.5.0',
