@@ -47,6 +47,7 @@ export class LastingFaults {
   async check(settlesWithinMs: number): Promise<void> {
     const { scenario, clients } = this.#group;
     if (!isQuorumEnough(scenario, clients.history.operations)) return;
+    if (this.#hooks.some((hooks) => hooks.needsAllMembers?.())) return;
     clients.isPaused = true;
     for (const hooks of this.#hooks) hooks.lightenLoad?.();
     for (let periods = 0; periods < PERIODS_MAX && (await this.#findsMajority()); periods += 1)

@@ -5,6 +5,9 @@ import type { ServiceInstance } from '../../world/simulated/service/instance.ts'
 export type ValidCall = (service: Service) => Promise<unknown>;
 type NamedCall = readonly [name: string, call: ValidCall];
 
+/** A request for a lock waits for ever by default. This outlasts the lease of an earlier request that failed. */
+const LOCK_TIMEOUT_MS = 10_000;
+
 /** A few of these rows use up the room of a small disk. */
 const LARGE_INSERT: NamedCall = [
   'a large insert',
@@ -16,7 +19,7 @@ const PUT: NamedCall = ['a put', ({ kv, id }) => kv.put(`valid/${id}`, 1)];
 const OF_COORDINATION: readonly NamedCall[] = [
   ['a delete', ({ kv, id }) => kv.delete(`valid/${id}`)],
   ['a get', ({ kv, id }) => kv.get(`valid/${id}`)],
-  ['a lock', ({ locks, id }) => locks.request(`valid/${id}`, () => {})],
+  ['a lock', ({ locks, id }) => locks.request(`valid/${id}`, { timeoutMs: LOCK_TIMEOUT_MS }, () => {})],
 ];
 
 const OF_SQL: readonly NamedCall[] = [

@@ -61,6 +61,8 @@ export interface MajorityHooks {
   groups?(): readonly Pick<ObservedReplicas, 'leader' | 'leaderships'>[];
   /** Whether the feature's parts on this machine are healthy, as the simulator knows them. */
   isHealthy?(machine: NodeId): boolean;
+  /** Whether the feature still needs every member, so that a majority owes nothing. */
+  needsAllMembers?(): boolean;
   /** Ends the feature's heavy workloads. */
   lightenLoad?(): void;
   /**

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../../../src/raft/identity.ts';
+import type { ServiceGroup } from '../../../../../src/service/options.ts';
 import type { Service } from '../../../../../src/service/service.ts';
 import type { ScenarioDocument, Settings } from '../../../../generators/document.ts';
 import { pick } from '../../../../generators/families.ts';
@@ -87,6 +88,7 @@ function drive(context: ServiceRun): ServiceDriver {
   const disks = new DiskRule(context);
   const isHealthy = (machine: NodeId): boolean => isRunningWell(context, machine);
   const refusals = refusalsHaveCauses ? new ServiceRefusals(context, disks, isHealthy) : undefined;
+  const activated = new Set<ServiceGroup>();
   return {
     options({ sql, ...options }) {
       if (majorityServesWithinMs === undefined || !sql) return { ...options, sql };
@@ -95,7 +97,10 @@ function drive(context: ServiceRun): ServiceDriver {
     },
     onSqlClient: (db, options) => refusals?.onSqlClient(db, options),
     onReady: (running) => void refusals?.onReady(running),
-    observe: (...event) => refusals?.observe(...event),
+    observe(member, group, observation) {
+      if (observation.kind === 'applied' && observation.entry.kind === 'session') activated.add(group);
+      refusals?.observe(member, group, observation);
+    },
     sample() {
       disks.sample();
       refusals?.sample();
@@ -103,6 +108,8 @@ function drive(context: ServiceRun): ServiceDriver {
     check: async () => refusals?.stop(),
     majority: {
       groups,
+      // The first start waits for all members (docs/guide/service.md), whose reports its first activations need.
+      needsAllMembers: () => !activated.has('default') || (hasSql && !activated.has('sql')),
       isHealthy: (machine) =>
         isHealthy(machine) && (!hasSql || disks.hasRoom(machine, CALLS_DEMAND, run.cluster.nowMs)),
       callsOn: (members) => callsOn(context, members),
