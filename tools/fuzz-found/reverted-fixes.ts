@@ -28,6 +28,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'false &&',
   ],
   'idle-leader-wakes-in-the-past': ['src/node/runtime/replica.js', 'core.tick(this.#now(core));', ';'],
+  'job-in-a-full-store': ['lab/features/service/job-workload.js', "error.reason !== 'store-full'", 'true'],
   'late-heartbeat-blocks-bootstrap': [
     'src/node/cluster/cluster-startup.js',
     'settings.releasedBy.set(clusterId, coordinator);',
