@@ -67,31 +67,51 @@ function isUndoHeading(piece: string): boolean {
   return [line, title].some((text) => UNDO_HEADING.test(text.match(/\p{L}+/gu)?.join(' ') ?? ''));
 }
 
-/** Capitals or a semicolon distinguish a statement from a sentence such as "Drop the table". */
-const COMMENTED_STATEMENT = /^(DROP|DELETE|ALTER|UPDATE|CREATE|INSERT) /;
-const ENDED_STATEMENT = /^(drop|delete|alter|update|create|insert) .*;/i;
-const NO_UNDO = new RegExp(
-  [
-    /^(none|nothing|no|n\/?a|impossible|irreversible|unnecessary|unsupported)( *([.,;!)(–—-]|$)| (to|needed|required)\b)/,
-    /^(\w+ ){0,3}(not|no rollback) (possible|needed|required|necessary|supported|available|applicable|reversible)\b/,
-    /^(\w+ ){0,3}can(not|.t) be (undone|rolled back|reverted|reversed)/,
-    /^restore .*\bbackup/,
+const NAME = /(?:"[^"]+"|`[^`]+`|\[[^\]]+\]|[\w.])+/.source;
+/** Matches the beginning of a statement at that of a line. A caption such as "DROP TABLES" lacks its grammar. */
+const STATEMENT = new RegExp(
+  `^(${[
+    `drop (table|index|view|trigger) (if exists )?${NAME}[\\t\\x20]*(;|$)`,
+    `delete from ${NAME}([\\t\\x20]*(;|$)| where\\b)`,
+    `alter table ${NAME} (add|drop|rename)\\b`,
+    `update ${NAME} set\\b`,
+    `create (unique |virtual )?(table|index|view|trigger) (if not exists )?${NAME}(\\s*\\(| (on|as|using|before|after|instead)\\b)`,
+    `insert (or \\w+ )?into ${NAME}(\\s*\\(| (values|select)\\b)`,
   ]
-    .map(({ source }) => source)
-    .join('|'),
+    .join('|')
+    .replaceAll(' ', '\\s+')})`,
+  'gim',
+);
+const THE_STEP = 'this (step|migration|change)';
+/** Each phrase is about the undo as a whole. One such as "backup not required" or "not needed in production" can precede a real undo. */
+const NO_UNDO = new RegExp(
+  `^(${[
+    '(none|nothing|no|n/?a|impossible|irreversible|unnecessary|unsupported)( *([.,;!)(–—-]|$)| (to|needed|required)\\b)',
+    `((${THE_STEP}|this|it|(an? )?(${UNDO})) (is )?)?(not|no rollback) ` +
+      '(possible|supported|available|applicable|reversible|(needed|required|necessary)(?! (in|on|if|unless|until|when)\\b))\\b',
+    `(${THE_STEP} )?can(not|.t) be (undone|rolled back|reverted|reversed)`,
+    'restore (the database )?(from )?((the|a) )?(\\w+ )?backup\\b(?! (table|column))',
+  ].join('|')})`,
   'i',
 );
 
 /**
  * Returns whether the comments from a heading to the next statement hold the undo themselves, or say that there is none. The
- * statements that follow then still belong to the step.
+ * statements that follow then still belong to the step. A wrong yes runs the undo, whereas a wrong no only asks for a confirmation.
  */
 function isSelfContained(comments: string): boolean {
-  const remarks = comments.split(/\n|:| - |\(/).map((text) => text.replace(/^[-/*\s]+|[*/\s]+$/g, ''));
+  const bare = (text: string): string => text.replace(/^[-/*\s]+|[*/\s]+$/g, '');
+  const partsOf = (separator: RegExp): string[] =>
+    comments
+      .split(separator)
+      .map(bare)
+      .filter((text) => /\p{L}/u.test(text));
   // The first part is the title.
-  const [, remark = ''] = remarks.filter((text) => /\p{L}/u.test(text));
-  if (NO_UNDO.test(remark)) return true;
-  return remarks.some((text) => COMMENTED_STATEMENT.test(text) || ENDED_STATEMENT.test(text));
+  if (NO_UNDO.test(partsOf(/\n|:| - |\(/)[1] ?? '')) return true;
+  if (/^\s*(DROP|DELETE|ALTER|UPDATE) |;$/.test(partsOf(/\n/)[0]?.split(/:| - /)[1] ?? '')) return true;
+  const text = partsOf(/\n|:| - /).join('\n');
+  // Capitals or a semicolon distinguish a statement from a sentence such as "Drop table users".
+  return [...text.matchAll(STATEMENT)].some(({ index }) => /^[A-Z]{2}|^.*;/.test(text.slice(index)));
 }
 
 /** Of a statement and its opposite, at least one removes or changes something. */
