@@ -45,7 +45,7 @@ export interface QuarantinedCopy {
 export interface GroupSpace {
   /** The size of the group's snapshots, including older and unfinished ones. */
   readonly snapshotBytes: number;
-  /** The size of those that cannot make way for anything: the latest one, and those that are being read. */
+  /** The size of those that cannot make way for anything: the latest one, those that are being read, and spares that will stay. */
   readonly neededSnapshotBytes: number;
   /** The node sets this function. The snapshots that it returns are retained, unless they are below the compaction point. */
   snapshotsInUse: () => readonly SnapshotMeta[];

@@ -7,7 +7,7 @@ export interface StorageUsage {
   readonly reserveBytes: number;
   /** The size of all the group's snapshots, including older and unfinished ones. */
   readonly snapshotBytes: number;
-  /** The size of those that cannot make way for a write: the latest one, and those that a transfer or a backup reads. */
+  /** See `GroupSpace.neededSnapshotBytes`. */
   readonly neededSnapshotBytes: number;
   readonly latestSnapshotBytes: number;
 }

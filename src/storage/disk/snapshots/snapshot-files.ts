@@ -127,7 +127,14 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
   get neededSnapshotBytes(): number {
     const latest = this.#verified ?? this.#deferred?.meta;
     const metas = [...this.snapshotsInUse(), ...(latest ? [latest] : [])];
-    return this.#sizes.bytesOf([...metas.map(snapshotName), ...[...this.#held].map(({ name }) => name)]);
+    const held = [...this.#held].map(({ name }) => name);
+    return this.#sizes.bytesOf([...metas.map(snapshotName), ...held, ...this.#keptSpares]);
+  }
+
+  /** The older snapshots that `dropSpares` leaves. Nothing may wait for their space. */
+  get #keptSpares(): readonly string[] {
+    const [newest, older] = [this.#verified && snapshotName(this.#verified), this.#older ?? []];
+    return older.filter((name) => newest === null || this.#sizes.maySpare(name, newest, this.#freeBytes()));
   }
 
   /** Deletes the spare snapshots if the disk has no ample room for them. Never rejects. */

@@ -21,7 +21,7 @@ export class Member {
   readonly #disk: SimulatedDisk;
   #gate: Promise<void> | undefined;
 
-  constructor(cluster: Deployments, id: string, bytes: number) {
+  constructor(cluster: Deployments, id: string, bytes: number, options: object) {
     this.#cluster = cluster;
     this.#id = id;
     cluster.limitDisk(id, bytes);
@@ -42,7 +42,7 @@ export class Member {
       random: thread.random,
       work: { zstd: null },
     };
-    const storage = fileStorage({ directory: `/${id}`, platform, segmentBytes: 16 * KIB });
+    const storage = fileStorage({ directory: `/${id}`, platform, segmentBytes: 16 * KIB, ...options });
     cluster.disks.set(id, { files: this.files, storage });
   }
 
@@ -94,10 +94,11 @@ export class Member {
 export const onSharedDisks = (
   sizes: number[],
   script: (cluster: Deployments, ...members: Member[]) => Promise<unknown>,
+  storageOptions = {},
 ) =>
   Deployments.play(async (cluster) => {
     cluster.ids = cluster.ids.slice(0, sizes.length);
-    const members = cluster.ids.map((id, at) => new Member(cluster, id, sizes[at] * MIB));
+    const members = cluster.ids.map((id, at) => new Member(cluster, id, sizes[at] * MIB, storageOptions));
     await cluster.deploy(SCHEMA);
     await cluster.lead('n1');
     for (const member of members) member.listen();

@@ -35,6 +35,23 @@ it('a spare snapshot makes way once another program fills the disk', () =>
     expect(await n1.countSnapshots()).toBe(1);
   }));
 
+it('no entry waits for a VACUUM that needs the space of a snapshot which the storage keeps', () =>
+  onSharedDisks(
+    [20],
+    async (cluster, n1) => {
+      const db = cluster.client();
+      for (const pages of [120, 1]) await db.execute(grow(pages)).then(() => n1.node.snapshot());
+      await db.execute(grow(120));
+      await db.execute('DELETE FROM bulk WHERE id > 120');
+      await cluster.sleep(1000);
+      n1.device.resize(3 * MIB);
+      await cluster.sleep(2000);
+      expect((await db.execute('DELETE FROM bulk WHERE id = 1')).rowsAffected).toBe(1);
+      expect(await n1.countSnapshots()).toBe(2);
+    },
+    { reserveBytes: 0 },
+  ));
+
 it('a snapshot that a backup reads is kept, takes the place of the next one, and lets inserts in', () =>
   onSharedDisks([3.9], async (cluster, n1) => {
     const db = cluster.client();
