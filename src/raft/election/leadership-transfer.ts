@@ -4,6 +4,7 @@ import type { NodeId, ReplicaId, RequestId } from '../identity.ts';
 import { isVoter } from '../membership/configuration.ts';
 import { canLeadAlone, currentConfiguration } from '../membership/membership.ts';
 import { onLeaderContact } from '../replication/append-entries.ts';
+import { roundSentAt } from '../replication/heartbeats.ts';
 import { hasRecentMessageOnly, isInContact } from '../replication/presence.ts';
 import { type Progress, progressOf } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
@@ -167,7 +168,8 @@ export function handleTimeoutNow(context: Context, from: ReplicaId): void {
 
 /**
  * Returns the best target for a leadership transfer: the fittest eligible voter, and among equals the one with the
- * longest log. It must be in recent contact, have free disk space and not be isolated. Returns null if there is none.
+ * longest log. A voter whose log is far behind comes last, however fit it is. The target must be in recent contact,
+ * have free disk space and not be isolated. Returns null if there is none.
  */
 export function bestTransferTarget(
   state: RaftState,
@@ -190,8 +192,24 @@ export function bestTransferTarget(
 }
 
 function compareTargets(state: RaftState, one: Progress, other: Progress): number {
+  const [isOneReady, isOtherReady] = [isReadyToLead(state, one), isReadyToLead(state, other)];
+  if (isOneReady !== isOtherReady) return isOneReady ? 1 : -1;
   const difference = compareFitness(fitnessOfPeer(state, one), fitnessOfPeer(state, other));
   return difference || one.matchIndex - other.matchIndex;
+}
+
+/**
+ * Returns whether the peer can be expected to campaign before a transfer times out. For that it must have been sent
+ * every committed entry, and none of those that it lacks may have been in flight for long.
+ */
+function isReadyToLead(state: RaftState, progress: Progress): boolean {
+  const { matchIndex, nextIndex, inflight } = progress;
+  const [oldest] = inflight;
+  if (fitnessOfPeer(state, progress).grade === Grade.unable) return false;
+  if (matchIndex >= state.commitIndex) return true;
+  const sentAt =
+    oldest === undefined || nextIndex <= state.commitIndex ? null : roundSentAt(state, oldest.round);
+  return sentAt !== null && state.now - sentAt < state.options.electionTimeoutMinMs;
 }
 
 function mayTakeOver(state: RaftState, { member, departing }: Progress): boolean {

@@ -115,7 +115,7 @@ function roundConfirmedBy(state: RaftState, configuration: Configuration): numbe
  * Returns the send time of a heartbeat round, or null if the round precedes a clock anomaly or is too old to
  * prove anything.
  */
-function roundSentAt({ rounds }: RaftState, round: number): number | null {
+export function roundSentAt({ rounds }: RaftState, round: number): number | null {
   const first = rounds[0];
   return first === undefined ? null : (rounds[round - first.round]?.sentAt ?? null);
 }

@@ -2,10 +2,26 @@ import { describe, expect, it } from 'vitest';
 import { encodeReport, parseReport } from '../../../src/node/peers/fitness/fitness-messages.ts';
 import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
 import type { Message } from '../../../src/raft/message.ts';
+import type { Storage } from '../../../src/storage/index.ts';
+import { wrapInstance } from '../wrap-instance.ts';
 import { equals, SlowCluster } from './slow-cluster.ts';
 
 const isAboutFitness = (message: Message) => ['fitness', 'heir'].includes(extensionIn(message)?.topic ?? '');
 const options = (electionPriority: number) => ({ raft: { electionPriority } });
+
+/** Restarts a member, whose writes then take this long. */
+async function restartWithSlowDisk(cluster: SlowCluster, id: string, writeMs: number): Promise<void> {
+  const storage = cluster.storages.get(id) as Storage;
+  await cluster.stop(id);
+  await cluster.start(id, {
+    storage: {
+      open: async (request) =>
+        wrapInstance(await storage.open(request), {
+          log: (log) => ({ write: (write) => cluster.sleep(writeMs).then(() => log.write(write)) }),
+        }),
+    },
+  });
+}
 
 describe('the choice of a successor', () => {
   it.each(['n2', 'n3'])('passes over %s, which has priority 0, when the leader closes', (far) =>
@@ -25,6 +41,22 @@ describe('the choice of a successor', () => {
       expect((await cluster.leader.transferLeadership()).id).toBe(other);
     }),
   );
+
+  it('passes over a preferred member whose log is far behind', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', { n1: 100, n2: 100, n3: 50 });
+      await restartWithSlowDisk(cluster, 'n2', 1500);
+      await cluster.offer(cluster.leader, 50, 2);
+      expect((await cluster.leader.transferLeadership()).id).toBe('n3');
+    }));
+
+  it('prefers a member whose log is only a little behind to one with priority 0', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', { n1: 100, n2: 100, n3: 0 });
+      await restartWithSlowDisk(cluster, 'n2', 60);
+      await cluster.offer(cluster.leader, 500, 2);
+      expect((await cluster.leader.transferLeadership()).id).toBe('n2');
+    }));
 });
 
 describe('a leader with a low priority', () => {
