@@ -13,6 +13,10 @@ export class HeldProposals {
     this.#batcher = batcher;
   }
 
+  get proposals(): readonly QueuedProposal[] {
+    return this.#proposals;
+  }
+
   get length(): number {
     return this.#proposals.length;
   }

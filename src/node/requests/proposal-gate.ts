@@ -10,7 +10,7 @@ import type { ProposalQueue } from './proposal-queue.ts';
 
 interface GateParts {
   readonly applier: { readonly appliedIndex: Index };
-  readonly queue: Pick<ProposalQueue<unknown, unknown>, 'held' | 'releaseHeld' | 'batcher'>;
+  readonly queue: Pick<ProposalQueue<unknown, unknown>, 'held' | 'releaseHeld' | 'batcher' | 'isEmpty'>;
 }
 
 /** The commands of one member that have passed the closed gate. */
@@ -18,6 +18,8 @@ interface Source {
   /** The batches that are not completely applied yet, oldest first. */
   readonly batches: { readonly lastIndex: Index; readonly count: number }[];
   askedAt: number;
+  /** When a command last had to wait. The gate stays closed until the queues have drained, or they would flood the log. */
+  heldAt: number;
 }
 
 /** With fewer entries in the log, the state machine would run dry after each one. */
@@ -43,8 +45,6 @@ export class ProposalGate implements BootService {
   readonly #actions: BootActions;
   readonly #timer: Timer;
   readonly #sources = new Map<NodeId, Source>();
-  /** When a command last had to wait. The gate stays closed until the queues have drained, or they would flood the log. */
-  #heldAt = Number.NEGATIVE_INFINITY;
   #isBehind = false;
 
   constructor(state: RaftState, clock: Clock, parts: GateParts, actions: BootActions) {
@@ -68,12 +68,15 @@ export class ProposalGate implements BootService {
    */
   admit(id: NodeId, count: number, isDivisible: () => boolean): number {
     if (!this.isClosed) return count;
-    const source = this.#sources.get(id) ?? { batches: [], askedAt: 0 };
+    const source = this.#sources.get(id) ?? { batches: [], askedAt: 0, heldAt: Number.NEGATIVE_INFINITY };
     source.askedAt = this.#clock.now();
     this.#sources.set(id, source);
+    // Admitted commands may never reach the log, because their callers leave or the core refuses them. They would then
+    // occupy the window for ever.
+    if (this.#hasNothingPending(id)) source.batches.length = 0;
     const room = this.#roomOf(source);
     const admitted = room >= count || (room > 0 && !isDivisible()) ? count : room;
-    if (admitted < count) this.#heldAt = source.askedAt;
+    if (admitted < count) source.heldAt = source.askedAt;
     if (admitted > 0)
       source.batches.push({ lastIndex: this.#state.log.lastIndex + admitted, count: admitted });
     return admitted;
@@ -98,6 +101,12 @@ export class ProposalGate implements BootService {
     queue.batcher.applyLagMs = () => 0;
   }
 
+  /** The leader's own commands can wait in its queue after they have passed the gate, for example during a transfer. */
+  #hasNothingPending(id: NodeId): boolean {
+    const { applier, queue } = this.#parts;
+    return applier.appliedIndex >= this.#state.log.lastIndex && (id !== this.#state.self.id || queue.isEmpty);
+  }
+
   #roomOf({ batches }: Source): number {
     const { log, options } = this.#state;
     const { appliedIndex } = this.#parts.applier;
@@ -113,20 +122,37 @@ export class ProposalGate implements BootService {
   }
 
   #update(): void {
-    const { role, options } = this.#state;
+    const { role, options, self, fitness } = this.#state;
     const now = this.#clock.now();
     const isRecent = (at: number): boolean => Math.abs(now - at) < options.electionTimeoutMaxMs;
-    const isBehind = this.pace.isBehind || (role === 'leader' && isRecent(this.#heldAt));
+    const waiting = [...this.#sources].filter(([, { heldAt }]) => isRecent(heldAt)).map(([id]) => id);
+    const isBehind = this.pace.isBehind || (role === 'leader' && waiting.length > 0);
     if (!isBehind && !this.#isBehind) return;
-    if (isBehind !== this.#isBehind)
-      this.#actions.input((at, core) => core.setHandicap(at, 'apply-backlog', isBehind));
     this.#isBehind = isBehind;
     for (const [id, { askedAt }] of this.#sources)
       if (!isBehind || !isRecent(askedAt)) this.#sources.delete(id);
     this.#parts.queue.held.dropLate();
+    const isHandicapped = isBehind && !(waiting.every((id) => id === self.id) && this.#mustFinishBurst(now));
+    if (isHandicapped !== fitness.handicaps.includes('apply-backlog'))
+      this.#actions.input((at, core) => core.setHandicap(at, 'apply-backlog', isHandicapped));
     // The pace stops sampling when the state machine is idle, and the gate must still open then.
     if (isBehind) this.#timer.start(2 * this.pace.sampleIntervalMs, () => this.#update());
     this.#actions.schedule(this);
     this.#actions.wake();
+  }
+
+  /**
+   * A hand-over rejects the held commands that may not be forwarded. If all held commands can still finish in time, that
+   * would be worse than a slow answer.
+   */
+  #mustFinishBurst(now: number): boolean {
+    const { proposals } = this.#parts.queue.held;
+    const { lastIndex } = this.#state.log;
+    return (
+      proposals.some(({ forwards }) => !forwards) &&
+      proposals.every(
+        ({ begunAt, timeoutMs }, at) => now + this.pace.msUntil(lastIndex + at + 1) <= begunAt + timeoutMs,
+      )
+    );
   }
 }

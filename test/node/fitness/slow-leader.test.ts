@@ -4,6 +4,10 @@ import { countOf, equals, SlowCluster } from './slow-cluster.ts';
 
 const backlogOf = ({ leader }: SlowCluster) => leader.status().lastIndex - leader.status().appliedIndex;
 
+const withoutForwarding = (node: SlowCluster['leader']) => ({
+  propose: (amount: number, options?: object) => node.propose(amount, { ...options, forward: false }),
+});
+
 /** Runs the script on three members that each apply 100 commands per second. */
 const amongSlowMembers = (script: (cluster: SlowCluster) => Promise<void>) =>
   SlowCluster.play(async (cluster) => {
@@ -40,6 +44,22 @@ describe('a leader that applies more slowly than its followers', () => {
       expect(cluster.transfers).toEqual([]);
     }),
   );
+
+  it('completes a burst that fits its timeout and may not be forwarded', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n1 = 10;
+      const { outcomes } = await cluster.offer(withoutForwarding(cluster.leader), 900, 1, 10_000);
+      expect(countOf(await outcomes, 'ok')).toBe(900);
+    }));
+
+  it('hands over during a lasting surge that may not be forwarded', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n1 = 10;
+      await cluster.offer(withoutForwarding(cluster.leader), 300, 7);
+      expect(cluster.transfers).toMatchObject([{ from: 'n1' }]);
+    }));
 
   it('stays, and fails no call, if a few slow commands precede many quick ones', () =>
     SlowCluster.play(async (cluster) => {
@@ -133,6 +153,37 @@ describe('a slow leader without a fitter follower', () => {
       await surge;
     }),
   );
+
+  it.each(['n1', 'n2'])('goes on serving a surge on %s after a transfer has failed', (id) =>
+    amongSlowMembers(async (cluster) => {
+      await cluster.offer(cluster.node(id), 300, 4);
+      cluster.fate = ({ kind }) => (kind === 'TimeoutNow' ? 0 : 1);
+      const transfer = cluster.leader.transferLeadership('n3').catch((error) => error.name);
+      await cluster.offer(cluster.node(id), 300, 1.5);
+      expect(await transfer).toBe('TransferFailed');
+      const { appliedIndex } = cluster.leader.status();
+      await cluster.offer(cluster.node(id), 300, 2);
+      expect(cluster.leader.status().appliedIndex - appliedIndex).toBeGreaterThan(150);
+      expect(backlogOf(cluster)).toBeLessThan(150);
+    }),
+  );
+
+  it('serves the commands that wait behind many aborted ones', () =>
+    amongSlowMembers(async (cluster) => {
+      const { leader } = cluster;
+      for (let call = 0; call < 150; call += 1) leader.propose(1);
+      await cluster.sleep(400);
+      for (let turn = 0; turn < 200; turn += 1) {
+        const controller = new AbortController();
+        for (let call = 0; call < 20; call += 1)
+          leader.propose(1, { signal: controller.signal }).catch(() => {});
+        controller.abort();
+        await cluster.sleep(10);
+      }
+      const { outcomes } = await cluster.offer(leader, 20, 3, 500);
+      expect(countOf(await outcomes, 'ok')).toBe(60);
+      expect(cluster.transfers).toEqual([]);
+    }));
 
   it('admits everything again soon after its commands have become quick', () =>
     amongSlowMembers(async (cluster) => {
