@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { Readable } from 'node:stream';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -133,6 +134,10 @@ describe('encodeItems', () => {
     { value: new (class Seats extends Map {})(), message: 'is an instance of Seats' },
     { value: Object.create({ inherited: 1 }), message: 'is an instance of a class' },
     { value: Object.assign(new Error('no'), { code: 1 }), message: 'is an instance of Error' },
+    {
+      value: Object.assign(new Error('no'), { message: undefined }),
+      message: 'whose message is not a string',
+    },
     { value: Promise.resolve(), message: 'is an instance of Promise' },
     { value: { [Symbol('s')]: 1 }, message: 'has the key Symbol(s)' },
     { value: Array(2), message: 'is an array with holes' },
@@ -163,6 +168,19 @@ describe('encodeItems', () => {
 
 describe('decodeItems', () => {
   const bytes = bytesOf(EVERY_KIND);
+
+  it.each([bytesOf([1]), undefined, ['text']])(
+    'says what it needs in place of the chunks %#',
+    async (given) => {
+      await expect(decodeItems(given as never)).rejects.toThrow(/^decodeItems: expected .*chunks/);
+    },
+  );
+
+  it('closes a source whose bytes it rejects', async () => {
+    const source = Readable.from([Buffer.from('bytes of another format'), Buffer.from('and more')]);
+    await expect(decodeItems(source)).rejects.toThrow(RangeError);
+    expect(source.destroyed).toBe(true);
+  });
 
   it('rejects every prefix of a snapshot', async () => {
     for (let length = 0; length < bytes.length; length += 1)

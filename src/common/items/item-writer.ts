@@ -104,6 +104,9 @@ export class ItemWriter {
     else if (kind === 'date') this.#tag(Tag.date).#number((value as Date).getTime());
     else if (kind === null)
       this.#refuse(depth, `is an instance of ${type || 'a class'}`, 'Keep its data as a plain object');
+    // The reader rejects such an error, and by then the log may have been compacted.
+    else if (kind === 'error' && typeof (value as Error).message !== 'string')
+      this.#refuse(depth, 'is an error whose message is not a string', 'Convert the message with String()');
     else {
       const parts = partsOf(value, type);
       this.#tag(Tag[kind], kind === 'map' ? parts.length / 2 : parts.length).#values(parts, depth);

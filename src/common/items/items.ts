@@ -103,8 +103,22 @@ export async function decodeItems(
 ): Promise<unknown> {
   const add = adderFor(into);
   const checked = codec && userCodec('codec', codec);
-  const reader = new ChunkReader(each(chunks));
-  const count = parseHeader(await reader.take(HEADER_BYTES), checked !== undefined);
+  const source = checkedChunks(chunks);
+  try {
+    await readItems(new ChunkReader(source), checked, add);
+  } finally {
+    // A stream whose bytes were rejected still holds its file.
+    await source.return(undefined);
+  }
+  return into;
+}
+
+async function readItems(
+  reader: ChunkReader,
+  codec: CommandCodec<unknown> | undefined,
+  add: (item: unknown, at: number) => void,
+): Promise<void> {
+  const count = parseHeader(await reader.take(HEADER_BYTES), codec !== undefined);
   for (let read = 0; read < count; ) {
     const length = (await reader.take(4))?.readUInt32BE();
     const frame = length === undefined ? null : await reader.take(length);
@@ -112,11 +126,10 @@ export async function decodeItems(
       throw new RangeError(`the snapshot is cut short: it has only ${read} of its ${count} items`);
     for (const items = new ItemReader(frame); !items.isAtEnd; read += 1) {
       if (read === count) throw surplus(count);
-      add(checked === undefined ? items.read() : checked.decode(items.readBuffer()), read);
+      add(codec === undefined ? items.read() : codec.decode(items.readBuffer()), read);
     }
   }
   if ((await reader.take(1)) !== null) throw surplus(count);
-  return into;
 }
 
 /** Returns whether these bytes begin as the chunks of `encodeItems` do. */
@@ -181,8 +194,18 @@ function adderFor(into: unknown): (item: unknown, at: number) => void {
   };
 }
 
-async function* each(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  yield* chunks;
+async function* checkedChunks(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  if (types.isUint8Array(chunks))
+    throw new TypeError('decodeItems: expected a list of chunks, found one chunk; pass `[bytes]`');
+  if (!(Symbol.asyncIterator in Object(chunks) || Symbol.iterator in Object(chunks)))
+    throw new TypeError(`decodeItems: expected the chunks of a snapshot, found ${formatValue(chunks)}`);
+  for await (const chunk of chunks) {
+    if (!types.isUint8Array(chunk))
+      throw new TypeError(`decodeItems: expected chunks of bytes, found a chunk of type ${typeof chunk}`);
+    yield chunk;
+  }
 }
 
 const surplus = (count: number): RangeError =>
