@@ -12,7 +12,7 @@ interface Address {
   readonly port: number;
 }
 
-export type PathUse = 'storage' | 'state machine' | 'backup';
+export type PathUse = 'storage' | 'state machine' | 'backup' | 'recovery';
 
 /** The kinds of storage and transport whose reach the lab knows. A part in memory reaches nothing outside its process. */
 export type PartKind = { readonly directory: string } | { readonly listen: Address } | 'memory';

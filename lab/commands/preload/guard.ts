@@ -1,6 +1,6 @@
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, realpathSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { resolve, sep } from 'node:path';
+import { basename, dirname, join, resolve, sep } from 'node:path';
 import threads from 'node:worker_threads';
 import type { PartKind, PathUse, ReplicaParts } from '../../../src/platform/lab-hooks.ts';
 import type { MemberSettings } from '../../../src/service/settings.ts';
@@ -14,7 +14,18 @@ const REFUSED_PATHS: Readonly<Record<PathUse, (path: string) => string>> = {
     `keeps a state machine in ${path}, which is not the lab's directory. Use the \`directory\` that \`machine\` is given`,
   backup: (path) =>
     `saves a backup as ${path}, where it could displace a real one. For this run, switch backups off, or save them in an instance's KONTIKI_DIRECTORY`,
+  recovery: (path) =>
+    `restores or recovers a cluster with ${path}, which is not in the lab's directory. For this run, skip that, or use folders in an instance's KONTIKI_DIRECTORY`,
 };
+
+/** Follows the links in an absolute path, whose end need not exist. On macOS, the temporary folder lies behind a link. */
+function realPathOf(path: string): string {
+  try {
+    return realpathSync(path);
+  } catch {
+    return path === dirname(path) ? path : join(realPathOf(dirname(path)), basename(path));
+  }
+}
 
 /** Ends a program that is about to use a directory or a cluster other than the lab's. */
 export class Guard {
@@ -68,7 +79,7 @@ export class Guard {
 
   checkPath(use: PathUse, path: string): void {
     const { member } = this.#setup;
-    if (member === null || !(resolve(path) + sep).startsWith(member.directory + sep))
+    if (member === null || !(realPathOf(resolve(path)) + sep).startsWith(realPathOf(member.directory) + sep))
       this.#refuse(REFUSED_PATHS[use](JSON.stringify(path)));
   }
 

@@ -1,5 +1,6 @@
 import { isAbsolute, relative, sep } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
+import { labHooks } from '../../platform/lab-hooks.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import { platformKey } from '../../raft/option-validation.ts';
@@ -119,6 +120,7 @@ export async function buildFromSurvivors<T>(
   if (directories.length === 0) {
     throw new RecoveryRefused('wrong-options', 'survivors: expected at least one directory');
   }
+  for (const directory of directories) labHooks()?.checkPath('recovery', directory);
   for (const directory of directories) refuseWithin(out, directory);
   // Check that each path is a replica's directory before locking it, because taking the lock would create a
   // `lock` folder there.

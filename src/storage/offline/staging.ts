@@ -1,5 +1,6 @@
 import { dirname, sep } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
+import { labHooks } from '../../platform/lab-hooks.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
 import { RecoveryRefused } from '../errors.ts';
 import { namesIn, removeFolder } from './folder-tree.ts';
@@ -40,6 +41,7 @@ export async function buildStaged<T>(
 ): Promise<T> {
   const out = withoutSlash(target);
   const staging = `${out}${STAGING_SUFFIX}`;
+  labHooks()?.checkPath('recovery', out);
   await refuseWithoutFolder(disk, dirname(out));
   await refuseUnlessEmpty(disk, out, 'Choose a folder that does not exist yet.');
   await refuseUnlessEmpty(

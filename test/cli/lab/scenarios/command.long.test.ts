@@ -8,6 +8,7 @@ import { temporaryFolder } from '../../../support/folders.ts';
 import { NODE_PARTS, projectWith, SERVER } from './subject-project.ts';
 
 const ALONE = 'duration: 10m\ncluster: {replicas: 1}\ntimeline: [{at: 9m, for: 1s, crash: n1}]';
+const BACKUP = join(import.meta.dirname, '../../../fixtures/0.1.0-1/clusters/files.backup');
 const RUN = ['run', 'faults.yaml', '--command', 'node server.mjs'];
 
 describe.skipIf(process.platform === 'win32')('kontiki run --command', () => {
@@ -58,6 +59,13 @@ expect: {recovery-within: 60s, storage-reopened: true}`,
         "(await import('kontiki/level')).levelStateMachine({ directory, apply() {}, query() {} })",
       ].map((program) => [program, 'keeps a state machine in']),
       ["await (await start()).backup(directory + '/latest.backup'); process.exit()", 'saves a backup as'],
+      ...[
+        "recoverCluster({ survivors: [directory], out: process.env.KONTIKI_DIRECTORY + '/new', members })",
+        `restoreBackup({ backup: ${JSON.stringify(BACKUP)}, out: directory + '/new', members })`,
+      ].map((call) => [
+        `const members = [{ id: 'n1', address: endpoints.slice(3) }]; await (await import('kontiki/storage')).${call}`,
+        'restores or recovers a cluster',
+      ]),
       ['await start({ directory })', 'its preload is missing', 'NODE_OPTIONS= '],
       ...[
         ['RaftNode.open({ ...parts, stateMachine, id: "production" })', 'sets `id` to "production"'],

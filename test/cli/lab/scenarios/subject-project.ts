@@ -12,7 +12,7 @@ export function projectWith(files: Record<string, string>, variables: Record<str
   const [cwd, tmp] = [temporaryFolder(DIST), temporaryFolder()];
   for (const [name, content] of Object.entries(files)) writeFileSync(join(cwd, name), content);
   const kontiki = (...args: string[]) => {
-    const env = { ...process.env, ...variables, TMPDIR: tmp, NO_COLOR: '1' };
+    const env = { ...process.env, TMPDIR: tmp, NO_COLOR: '1', ...variables };
     const child = spawn(process.execPath, [join(DIST, 'cli/main.js'), ...args], { cwd, env });
     onTestFinished(() => void child.kill('SIGKILL'));
     const ended = Promise.all([once(child, 'exit'), text(child.stdout), text(child.stderr)]);
