@@ -32,8 +32,8 @@ interface InstanceOptions {
   readonly observe: (observation: WorldObservation, group: string | null) => void;
   /** Called if the program ends by itself. It is then restarted. */
   readonly onExit: (code: number) => void;
-  /** Called if the program dies of an uncaught error that no fault excuses. */
-  readonly onDeath: (death: Death) => void;
+  /** Called if the program dies of an uncaught error that no fault excuses, or only the step `close`. */
+  readonly onDeath: (death: Death, isExcusedByClosing: boolean) => void;
   readonly note: (text: string) => void;
 }
 
@@ -144,7 +144,12 @@ export class CommandInstance implements SubjectInstance {
     boot.isClosing = true;
     boot.processes.signal('SIGTERM');
     // A shell around the program exits at once, so this waits for all processes.
-    void boot.processes.ended().then(() => end(false));
+    void boot.processes.ended().then(async () => {
+      await this.#lastReportsOf(boot);
+      const death = this.#boot === boot ? boot.deathWatch.findDeath() : null;
+      if (death !== null) this.#options.onDeath(death, boot.deathWatch.isExcusedByClosing(death));
+      end(false);
+    });
     this.#sandbox.schedule(GRACE_PERIOD_MS, () => end(true));
   }
 
@@ -227,10 +232,7 @@ export class CommandInstance implements SubjectInstance {
 
   async #onExit(boot: Boot, code: number): Promise<void> {
     if (this.#boot !== boot || boot.isClosing) return;
-    await Promise.race([
-      boot.agent?.closed,
-      new Promise<void>((resolve) => this.#sandbox.schedule(LAST_REPORTS_MS, resolve)),
-    ]);
+    await this.#lastReportsOf(boot);
     if (code !== 0) this.#reportDeath(boot);
     if (this.#boot !== boot || boot.isClosing) return;
     this.#kill();
@@ -238,9 +240,16 @@ export class CommandInstance implements SubjectInstance {
     this.#sandbox.schedule(RESTART_DELAY_MS, () => this.#startIfWanted());
   }
 
+  #lastReportsOf({ agent }: Boot): Promise<void> {
+    return Promise.race([
+      agent?.closed,
+      new Promise<void>((resolve) => this.#sandbox.schedule(LAST_REPORTS_MS, resolve)),
+    ]);
+  }
+
   #reportDeath(boot: Boot): void {
     const death = this.#boot !== boot || boot.isClosing ? null : boot.deathWatch.findDeath();
-    if (death !== null) this.#options.onDeath(death);
+    if (death !== null) this.#options.onDeath(death, false);
   }
 
   #kill(): void {

@@ -215,10 +215,11 @@ class CommandRun {
         this.#router.observe(observation, group);
       },
       note,
-      onDeath: ({ headline, details }) => {
+      onDeath: ({ headline, details }, isExcusedByClosing) => {
         const lastLines = printableLines(details).slice(0, STACK_LINES_MAX);
         const error = printableLines(headline)[0]?.slice(0, HEADLINE_CHARACTERS_MAX);
-        this.#blame({ lastLines }, 'no-failure', `${id} died of an uncaught error: ${error}`);
+        if (isExcusedByClosing) note(`died of an uncaught error after SIGTERM: ${error}`);
+        else this.#blame({ lastLines }, 'no-failure', `${id} died of an uncaught error: ${error}`);
       },
       onExit: (code) => {
         const when = this.#hasStarted ? 'the first fault' : 'all instances were ready';

@@ -3,6 +3,8 @@ import { StateMachineFailed } from '../../src/common/errors.ts';
 import type { AgentReport } from './agent-connection.ts';
 import type { Death } from './protocol.ts';
 
+const PROGRAMMING_ERROR = /^(Type|Reference|Assertion)Error:/;
+
 /** Decides whether one start of a command has died of an uncaught error that no fault excuses. */
 export class DeathWatch {
   readonly #file: string;
@@ -12,6 +14,7 @@ export class DeathWatch {
   #pid: number | null = null;
   #hadDiskFault = false;
   #hasApplied = false;
+  #hasClosed = false;
 
   constructor(file: string) {
     this.#file = file;
@@ -25,10 +28,17 @@ export class DeathWatch {
     const { group, observation } = report;
     if (observation.kind === 'applied') this.#hasApplied = true;
     else if (observation.kind === 'opened') this.#stopped.delete(group);
-    else if (observation.kind === 'stopped' && observation.error !== null) {
+    else if (observation.kind === 'stopped') {
+      if (observation.error === null) this.#hasClosed = true;
       // A state machine that throws on a sound disk has a bug of its own.
-      if (this.#hadDiskFault || observation.error.name !== StateMachineFailed.name) this.#stopped.add(group);
+      else if (this.#hadDiskFault || observation.error.name !== StateMachineFailed.name)
+        this.#stopped.add(group);
     }
+  }
+
+  /** Whether SIGTERM excuses a death. A closing member rejects calls, but a programming error has another cause. */
+  isExcusedByClosing({ headline }: Death): boolean {
+    return this.#hasClosed || !PROGRAMMING_ERROR.test(headline);
   }
 
   /** A member that a fault has stopped, or has kept from opening, is meant to exit and to be restarted by its supervisor. */

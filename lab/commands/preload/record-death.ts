@@ -11,9 +11,17 @@ const HANDLER_SECONDS = 10;
  */
 export function recordDeath(file: string): void {
   let last: { readonly error: unknown; readonly atSeconds: number } | null = null;
-  process.on('uncaughtExceptionMonitor', (error) => {
+  const remember = (error: unknown): void => {
     // `uptime` is the one clock that a scenario does not shift.
     last = { error, atSeconds: process.uptime() };
+  };
+  process.on('uncaughtExceptionMonitor', remember);
+  // The monitor misses a rejection that has a listener. A listener of ours would keep a rejection from ending the program.
+  process.emit = new Proxy(process.emit, {
+    apply(emit, self, args) {
+      if (args[0] === 'unhandledRejection' && process.listenerCount(args[0]) > 0) remember(args[1]);
+      return Reflect.apply(emit, self, args);
+    },
   });
   process.on('exit', (code) => {
     if (code === 0 || last === null || process.uptime() - last.atSeconds > HANDLER_SECONDS) return;

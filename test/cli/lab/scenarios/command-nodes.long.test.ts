@@ -1,5 +1,8 @@
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import { inflateSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../../support/folders.ts';
 import { NODE_PARTS, projectWith } from './subject-project.ts';
 
 const FILES = ['--json', 'run.json', '--report', 'run.html'];
@@ -98,6 +101,11 @@ expect: {recovery-within: 60s, storage-reopened: true}`,
       command: 'node server.mjs',
       prelude: "process.on('uncaughtException', () => process.exit(1));",
     },
+    {
+      hides: 'the rejection',
+      command: 'node server.mjs',
+      prelude: "process.on('unhandledRejection', () => process.exit(1));",
+    },
   ])(
     'fails when an instance dies of an uncaught error, and the program hides $hides',
     async ({ command, prelude }) => {
@@ -129,6 +137,42 @@ expect: {recovery-within: 60s, storage-reopened: true}`,
     const { code, output, result } = await alone(step, program);
     expect(code, output).toBe(0);
     expect(result.notes.join()).toContain('n1 exited with code 1, and was restarted');
+  });
+
+  it('fails when a bug in the handler of SIGTERM keeps the member from closing', async () => {
+    const program = "const node = await open(); process.on('SIGTERM', () => node.shutDown());";
+    const { code, result } = await alone('for: 100ms, close: n1', program);
+    expect([code, result.violation.message]).toEqual([
+      1,
+      'n1 died of an uncaught error: TypeError: node.shutDown is not a function',
+    ]);
+  });
+
+  it.each([
+    { when: 'while its member closes', handler: '{ node.close(); node.propose(1); }' },
+    { when: 'after its member has closed', handler: 'node.close().then(() => node.shutDown())' },
+  ])('only notes an uncaught error $when', async ({ handler }) => {
+    const program = `const node = await open(); process.on('SIGTERM', () => ${handler});`;
+    const { code, output, result } = await alone('for: 100ms, close: n1', program);
+    expect(code, output).toBe(0);
+    expect(result.notes).toEqual([expect.stringContaining('n1 died of an uncaught error after SIGTERM: ')]);
+  });
+
+  it('accepts its directory under another name, as where the temporary folder is a link', async () => {
+    const link = join(temporaryFolder(), 'l');
+    symlinkSync(temporaryFolder(), link);
+    const { kontiki } = projectWith(
+      {
+        'faults.yaml': 'duration: 100ms\ncluster: {replicas: 1}\nexpect: {recovery-within: 60s}',
+        'server.mjs': `${NODE_PARTS}
+          (await import('node:fs')).mkdirSync(env.KONTIKI_DIRECTORY);
+          process.chdir(env.KONTIKI_DIRECTORY);
+          await RaftNode.open({ ...parts, storage: fileStorage({ directory: 'data' }), stateMachine, bootstrap: { members } });`,
+      },
+      { TMPDIR: link },
+    );
+    const { code, output } = await kontiki('run', 'faults.yaml', '--command', 'node server.mjs');
+    expect(code, output).toBe(0);
   });
 
   it('lets a program whose output is redirected finish its shutdown', async () => {
