@@ -16,7 +16,7 @@ import { nodeClock } from '../platform/system/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { SERVICE_MEMBER } from '../raft/membership/configuration.ts';
 import { readMigrations, sqlDatabase } from '../sqlite/index.ts';
-import { listOf } from '../sqlite/migrations/folder.ts';
+import { listOf } from '../sqlite/migrations/steps/folder.ts';
 import { fileStorage } from '../storage/index.ts';
 import { type Address, isLoopback, parseAddress } from '../transport/address.ts';
 import type { TransportIdentity } from '../transport/contract.ts';

@@ -8,8 +8,8 @@ import { anId, assertOptions, validateMembers } from '../common/option-checks.ts
 import { log } from '../common/plain-logger.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { formatValue } from '../raft/option-validation.ts';
-import { stepsOf } from '../sqlite/migrations/folder.ts';
-import type { StepList } from '../sqlite/migrations/steps.ts';
+import { stepsOf } from '../sqlite/migrations/steps/folder.ts';
+import type { StepList } from '../sqlite/migrations/steps/steps.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../transport/address.ts';
 import { dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints.ts';

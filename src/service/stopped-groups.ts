@@ -5,7 +5,7 @@ import { isFailedCommit } from '../node/state/persistence/persistent-state.ts';
 import { backoffMs } from '../platform/backoff.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
 import { Timer } from '../platform/timer.ts';
-import { classifyError } from '../sqlite/driver.ts';
+import { classifyError } from '../sqlite/base/driver.ts';
 import { StorageFailed, StorageRefused } from '../storage/errors.ts';
 import { FailedMembers } from './failed-members.ts';
 import type { FromMember } from './messages.ts';

@@ -4,6 +4,8 @@
  *
  * @module kontiki/sqlite
  */
+
+export { type SqliteStateMachine, sqliteStateMachine } from './adapter/state-machine.ts';
 export type {
   RunResult,
   SqlColumn,
@@ -12,13 +14,15 @@ export type {
   SqlRow,
   SqlStatement,
   SqlValue,
-} from './connection.ts';
+} from './base/connection.ts';
+export type { Connect, DriverConnection } from './base/driver.ts';
+export type { SqliteOptions, SqlMigration } from './base/options.ts';
 export { SqlClient, type SqlClientOptions, type TransactionMode } from './database/client/client.ts';
 export type { SqlCluster } from './database/client/cluster-link.ts';
 export type { SqlTransaction } from './database/client/transaction.ts';
 export { type ExportOptions, exportDatabase, type ImportOptions, importDatabase } from './database/files.ts';
 export { type SqlDatabase, type SqlDatabaseOptions, sqlDatabase } from './database/machine.ts';
-export type { SqlCommand, SqlQuery } from './database/protocol.ts';
+export type { SqlCommand, SqlQuery } from './database/protocol/protocol.ts';
 export {
   type InArgs,
   type InStatement,
@@ -28,8 +32,5 @@ export {
   type Row,
   SqlError,
   type Value,
-} from './database/statements.ts';
-export type { Connect, DriverConnection } from './driver.ts';
-export { readMigrations } from './migrations/folder.ts';
-export type { SqliteOptions, SqlMigration } from './options.ts';
-export { type SqliteStateMachine, sqliteStateMachine } from './state-machine.ts';
+} from './database/protocol/statements.ts';
+export { readMigrations } from './migrations/steps/folder.ts';

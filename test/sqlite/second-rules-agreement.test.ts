@@ -1,6 +1,6 @@
 import { CommandRefused, hooks } from 'kontiki';
 import { describe, expect, it } from 'vitest';
-import type { Sqlite } from '../../src/sqlite/state-machine.ts';
+import type { Sqlite } from '../../src/sqlite/adapter/state-machine.ts';
 import { DrivenMachine } from './driven-machine.ts';
 import { isSupported, stamp, stamped } from './stamped-machine.ts';
 

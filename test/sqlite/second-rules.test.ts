@@ -6,7 +6,7 @@ import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
-import type { Sqlite } from '../../src/sqlite/state-machine.ts';
+import type { Sqlite } from '../../src/sqlite/adapter/state-machine.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { DrivenMachine } from './driven-machine.ts';
 import { isSupported, stamp, stamped } from './stamped-machine.ts';

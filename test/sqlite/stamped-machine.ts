@@ -1,6 +1,6 @@
 import { hooks } from 'kontiki';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
-import { probeDriver } from '../../src/sqlite/driver-probe.ts';
+import { probeDriver } from '../../src/sqlite/adapter/driver-probe.ts';
 import { DrivenMachine } from './driven-machine.ts';
 
 export const stamp = { time: Date.UTC(2030, 1, 3, 4, 5, 6, 789), seed: 'ab'.repeat(32) };

@@ -1,6 +1,6 @@
+import type { Connect } from '../../../src/sqlite/base/driver.ts';
 import { type BackupMigrations, migrationsInBackup } from '../../../src/sqlite/database/backup-database.ts';
 import { DEFAULT_DRIVER, loadDriver } from '../../../src/sqlite/database/driver-module.ts';
-import type { Connect } from '../../../src/sqlite/driver.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { withBackupGroups } from '../../../src/storage/offline/backup-file.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { onAbort } from '../../../src/platform/on-abort.ts';
-import { roleOf, SqlError } from '../../../src/sqlite/database/statements.ts';
+import { roleOf, SqlError } from '../../../src/sqlite/database/protocol/statements.ts';
 import { excerptOf, isWord, type ParsedStatement, statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { InvalidInput } from '../cluster/failures.ts';

@@ -1,4 +1,4 @@
-import { roleOf } from '../../../src/sqlite/database/statements.ts';
+import { roleOf } from '../../../src/sqlite/database/protocol/statements.ts';
 import { isWord, lineAt, type ParsedStatement, statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 

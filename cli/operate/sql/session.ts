@@ -1,4 +1,4 @@
-import { roleOf, SqlError } from '../../../src/sqlite/database/statements.ts';
+import { roleOf, SqlError } from '../../../src/sqlite/database/protocol/statements.ts';
 import type { ResultSet, SqlClient, Value } from '../../../src/sqlite/index.ts';
 import { lineAt } from '../../../src/sqlite/rules/sql-text.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { connect } from '../../../src/client/index.ts';
 import { ReadFailed } from '../../../src/common/errors.ts';
-import { roleOf } from '../../../src/sqlite/database/statements.ts';
+import { roleOf } from '../../../src/sqlite/database/protocol/statements.ts';
 import { doubtAboutSql } from '../../../src/sqlite/files/doubtful-sql.ts';
 import { parseSqlFile } from '../../../src/sqlite/files/sql-file.ts';
 import { SqlClient, SqlError } from '../../../src/sqlite/index.ts';

@@ -1,4 +1,4 @@
-import { roleOf } from '../../../src/sqlite/database/statements.ts';
+import { roleOf } from '../../../src/sqlite/database/protocol/statements.ts';
 import { brief, type Invocation } from '../calls.ts';
 import { applicationFrames, captureStack } from '../sandbox/call-site.ts';
 import type { FetchArguments } from '../sandbox/fetch.ts';

@@ -22,7 +22,7 @@ export const serviceFeature: Feature = {
   // A service run costs as much as five others, so this is a third of the processor time.
   focusPerMille: 100,
   situations: withThoseOfParts({
-    'src/sqlite/migrations/comparison.js': {
+    'src/sqlite/migrations/steps/comparison.js': {
       'a pending migration sorts before an applied one': [
         'this.#replaced = new Set(replaced);',
         'this.matches.some((at) => at > this.pending[0])',

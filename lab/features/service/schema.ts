@@ -1,4 +1,4 @@
-import { listOf, stepsInFolder } from '../../../src/sqlite/migrations/folder.ts';
+import { listOf, stepsInFolder } from '../../../src/sqlite/migrations/steps/folder.ts';
 import type { ServiceRelease } from '../../scenario/feature-specs.ts';
 
 export const BALANCES: readonly number[] = [50, 50, 50];

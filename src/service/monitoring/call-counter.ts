@@ -3,7 +3,7 @@ import type { Coordinator } from '../../coordination/coordinator.ts';
 import type { ServiceMetrics } from '../../metrics/service-metrics.ts';
 import { isInstance } from '../../platform/thrown-value.ts';
 import type { SqlClient } from '../../sqlite/database/client/client.ts';
-import { SqlError } from '../../sqlite/database/statements.ts';
+import { SqlError } from '../../sqlite/database/protocol/statements.ts';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 

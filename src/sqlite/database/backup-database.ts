@@ -6,9 +6,9 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import type { VerifiedBackup } from '../../storage/offline/backup-file.ts';
 import { removeFolder } from '../../storage/offline/folder-tree.ts';
-import { type Connect, prepare } from '../driver.ts';
+import { type Connect, prepare } from '../base/driver.ts';
 import { decodeSnapshot, SNAPSHOT_TAG } from '../files/snapshot-format.ts';
-import { labelOf } from '../migrations/steps.ts';
+import { labelOf } from '../migrations/steps/steps.ts';
 
 /** The migrations that the database in a backup has had. */
 export interface BackupMigrations {

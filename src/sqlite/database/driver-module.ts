@@ -1,7 +1,7 @@
 import { InvalidOptions } from '../../common/errors.ts';
 import { requireModule } from '../../platform/system/node-processes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import type { Connect, DriverConnection } from '../driver.ts';
+import type { Connect, DriverConnection } from '../base/driver.ts';
 
 type Driver = new (path: string) => DriverConnection;
 

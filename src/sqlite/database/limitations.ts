@@ -1,4 +1,4 @@
-import type { SqlDatabaseOptions } from './options.ts';
+import type { SqlDatabaseOptions } from './commands/options.ts';
 
 /** Warns of the valid options with which a replica lacks something that it will need one day. */
 export function warnOfLimitations({ migrations, driver = '' }: SqlDatabaseOptions): void {

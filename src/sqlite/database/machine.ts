@@ -10,11 +10,11 @@ import {
 import { type WriterHooks, writerHooks } from '../../node/base/writer.ts';
 import { labHooks } from '../../platform/lab-hooks.ts';
 import { nodeClock } from '../../platform/system/node-clock.ts';
-import type { SqliteStateMachine } from '../state-machine.ts';
+import type { SqliteStateMachine } from '../adapter/state-machine.ts';
+import { databaseOptions, type SqlDatabaseOptions } from './commands/options.ts';
 import { warnOfLimitations } from './limitations.ts';
-import { databaseOptions, type SqlDatabaseOptions } from './options.ts';
-import type { SqlCommand, SqlQuery } from './protocol.ts';
-import { Queries } from './queries/queries.ts';
+import type { SqlCommand, SqlQuery } from './protocol/protocol.ts';
+import { Queries } from './queries.ts';
 import { type DatabasePlatform, ReplicaState } from './replica-state.ts';
 import { stopAtLostFunction } from './writer/lost-functions.ts';
 import { isSubstitute } from './writer/substitutes.ts';

@@ -1,5 +1,5 @@
 import { fileSizeOf } from '../../platform/files/node-file-probes.ts';
-import { type DriverConnection, type DriverStatement, prepare } from '../driver.ts';
+import { type DriverConnection, type DriverStatement, prepare } from '../base/driver.ts';
 
 /** SQLite's highest limit on the number of pages. */
 const PAGES_MAX = 0xfffffffe;

@@ -8,7 +8,7 @@ import {
   type DriverStatement,
   prepare,
   quoteName,
-} from '../driver.ts';
+} from '../base/driver.ts';
 import type { ReadView } from './wal-database.ts';
 
 /** The length of a slice. It is short, because commands wait for it. */

@@ -10,7 +10,7 @@ import {
   isWriteError,
   prepare,
   quoteName,
-} from '../driver.ts';
+} from '../base/driver.ts';
 import { DatabaseSize } from './database-size.ts';
 import { probeQuota } from './quota.ts';
 import { encodeSnapshot, type SnapshotPart } from './snapshot-format.ts';

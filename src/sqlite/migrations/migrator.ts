@@ -4,10 +4,12 @@ import type { Stamp } from '../../node/base/state-machine.ts';
 import { deriveStamp } from '../../node/state/time/stamp-table.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { ContentPart } from '../../storage/library-format.ts';
-import { connectionOf, type SqlConnection, synchronous } from '../connection.ts';
-import type { Connect } from '../driver.ts';
-import { commandFormatIn, FORMATS, formatFor } from '../files/library-state.ts';
-import { type OpenState, PROVISIONAL_STAMP } from '../open-state.ts';
+import { connectionOf, type SqlConnection, synchronous } from '../base/connection.ts';
+import type { Connect } from '../base/driver.ts';
+import { commandFormatIn, FORMATS, formatFor } from '../state/library-state.ts';
+import { type OpenState, PROVISIONAL_STAMP } from '../state/open-state.ts';
+import { type RefusedWrite, refusedWrites } from './refused-writes.ts';
+import { blameFor, flawAmong, type RunnableStep, runStep, stepFailed } from './run-step.ts';
 import {
   discardParts,
   encodeChange,
@@ -16,11 +18,9 @@ import {
   storedChange,
   storePart,
   writeJournal,
-} from './journal.ts';
-import { type Outlook, refusalAmong, rowOf } from './plans.ts';
-import { type RefusedWrite, refusedWrites } from './refused-writes.ts';
-import { blameFor, flawAmong, type RunnableStep, runStep, stepFailed } from './run-step.ts';
-import { areReadAlike, functionPositions, withoutHistory } from './steps.ts';
+} from './steps/journal.ts';
+import { type Outlook, refusalAmong, rowOf } from './steps/plans.ts';
+import { areReadAlike, functionPositions, withoutHistory } from './steps/steps.ts';
 import { isDeferred, type MemberSteps, type SchemaFacts, Survey } from './survey.ts';
 
 export interface MigratorSettings extends MemberSteps {

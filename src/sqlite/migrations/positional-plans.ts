@@ -1,10 +1,10 @@
 // The plans of a database without a journal: every `sqliteStateMachine`, and a `sqlDatabase` in command format 1.
-import { explainReading, whyMisread } from '../legacy/misread-steps.ts';
-import { type AppliedStep, Comparison } from './comparison.ts';
-import { doubtAboutStep } from './doubtful-steps.ts';
-import type { JournalChange } from './journal.ts';
-import { doubtAmong, type Outlook, refusalAmong } from './plans.ts';
-import { hashOf, labelOf, type Step, type StepList } from './steps.ts';
+import { explainReading, whyMisread } from '../legacy/migrations/misread-steps.ts';
+import { type AppliedStep, Comparison } from './steps/comparison.ts';
+import { doubtAboutStep } from './steps/doubtful-steps.ts';
+import type { JournalChange } from './steps/journal.ts';
+import { doubtAmong, type Outlook, refusalAmong } from './steps/plans.ts';
+import { hashOf, labelOf, type Step, type StepList } from './steps/steps.ts';
 
 const NO_UPDATES: JournalChange = { steps: [], aliases: [] };
 

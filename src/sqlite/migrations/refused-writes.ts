@@ -1,8 +1,8 @@
 // SQLite evaluates a default, a check or a trigger only at a write. One that the rules refuse would therefore pass its
 // migration, and then fail every write to its table.
 import { CommandRefused } from '../../common/errors.ts';
-import type { SqlConnection } from '../connection.ts';
-import { type DriverConnection, prepare } from '../driver.ts';
+import type { SqlConnection } from '../base/connection.ts';
+import { type DriverConnection, prepare } from '../base/driver.ts';
 import { DATE_FUNCTIONS } from '../rules/determinism.ts';
 import { isSymbol, statementsOf, type Token } from '../rules/sql-text.ts';
 

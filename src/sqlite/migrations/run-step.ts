@@ -1,8 +1,8 @@
 import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import type { SqlConnection } from '../connection.ts';
-import { type Connect, type DriverConnection, quoteName } from '../driver.ts';
-import { whyNotInCommand } from '../legacy/first-rules.ts';
+import type { SqlConnection } from '../base/connection.ts';
+import { type Connect, type DriverConnection, quoteName } from '../base/driver.ts';
+import { whyNotInCommand } from '../legacy/rules/first-rules.ts';
 import { excerptOf, lineAt, type ParsedStatement, statementsOf } from '../rules/sql-text.ts';
 import {
   isIgnored,
@@ -11,9 +11,9 @@ import {
   pragmaOf,
   whyNotUnderSecondRules,
 } from '../rules/statement-rules.ts';
-import { withoutOuterTransaction } from './outer-transaction.ts';
-import type { PlacedStep } from './plans.ts';
 import type { RefusedWrite } from './refused-writes.ts';
+import { withoutOuterTransaction } from './steps/outer-transaction.ts';
+import type { PlacedStep } from './steps/plans.ts';
 
 export type RunnableStep = Pick<PlacedStep, 'name' | 'body' | 'at'>;
 

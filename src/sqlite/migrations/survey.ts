@@ -1,12 +1,12 @@
 import type { MigrationPlan, MigrationView } from '../../node/base/migrations.ts';
 import { VERSION_MAX } from '../../storage/library-format.ts';
-import { commandFormatIn, FORMATS, type Format, LATEST_COMMAND_FORMAT } from '../files/library-state.ts';
-import { adoptionOutlook } from '../legacy/journal-adoption.ts';
-import type { JournalRow } from './journal.ts';
-import { fingerprintOf, journalOutlook, type Outlook } from './plans.ts';
+import { adoptionOutlook } from '../legacy/migrations/journal-adoption.ts';
+import { commandFormatIn, FORMATS, type Format, LATEST_COMMAND_FORMAT } from '../state/library-state.ts';
 import { fingerprintAt, positionalOutlook } from './positional-plans.ts';
-import type { RememberedSteps } from './remembered-steps.ts';
-import { areReadAlike, labelOf, type StepList } from './steps.ts';
+import type { JournalRow } from './steps/journal.ts';
+import { fingerprintOf, journalOutlook, type Outlook } from './steps/plans.ts';
+import type { RememberedSteps } from './steps/remembered-steps.ts';
+import { areReadAlike, labelOf, type StepList } from './steps/steps.ts';
 
 /** The migrations that a database has had. */
 export interface SchemaFacts {

@@ -1,4 +1,4 @@
-import { type DriverConnection, type DriverStatement, defineFunction, prepare } from '../driver.ts';
+import { type DriverConnection, type DriverStatement, defineFunction, prepare } from '../base/driver.ts';
 
 /**
  * Finds out whether a deferred foreign key is violated, without the `COMMIT` at which SQLite would report it. No driver

@@ -9,7 +9,7 @@ import {
   defineFunction,
   prepare,
   quoteName,
-} from '../driver.ts';
+} from '../base/driver.ts';
 
 /**
  * The greatest rowid that a command may choose. After the greatest 64-bit rowid, SQLite picks random ones, or with

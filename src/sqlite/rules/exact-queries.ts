@@ -1,11 +1,11 @@
-import type { SqlColumn } from '../connection.ts';
+import type { SqlColumn } from '../base/connection.ts';
 import {
   type DriverConnection,
   type DriverStatement,
   type DriverValue,
   prepare,
   quoteName,
-} from '../driver.ts';
+} from '../base/driver.ts';
 import { isWord, type ParsedStatement, type Placeholder, statementsOf, visitTokens } from './sql-text.ts';
 import type { StatementKind } from './statement-rules.ts';
 

@@ -1,6 +1,6 @@
 // FTS5 carries out `ORDER BY rank` in a statement of its own. With `node:sqlite`, that statement reports a mistake such
 // as a missing row as plain SQLITE_CORRUPT, which looks like a damaged file and forbids further writes in the transaction.
-import { type DriverConnection, prepare } from '../driver.ts';
+import { type DriverConnection, prepare } from '../base/driver.ts';
 import { type ParsedStatement, visitTokens } from './sql-text.ts';
 
 /** The bit of FTS5's index number that stands for its own sorting. */

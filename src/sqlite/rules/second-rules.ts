@@ -6,7 +6,7 @@ import {
   extendedCodeOf,
   prepare,
   quoteName,
-} from '../driver.ts';
+} from '../base/driver.ts';
 import { DeferredKeys } from './deferred-keys.ts';
 import { DATE_FUNCTIONS, type Determinism, ROWID_MAX } from './determinism.ts';
 import { sortsByRank, withoutRankSorter } from './ranked-search.ts';

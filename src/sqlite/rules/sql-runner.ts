@@ -2,15 +2,15 @@ import { CommandRefused } from '../../common/errors.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { formatValue } from '../../raft/option-validation.ts';
-import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from '../connection.ts';
+import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from '../base/connection.ts';
 import {
   classifyError,
   type DriverConnection,
   type DriverValue,
   extendedCodeOf,
   lacksCode,
-} from '../driver.ts';
-import { wasSeveral } from '../legacy/first-rules.ts';
+} from '../base/driver.ts';
+import { wasSeveral } from '../legacy/rules/first-rules.ts';
 import { type ArrayStatement, convertCells, ExactQueries, plainStatement } from './exact-queries.ts';
 import { sortsByRank } from './ranked-search.ts';
 import { type ParsedStatement, statementsOf } from './sql-text.ts';

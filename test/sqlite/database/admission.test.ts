@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { followWriters, workDoneBy } from '../../../lab/features/service/parts/writer-calls.ts';
 import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
 import { PARTIAL_TOPIC } from '../../../src/node/requests/forwarding/partial-answer.ts';
-import { statementsIn } from '../../../src/sqlite/database/commands.ts';
+import { statementsIn } from '../../../src/sqlite/database/commands/commands.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
 
 /** Inserts a number, and takes this much simulated time. */

@@ -1,7 +1,7 @@
 import { SqlClient } from 'kontiki/sqlite';
 import { expect, it } from 'vitest';
 import { followWriters } from '../../../lab/features/service/parts/writer-calls.ts';
-import { WriteLock } from '../../../src/sqlite/database/write-lock.ts';
+import { WriteLock } from '../../../src/sqlite/database/commands/write-lock.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
 
 /** Inserts a number, and takes this much simulated time. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Comparison } from '../../../src/sqlite/migrations/comparison.ts';
-import { stepOf } from '../../../src/sqlite/migrations/steps.ts';
+import { Comparison } from '../../../src/sqlite/migrations/steps/comparison.ts';
+import { stepOf } from '../../../src/sqlite/migrations/steps/steps.ts';
 
 /** Parses words such as `a=xy`, the file a with the statements x and y. A step without `=` has no name. */
 const parse = (text: string) =>

@@ -12,7 +12,7 @@ import { SqlFiles } from '../../../lab/world/simulated/service/sql-files.ts';
 import { SimulatedThread } from '../../../lab/world/simulated/service/thread.ts';
 import { migrationHooks } from '../../../src/node/base/migrations.ts';
 import { writerHooks } from '../../../src/node/base/writer.ts';
-import { listOf, stepsInFolder } from '../../../src/sqlite/migrations/folder.ts';
+import { listOf, stepsInFolder } from '../../../src/sqlite/migrations/steps/folder.ts';
 import { leaderOf, membersOf } from '../../support/replicas.ts';
 import { sleepOn } from '../../support/waiting.ts';
 import { type SqlNode, valuesOf } from '../database/sql-cluster.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { journalOutlook } from '../../../src/sqlite/migrations/plans.ts';
+import { journalOutlook } from '../../../src/sqlite/migrations/steps/plans.ts';
 import { Deployments, FIRST, type Folder, step, stepsIn } from './deployments.ts';
 
 const BASE = { '1.sql': FIRST };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { listOf } from '../../../src/sqlite/migrations/folder.ts';
+import { listOf } from '../../../src/sqlite/migrations/steps/folder.ts';
 import { valuesOf } from '../database/sql-cluster.ts';
 import { Deployments, FIRST, type Folder, step, stepsIn } from './deployments.ts';
 

@@ -27,7 +27,7 @@ export const databaseFiles: ServicePart = {
         "fileSizeOf(this.currentPath + '-wal') > 0",
       ],
     },
-    'src/sqlite/open-state.js': {
+    'src/sqlite/state/open-state.js': {
       'a refused command shares its transaction with earlier entries': [
         'this.#control.undo.run();',
         'this.#staged !== null',

@@ -1,5 +1,5 @@
 import { sleep } from '../../../../src/platform/timer.ts';
-import { statementsIn } from '../../../../src/sqlite/database/commands.ts';
+import { statementsIn } from '../../../../src/sqlite/database/commands/commands.ts';
 import { effective, type FaultHandle, skipped, type Targets } from '../../../faults/active-fault.ts';
 import type { ScenarioDocument, Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';

@@ -4,7 +4,7 @@ import type { ServicePart } from './contract.ts';
 export const sqlArgumentsPart: ServicePart = {
   name: 'SQL arguments',
   situations: {
-    'src/sqlite/database/write-lock.js': {
+    'src/sqlite/database/commands/write-lock.js': {
       'the ticket of a running transaction expires': [
         'this.leave(place.ticket);',
         'place.granted !== undefined',

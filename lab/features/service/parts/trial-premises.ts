@@ -1,6 +1,6 @@
 import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
-import { statementsIn, type Work } from '../../../../src/sqlite/database/commands.ts';
+import { statementsIn, type Work } from '../../../../src/sqlite/database/commands/commands.ts';
 import { isRefusal } from '../../../../src/sqlite/database/writer/substitutes.ts';
 import type { Checker } from '../../../checkers/checker.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';

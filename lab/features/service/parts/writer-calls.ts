@@ -1,5 +1,5 @@
 // Follows the messages between a member and its SQL writers, which shows what SQLite runs without asking the product.
-import type { Work } from '../../../../src/sqlite/database/commands.ts';
+import type { Work } from '../../../../src/sqlite/database/commands/commands.ts';
 import type { Reply, Request } from '../../../../src/sqlite/database/writer/messages.ts';
 import { type SimulatedChild, watchChildren } from '../../../world/simulated/service/sql-child.ts';
 import type { SimulatedThread } from '../../../world/simulated/service/thread.ts';

@@ -1,5 +1,5 @@
 import type { Index } from '../../../../src/raft/log/entry.ts';
-import type { Work } from '../../../../src/sqlite/database/commands.ts';
+import type { Work } from '../../../../src/sqlite/database/commands/commands.ts';
 import type { SimulatedChild } from '../../../world/simulated/service/sql-child.ts';
 import type { ServicePart } from './contract.ts';
 import { followWriters, type WriterFollower } from './writer-calls.ts';

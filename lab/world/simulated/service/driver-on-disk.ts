@@ -5,7 +5,7 @@
 
 import fs from 'node:fs';
 import { fileSizeOf } from '../../../../src/platform/files/node-file-probes.ts';
-import type { DriverConnection, DriverRow, DriverStatement } from '../../../../src/sqlite/driver.ts';
+import type { DriverConnection, DriverRow, DriverStatement } from '../../../../src/sqlite/base/driver.ts';
 import type { SimulatedDevice } from '../disk/device.ts';
 import { PAGE_BYTES, type SqlVolume } from './sql-volume.ts';
 

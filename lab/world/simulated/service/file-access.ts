@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
-import type { Connect, DriverConnection } from '../../../../src/sqlite/driver.ts';
+import type { Connect, DriverConnection } from '../../../../src/sqlite/base/driver.ts';
 import { deviceError } from '../disk/device.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
 import { onDisk, type SqlDisk, shortageOf } from './driver-on-disk.ts';

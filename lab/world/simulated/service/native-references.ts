@@ -1,4 +1,4 @@
-import type { DriverConnection } from '../../../../src/sqlite/driver.ts';
+import type { DriverConnection } from '../../../../src/sqlite/base/driver.ts';
 
 type Callback = (...values: unknown[]) => unknown;
 

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileSizeOf } from '../../../../src/platform/files/node-file-probes.ts';
 import type { DialChild, Spawn } from '../../../../src/platform/processes.ts';
+import type { Connect } from '../../../../src/sqlite/base/driver.ts';
 import { DEFAULT_DRIVER, loadDriver } from '../../../../src/sqlite/database/driver-module.ts';
 import {
   type SqlDatabase,
@@ -18,7 +19,6 @@ import {
 import { serveQueries } from '../../../../src/sqlite/database/queries/answer-queries.ts';
 import { serveWriter } from '../../../../src/sqlite/database/writer/serve-writer.ts';
 import { WRITER_MODULE } from '../../../../src/sqlite/database/writer/writer-link.ts';
-import type { Connect } from '../../../../src/sqlite/driver.ts';
 import type { SimulatedDevice } from '../disk/device.ts';
 import { onDisk, type SqlDisk } from './driver-on-disk.ts';
 import { FileAccess } from './file-access.ts';

@@ -5,8 +5,8 @@ import type { Persistence } from '../../../../src/node/base/persistence.ts';
 import { hooks } from '../../../../src/node/base/state-machine.ts';
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
+import { type Connect, prepare } from '../../../../src/sqlite/base/driver.ts';
 import type { SqlDatabase } from '../../../../src/sqlite/database/machine.ts';
-import { type Connect, prepare } from '../../../../src/sqlite/driver.ts';
 import type { SqlDisk } from './driver-on-disk.ts';
 
 const SNAPSHOT_HEADER_BYTES = 24;

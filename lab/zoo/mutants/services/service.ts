@@ -1,6 +1,6 @@
 import type { Mutant } from '../../mutant.ts';
 
-const COMPARISON = 'src/sqlite/migrations/comparison.js';
+const COMPARISON = 'src/sqlite/migrations/steps/comparison.js';
 
 /** Bugs in the service and its migrations. The scenarios of `generateService` detect them, which are a small share of the fuzzer's. */
 export const serviceMutants: readonly Mutant[] = [
@@ -26,7 +26,7 @@ export const serviceMutants: readonly Mutant[] = [
     description: 'A copied file, or one with an undo section, runs without a confirmation.',
     source: 'Kontiki 0.4.0',
     testOnly: true,
-    file: 'src/sqlite/migrations/plans.js',
+    file: 'src/sqlite/migrations/steps/plans.js',
     edits: [{ find: 'return doubt === undefined ?', plant: 'return true ?' }],
   },
   {

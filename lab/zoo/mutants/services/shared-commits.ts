@@ -8,7 +8,7 @@ export const sharedCommitMutants: readonly Mutant[] = [
     ...common,
     name: 'shared-commit-ignores-its-predecessor',
     description: 'A commit runs although its predecessor is missing.',
-    file: 'src/sqlite/database/commands.js',
+    file: 'src/sqlite/database/commands/commands.js',
     edits: [{ find: ' || lock.lastCommit !== sql.turn[1]', plant: '' }],
   },
   {
@@ -22,7 +22,7 @@ export const sharedCommitMutants: readonly Mutant[] = [
     ...common,
     name: 'shared-commit-follows-a-substitute',
     description: 'The substitute for a commit counts as that commit.',
-    file: 'src/sqlite/database/commands.js',
+    file: 'src/sqlite/database/commands/commands.js',
     edits: [
       {
         find: "else if (command.kind !== 'renew')",
@@ -70,7 +70,7 @@ export const sharedCommitMutants: readonly Mutant[] = [
     ...common,
     name: 'shared-commit-is-visible-early',
     description: "Other reads see a transaction's rows as soon as its successor begins.",
-    file: 'src/sqlite/open-state.js',
+    file: 'src/sqlite/state/open-state.js',
     edits: [
       {
         find: 'this.#own(() => this.#rules.end());\n                isBegun = false;',
@@ -82,7 +82,7 @@ export const sharedCommitMutants: readonly Mutant[] = [
     ...common,
     name: 'shared-commit-repeats-a-seed',
     description: 'The transactions of a hold draw the same random values.',
-    file: 'src/sqlite/database/commands.js',
+    file: 'src/sqlite/database/commands/commands.js',
     edits: [{ find: 'number === 0 ? granted', plant: 'true ? granted' }],
   },
   {
@@ -96,7 +96,7 @@ export const sharedCommitMutants: readonly Mutant[] = [
     ...common,
     name: 'shared-commit-keeps-temporary-tables',
     description: 'A successor finds the temporary tables of its predecessor.',
-    file: 'src/sqlite/open-state.js',
+    file: 'src/sqlite/state/open-state.js',
     edits: [
       {
         find: 'this.#second.guarded(this.#finish);\n                this.#own(',
@@ -108,7 +108,7 @@ export const sharedCommitMutants: readonly Mutant[] = [
     ...common,
     name: 'shared-commit-skips-deferred-keys',
     description: 'A successor builds on a transaction that violates a deferred constraint.',
-    file: 'src/sqlite/open-state.js',
+    file: 'src/sqlite/state/open-state.js',
     edits: [
       {
         find: 'this.#second.guarded(this.#finish);\n                this.#own(',

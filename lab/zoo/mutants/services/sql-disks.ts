@@ -44,7 +44,7 @@ export const sqlDiskMutants: readonly Mutant[] = [
     name: 'sql-rebuild-keeps-its-free-pages',
     description:
       'A rebuild is accepted with the pages in use, and its free pages then keep the snapshots from fitting.',
-    source: 'src/sqlite/database/space/write-fit.ts: a snapshot copies the free pages too',
+    source: 'src/sqlite/files/write-fit.ts: a snapshot copies the free pages too',
     testOnly: true,
     file: 'src/sqlite/database/space/own-space.js',
     edits: [{ find: 'await state.vacuum();', plant: '' }],
@@ -55,7 +55,7 @@ export const sqlDiskMutants: readonly Mutant[] = [
       'A rebuild whose peak fits is refused, because the pages of the old table count toward the budget.',
     source: 'Kontiki 0.5.0',
     testOnly: true,
-    file: 'src/sqlite/database/space/write-fit.js',
+    file: 'src/sqlite/files/write-fit.js',
     edits: [{ find: 'demand.mustFitBudget && !mayVacuum', plant: 'demand.mustFitBudget' }],
   },
   {

@@ -20,7 +20,7 @@ export const sqliteMutants: readonly Mutant[] = [
     description: 'A sync resolves although the commits in the WAL are not durable.',
     source: 'rqlite #2458, #2461',
     testOnly: true,
-    file: 'src/sqlite/state-machine.js',
+    file: 'src/sqlite/adapter/state-machine.js',
     edits: [{ find: 'this.#state.database.sync()', plant: 'undefined' }],
   },
   {
@@ -49,7 +49,7 @@ export const sqliteMutants: readonly Mutant[] = [
   },
 ];
 
-const STATE = 'src/sqlite/open-state.js';
+const STATE = 'src/sqlite/state/open-state.js';
 
 /** Bugs that the scenarios of `generateService` must detect. `npm run campaign sql` checks that they do. */
 export const sqlDatabaseMutants: readonly Mutant[] = [
@@ -61,7 +61,7 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     description: 'A transaction that has lost the write lock is committed anyway.',
     source: 'Berenson et al., A Critique of ANSI SQL Isolation Levels, P4 (lost update)',
     testOnly: true,
-    file: 'src/sqlite/database/commands.js',
+    file: 'src/sqlite/database/commands/commands.js',
     edits: [{ find: 'lock.stampOf(command.ticket);', plant: 'lock.stampOf(command.ticket) ?? stamp;' }],
   },
   {
@@ -84,7 +84,7 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
       'A query does not wait until the writer has committed the entries that the replica has applied.',
     source: 'Raft dissertation, section 6.4',
     testOnly: true,
-    file: 'src/sqlite/database/queries/queries.js',
+    file: 'src/sqlite/database/queries.js',
     edits: [{ find: 'await state.stream.whenVisible();', plant: '' }],
   },
   {
@@ -134,7 +134,7 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     description: 'A plain write is applied while a transaction holds the write lock.',
     source: 'Berenson et al., A Critique of ANSI SQL Isolation Levels, P2 (fuzzy read)',
     testOnly: true,
-    file: 'src/sqlite/database/write-lock.js',
+    file: 'src/sqlite/database/commands/write-lock.js',
     edits: [{ find: 'this.#places[0]?.isTransaction === true', plant: 'false' }],
   },
   {
@@ -159,7 +159,7 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     description: 'A replica forgets the queue of the write lock when it restarts or installs a snapshot.',
     source: 'Raft dissertation, section 5.1: a snapshot must hold the whole state',
     testOnly: true,
-    file: 'src/sqlite/database/write-lock.js',
+    file: 'src/sqlite/database/commands/write-lock.js',
     edits: [{ find: 'JSON.parse(stored)', plant: '[]' }],
   },
   {

@@ -1,9 +1,10 @@
 // Prepares the statements of `SqlClient.migrate`, which the migrators of other libraries call.
-import { withoutOuterTransaction } from '../../migrations/outer-transaction.ts';
+
 import { doubtfulCallsIn } from '../../migrations/refused-writes.ts';
+import { withoutOuterTransaction } from '../../migrations/steps/outer-transaction.ts';
 import { isWord, statementsOf, type Token } from '../../rules/sql-text.ts';
-import type { MigrationStep, WireStatement } from '../protocol.ts';
-import { SqlError } from '../statements.ts';
+import type { MigrationStep, WireStatement } from '../protocol/protocol.ts';
+import { SqlError } from '../protocol/statements.ts';
 
 const DRIZZLE_JOURNAL_INSERT = /^INSERT INTO ("[^"]+") \("hash", "created_at"\) VALUES ?\(\?, \?\)\s*$/;
 

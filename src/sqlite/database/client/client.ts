@@ -11,7 +11,7 @@ import {
   type OptionTable,
 } from '../../../raft/option-validation.ts';
 import { type ParsedStatement, statementsOf } from '../../rules/sql-text.ts';
-import type { Answer, WireResult, WireStatement } from '../protocol.ts';
+import type { Answer, WireResult, WireStatement } from '../protocol/protocol.ts';
 import {
   decodeResult,
   encodeStatement,
@@ -23,7 +23,7 @@ import {
   type ResultSet,
   roleOf,
   SqlError,
-} from '../statements.ts';
+} from '../protocol/statements.ts';
 import { migrationSteps } from './client-migrations.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
 import { type DirectAccess, DirectReads } from './direct-reads.ts';

@@ -12,9 +12,9 @@ import {
   type Ticket,
   type WireResult,
   withTimeout,
-} from '../protocol.ts';
-import { failureOf } from '../run-statements.ts';
-import { SqlError } from '../statements.ts';
+} from '../protocol/protocol.ts';
+import { failureOf } from '../protocol/run-statements.ts';
+import { SqlError } from '../protocol/statements.ts';
 import { TicketLimit } from './ticket-limit.ts';
 
 /** A `RaftNode` that runs `sqlDatabase`, or a client of such nodes. */

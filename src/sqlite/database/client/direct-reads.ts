@@ -1,7 +1,7 @@
 import type { DialChild, DirectConnection } from '../../../platform/processes.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
-import type { EachAnswer, WireStatement } from '../protocol.ts';
+import type { EachAnswer, WireStatement } from '../protocol/protocol.ts';
 import type { DirectReply, DirectRequest } from '../queries/messages.ts';
 import type { ClusterLink } from './cluster-link.ts';
 

@@ -1,8 +1,8 @@
 // Adds to an error of SQL which statement of a batch or script has failed.
 import { excerptOf, lineAt, statementsOf } from '../../rules/sql-text.ts';
 import { misspellingIn } from '../../rules/statement-rules.ts';
-import type { Failure, WireStatement } from '../protocol.ts';
-import { failureBehind, SqlError } from '../statements.ts';
+import type { Failure, WireStatement } from '../protocol/protocol.ts';
+import { failureBehind, SqlError } from '../protocol/statements.ts';
 
 /** @param position - The statement that has failed, if the caller has sent them one by one. */
 export function locatedInBatch(

@@ -6,8 +6,8 @@ import {
   type TransactionWrite,
   type Turn,
   ticketForWrites,
-} from '../protocol.ts';
-import { SqlError } from '../statements.ts';
+} from '../protocol/protocol.ts';
+import { SqlError } from '../protocol/statements.ts';
 import type { ClusterLink, HeldTicket } from './cluster-link.ts';
 import type { PlainWrites } from './plain-writes.ts';
 

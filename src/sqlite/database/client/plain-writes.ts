@@ -1,4 +1,4 @@
-import type { SqlCommand, Ticket } from '../protocol.ts';
+import type { SqlCommand, Ticket } from '../protocol/protocol.ts';
 import { busy, type ClusterLink, type HeldTicket } from './cluster-link.ts';
 import { LockQueue, type Waiter } from './lock-queue.ts';
 

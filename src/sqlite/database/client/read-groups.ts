@@ -1,6 +1,6 @@
 import { ReadFailed } from '../../../common/errors.ts';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
-import type { Answer, EachAnswer, WireStatement } from '../protocol.ts';
+import type { Answer, EachAnswer, WireStatement } from '../protocol/protocol.ts';
 import type { ClusterLink } from './cluster-link.ts';
 import type { DirectReads } from './direct-reads.ts';
 

@@ -2,8 +2,15 @@ import { knownToBeLong } from '../../../common/requests/read-options.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
-import type { Answer, SqlQuery, TransactionWrite, Turn, WireResult, WireStatement } from '../protocol.ts';
-import { refusalIn } from '../refusals.ts';
+import type {
+  Answer,
+  SqlQuery,
+  TransactionWrite,
+  Turn,
+  WireResult,
+  WireStatement,
+} from '../protocol/protocol.ts';
+import { refusalIn } from '../protocol/refusals.ts';
 import {
   decodeResult,
   encodeStatement,
@@ -14,7 +21,7 @@ import {
   type ResultSet,
   roleOf,
   SqlError,
-} from '../statements.ts';
+} from '../protocol/statements.ts';
 import { type ClusterLink, resultsOf } from './cluster-link.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 import { conflict, isOutcomeKnown, type LockHold, type Verdict } from './lock-hold.ts';

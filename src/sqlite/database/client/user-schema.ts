@@ -1,5 +1,5 @@
 import { isWord, statementsOf, visitTokens } from '../../rules/sql-text.ts';
-import type { WireStatement } from '../protocol.ts';
+import type { WireStatement } from '../protocol/protocol.ts';
 
 const READS_SCHEMA = /sqlite_(master|schema)/i;
 const SCHEMA_NAME = /^["`[]?(sqlite_master|sqlite_schema)["`\]]?$/i;

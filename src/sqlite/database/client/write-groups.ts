@@ -1,8 +1,8 @@
 import { ProposalDropped } from '../../../common/errors.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
-import { type Failure, ROW_CHANGE, type WireResult, type WireStatement } from '../protocol.ts';
-import { SqlError } from '../statements.ts';
+import { type Failure, ROW_CHANGE, type WireResult, type WireStatement } from '../protocol/protocol.ts';
+import { SqlError } from '../protocol/statements.ts';
 
 type Outcomes = readonly (WireResult | Failure)[];
 

@@ -2,18 +2,18 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { Parent, WorkLimits } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
-import { connectionOf, type SqlConnection } from '../../connection.ts';
+import { connectionOf, type SqlConnection } from '../../base/connection.ts';
 import {
   type Connect,
   classifyError,
   type DriverConnection,
   type DriverStatement,
   prepare,
-} from '../../driver.ts';
+} from '../../base/driver.ts';
 import { queryRunner, type SqlRunner } from '../../rules/sql-runner.ts';
-import type { Answer, WireStatement } from '../protocol.ts';
-import { refusalOfSize, sizeOf } from '../refusals.ts';
-import { failureOf, runStatements } from '../run-statements.ts';
+import type { Answer, WireStatement } from '../protocol/protocol.ts';
+import { refusalOfSize, sizeOf } from '../protocol/refusals.ts';
+import { failureOf, runStatements } from '../protocol/run-statements.ts';
 import type { DirectReply, DirectRequest, PoolReply, PoolRequest, Read } from './messages.ts';
 
 type Stopwatch = Pick<Clock, 'now'>;

@@ -1,7 +1,7 @@
 // The messages of a query process. Both ends run the same build, and nothing here is stored.
 import type { WorkLimits } from '../../../platform/processes.ts';
 import type { Index } from '../../../raft/log/entry.ts';
-import type { EachAnswer, WireStatement } from '../protocol.ts';
+import type { EachAnswer, WireStatement } from '../protocol/protocol.ts';
 
 /** The statements of one caller, which see one state of the database. */
 export type Read = readonly WireStatement[];

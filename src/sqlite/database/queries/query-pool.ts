@@ -4,8 +4,8 @@ import type { Clock } from '../../../platform/clock.ts';
 import { pinnedPath } from '../../../platform/files/pinned-directories.ts';
 import type { Child, ChildExit, Spawn, WorkLimits } from '../../../platform/processes.ts';
 import { Timer } from '../../../platform/timer.ts';
-import type { EachAnswer, Failure } from '../protocol.ts';
-import { refusal, refusalAfter } from '../refusals.ts';
+import type { EachAnswer, Failure } from '../protocol/protocol.ts';
+import { refusal, refusalAfter } from '../protocol/refusals.ts';
 import type { PoolReply, PoolRequest, Read } from './messages.ts';
 
 export interface PoolSettings {

@@ -1,5 +1,5 @@
-import type { Failure } from '../protocol.ts';
-import { refusal, textOf } from '../refusals.ts';
+import type { Failure } from '../protocol/protocol.ts';
+import { refusal, textOf } from '../protocol/refusals.ts';
 
 /** Thrown for work that does not fit. Its message is the text of the refusal. */
 export class NoRoom extends Error {

@@ -4,11 +4,11 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { fileSizeOf } from '../../../platform/files/node-file-probes.ts';
 import type { Parent } from '../../../platform/processes.ts';
-import { isWriteError } from '../../driver.ts';
+import { isWriteError } from '../../base/driver.ts';
 import { probeQuota } from '../../files/quota.ts';
-import type { OpenState } from '../../open-state.ts';
+import { needsVacuum, vacuumPeakOf } from '../../files/write-fit.ts';
+import type { OpenState } from '../../state/open-state.ts';
 import { NoRoom } from './no-room.ts';
-import { needsVacuum, vacuumPeakOf } from './write-fit.ts';
 
 /** What a writer knows of the disks beyond its own measurements. */
 export interface SpaceSettings {

@@ -1,10 +1,7 @@
 import type { SharedRoom } from '../../../node/base/disk-usage.ts';
 import type { WorkLimits } from '../../../platform/processes.ts';
-import { isOutOfSpace } from '../../driver.ts';
+import { isOutOfSpace } from '../../base/driver.ts';
 import type { Footprint, Pages } from '../../files/database-size.ts';
-import { isQuery } from '../statements.ts';
-import { NoRoom } from './no-room.ts';
-import type { OpenDatabase, OwnSpace } from './own-space.ts';
 import {
   beyondBudget,
   type Demand,
@@ -12,7 +9,10 @@ import {
   vacuumPeakOf,
   whyNotFitting,
   withRebuildAdvice,
-} from './write-fit.ts';
+} from '../../files/write-fit.ts';
+import { isQuery } from '../protocol/statements.ts';
+import { NoRoom } from './no-room.ts';
+import type { OpenDatabase, OwnSpace } from './own-space.ts';
 
 export interface WriteLimits extends WorkLimits {
   readonly room?: SharedRoom | undefined;

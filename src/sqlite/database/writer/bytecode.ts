@@ -1,5 +1,5 @@
 // Inspects what SQLite compiles a statement to. Unlike a query plan, the bytecode shows triggers, defaults and functions.
-import { type Connect, type DriverConnection, prepare } from '../../driver.ts';
+import { type Connect, type DriverConnection, prepare } from '../../base/driver.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token } from '../../rules/sql-text.ts';
 import { kindOf } from '../../rules/statement-rules.ts';
 

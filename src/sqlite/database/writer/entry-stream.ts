@@ -2,7 +2,7 @@ import type { StateCommit, StatePosition } from '../../../node/base/persistence.
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
-import type { Work } from '../commands.ts';
+import type { Work } from '../commands/commands.ts';
 import type { WalSpace } from '../space/wal-space.ts';
 import { unpackError } from './messages.ts';
 import type { Outcome } from './run-work.ts';

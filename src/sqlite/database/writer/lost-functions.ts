@@ -1,7 +1,7 @@
 import { CommandRefused } from '../../../common/errors.ts';
-import type { Failure, WireResult } from '../protocol.ts';
-import { refusalOfMissingFunction } from '../refusals.ts';
-import { failureOf } from '../run-statements.ts';
+import type { Failure, WireResult } from '../protocol/protocol.ts';
+import { refusalOfMissingFunction } from '../protocol/refusals.ts';
+import { failureOf } from '../protocol/run-statements.ts';
 
 /** The reasons to believe that a leader has counted on a function that this member lacks. */
 export interface LossEvidence {

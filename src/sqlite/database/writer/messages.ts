@@ -3,7 +3,7 @@ import { CommandRefused, StateDamaged, StateMachineFailed } from '../../../commo
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { isDiskFull } from '../../../storage/disk/refusals.ts';
-import { isOutOfSpace } from '../../driver.ts';
+import { isOutOfSpace } from '../../base/driver.ts';
 
 /** A call of a method of `Writer`. A message to the writer is a list of them, and the first of all is `start`. */
 export type Request = readonly [

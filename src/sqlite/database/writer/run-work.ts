@@ -1,17 +1,17 @@
 import { CommandRefused } from '../../../common/errors.ts';
 import type { Stamp } from '../../../node/base/state-machine.ts';
-import type { SqlConnection } from '../../connection.ts';
-import type { Sqlite } from '../../state-machine.ts';
-import { commandFormatOf } from '../command-format.ts';
-import { stampAt, type Work } from '../commands.ts';
+import type { Sqlite } from '../../adapter/state-machine.ts';
+import type { SqlConnection } from '../../base/connection.ts';
+import { commandFormatOf } from '../commands/command-format.ts';
+import { stampAt, type Work } from '../commands/commands.ts';
 import {
   type Failure,
   type MigrationStep,
   refusalAt,
   type TransactionWrite,
   type WireResult,
-} from '../protocol.ts';
-import { failureOf, NO_RESULT, runStatement, runStatements } from '../run-statements.ts';
+} from '../protocol/protocol.ts';
+import { failureOf, NO_RESULT, runStatement, runStatements } from '../protocol/run-statements.ts';
 import { type PackedError, packError } from './messages.ts';
 
 type Body = (db: SqlConnection) => unknown;

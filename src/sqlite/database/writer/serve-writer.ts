@@ -1,7 +1,7 @@
 import type { Parent } from '../../../platform/processes.ts';
 import { nodeClock } from '../../../platform/system/node-clock.ts';
-import type { Connect } from '../../driver.ts';
-import type { SqlitePlatform } from '../../state-machine.ts';
+import type { SqlitePlatform } from '../../adapter/state-machine.ts';
+import type { Connect } from '../../base/driver.ts';
 import { CONCURRENT, packError, type Reply, type Request } from './messages.ts';
 import { Writer, type WriterSettings } from './writer.ts';
 

@@ -1,11 +1,11 @@
 import type { Stamp } from '../../../node/base/state-machine.ts';
-import type { SqlConnection } from '../../connection.ts';
-import type { Speculation } from '../../open-state.ts';
-import { stampAt, stampOfTurn, type TransactionStep } from '../commands.ts';
-import type { Answer, Ticket, TransactionWrite, Turn, WireStatement } from '../protocol.ts';
-import { refusalOfSize, textOf } from '../refusals.ts';
-import { failureOf, runStatement } from '../run-statements.ts';
-import { isQuery } from '../statements.ts';
+import type { SqlConnection } from '../../base/connection.ts';
+import type { Speculation } from '../../state/open-state.ts';
+import { stampAt, stampOfTurn, type TransactionStep } from '../commands/commands.ts';
+import type { Answer, Ticket, TransactionWrite, Turn, WireStatement } from '../protocol/protocol.ts';
+import { refusalOfSize, textOf } from '../protocol/refusals.ts';
+import { failureOf, runStatement } from '../protocol/run-statements.ts';
+import { isQuery } from '../protocol/statements.ts';
 import { type Engine, replay } from './run-work.ts';
 
 /** The state of the write lock in which a step runs. */

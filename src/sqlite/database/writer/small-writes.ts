@@ -1,4 +1,4 @@
-import { type Statements, statementsIn } from '../commands.ts';
+import { type Statements, statementsIn } from '../commands/commands.ts';
 
 const STATEMENTS_MAX = 2000;
 export const SMALL_SQL_LENGTH_MAX = 10_000;

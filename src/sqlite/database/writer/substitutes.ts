@@ -1,7 +1,7 @@
 // The commands that a leader appends in place of those that it does not admit. See `CommandTrials`.
 
-import { isRefusingStatement } from '../../legacy/command-formats.ts';
-import { type Command, decodeCommand, statementsIn, type Work } from '../commands.ts';
+import { isRefusingStatement } from '../../legacy/commands/command-formats.ts';
+import { type Command, decodeCommand, statementsIn, type Work } from '../commands/commands.ts';
 import {
   type CommandFormat,
   commitCommand,
@@ -11,7 +11,7 @@ import {
   type Ticket,
   type WireStatement,
   withTimeout,
-} from '../protocol.ts';
+} from '../protocol/protocol.ts';
 
 /** A command, and the part of it that is refused. In a group, that is the statements of some of its callers. */
 export interface Refused {

@@ -1,7 +1,7 @@
 import type { Candidate } from '../../../node/base/writer.ts';
-import { decide, decodeCommand, type Work } from '../commands.ts';
-import type { CommandFormat, Failure } from '../protocol.ts';
-import type { WriteLock } from '../write-lock.ts';
+import { decide, decodeCommand, type Work } from '../commands/commands.ts';
+import type { WriteLock } from '../commands/write-lock.ts';
+import type { CommandFormat, Failure } from '../protocol/protocol.ts';
 import { isRefusal, postponementOf, type Refused, substituteFor } from './substitutes.ts';
 
 /** A part of a trial that can be refused by itself: a command, or one caller's statement in a group. */

@@ -2,11 +2,11 @@ import type { Candidate, TrialVerdict, WriterHost } from '../../../node/base/wri
 import type { Clock } from '../../../platform/clock.ts';
 import type { WorkLimits } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
-import { decodeCommand } from '../commands.ts';
-import { TRIAL_SHARE } from '../options.ts';
-import type { CommandFormat, Failure } from '../protocol.ts';
-import { refusal, refusalAfter } from '../refusals.ts';
-import type { WriteLock } from '../write-lock.ts';
+import { decodeCommand } from '../commands/commands.ts';
+import { TRIAL_SHARE } from '../commands/options.ts';
+import type { WriteLock } from '../commands/write-lock.ts';
+import type { CommandFormat, Failure } from '../protocol/protocol.ts';
+import { refusal, refusalAfter } from '../protocol/refusals.ts';
 import type { EntryStream } from './entry-stream.ts';
 import { isSmall, SmallWrites } from './small-writes.ts';
 import { type Piece, TrialPlan } from './trial-plan.ts';

@@ -1,5 +1,5 @@
 import { codeOf, messageOf } from '../../../../../src/platform/thrown-value.ts';
-import { LEASE_MS } from '../../../../../src/sqlite/database/protocol.ts';
+import { LEASE_MS } from '../../../../../src/sqlite/database/protocol/protocol.ts';
 import type { SqlClient, SqlClientOptions, SqlTransaction } from '../../../../../src/sqlite/index.ts';
 import { noticesWithinMs } from '../../../../checkers/liveness/refusal-causes.ts';
 import { hasFault } from '../../../../scenario/fault-traits.ts';

@@ -20,7 +20,7 @@ export const sharedCommitsPart: ServicePart = {
       ),
   },
   situations: {
-    'src/sqlite/database/commands.js': {
+    'src/sqlite/database/commands/commands.js': {
       'a commit finds that its predecessor has not succeeded': [
         'if (granted === undefined || lock.lastCommit !== sql.turn[1])',
         'granted !== undefined',

@@ -1,0 +1,22 @@
+import { earlierFormats } from '../../legacy/commands/command-formats.ts';
+import type { CommandFormat, Failure, Refusal, Ticket, WireStatement } from '../protocol/protocol.ts';
+import { MESSAGE_LENGTH_MAX } from '../protocol/refusals.ts';
+
+export const LATEST_FORMAT: CommandFormat = {
+  has: () => true,
+  hasTurns: true,
+  locatesFailures: true,
+  isTried: true,
+  refusal: refusalCommand,
+  refusedStatement: (failure) => refusalCommand(failure, null) as readonly unknown[] as WireStatement,
+};
+
+export function commandFormatOf(number: number): CommandFormat {
+  return earlierFormats[number - 1] ?? LATEST_FORMAT;
+}
+
+function refusalCommand(failure: Failure, ticket: Ticket | null): Refusal {
+  // The codec refuses some of these characters, such as half of a surrogate pair.
+  const message = failure.message.slice(0, MESSAGE_LENGTH_MAX).replace(/\p{C}/gu, ' ');
+  return ['refuse', ticket, { ...failure, message }];
+}
