@@ -1,6 +1,13 @@
-import type { TurnBacklog } from '../node/base/turn-backlog.ts';
+import { LinkedList, type ListNode } from '../common/collections/linked-list.ts';
+import type { OverdueWatch, TurnBacklog } from '../node/base/turn-backlog.ts';
 import type { Clock } from '../platform/clock.ts';
 import { SLICE_MS, Slices } from '../platform/slices.ts';
+
+interface Waiter {
+  readonly since: number;
+  /** Serves the replica, and removes it from the list. */
+  readonly serve: () => void;
+}
 
 /**
  * Runs the callbacks that all groups schedule for the end of the event-loop turn together. Their messages to one peer
@@ -18,8 +25,8 @@ export class SharedTurns implements TurnBacklog {
   #due: (() => void)[] = [];
   /** When the previous turn ended, if it left callbacks for this one. */
   #backlogAt: number | null = null;
-  /** The time since which each replica has been waiting, in that order. */
-  readonly #waiting = new Map<() => void, number>();
+  /** The replicas that wait for a drain, oldest first. */
+  readonly #waiting = new LinkedList<Waiter>();
 
   constructor(clock: Clock) {
     this.#given = clock;
@@ -37,12 +44,20 @@ export class SharedTurns implements TurnBacklog {
     };
   }
 
-  watch(onOverdue: () => void): void {
-    if (!this.#waiting.has(onOverdue)) this.#waiting.set(onOverdue, this.#given.now());
-  }
-
-  unwatch(onOverdue: () => void): void {
-    this.#waiting.delete(onOverdue);
+  createWatch(onOverdue: () => void): OverdueWatch {
+    let node: ListNode<Waiter> | null = null;
+    const stop = (): void => {
+      if (node !== null) this.#waiting.remove(node);
+      node = null;
+    };
+    const serve = (): void => {
+      onOverdue();
+      stop();
+    };
+    const start = (): void => {
+      node ??= this.#waiting.append({ since: this.#given.now(), serve });
+    };
+    return { start, stop };
   }
 
   readonly #run = (): void => {
@@ -73,10 +88,9 @@ export class SharedTurns implements TurnBacklog {
     // A simulated clock does not advance while code runs, so there every backlog counts as a long one.
     const before = this.#given.slices?.stepsMax === undefined ? now + turnMs - OVERDUE_MS : now;
     this.#slices.begin(Math.min(Math.max(turnMs, SLICE_MS), OVERDUE_MS));
-    for (const [onOverdue, since] of this.#waiting) {
-      if (since > before) return;
-      onOverdue();
-      this.#waiting.delete(onOverdue);
+    for (let node = this.#waiting.first; node !== null; node = this.#waiting.first) {
+      if (node.value.since > before) return;
+      node.value.serve();
       if (this.#slices.isOver()) return;
     }
   }

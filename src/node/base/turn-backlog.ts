@@ -4,7 +4,12 @@
  * a busy host step down although every host answers.
  */
 export interface TurnBacklog {
-  /** Calls `onOverdue` once, unless `unwatch` is called soon. A repeated call changes nothing. */
-  watch(onOverdue: () => void): void;
-  unwatch(onOverdue: () => void): void;
+  createWatch(onOverdue: () => void): OverdueWatch;
+}
+
+/** A replica starts and stops its watch in every turn in which it has work, so both must be cheap. */
+export interface OverdueWatch {
+  /** Causes one call of `onOverdue`, unless `stop` is called soon. A repeated call changes nothing. */
+  start(): void;
+  stop(): void;
 }

@@ -17,7 +17,7 @@ import { leaderOf } from '../base/leader.ts';
 import type { Observer } from '../base/observation.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
 import { type BootService, Change } from '../base/service.ts';
-import type { TurnBacklog } from '../base/turn-backlog.ts';
+import type { OverdueWatch, TurnBacklog } from '../base/turn-backlog.ts';
 import { WakeTimer } from '../base/wake-timer.ts';
 import { AddressBook } from '../cluster/address-book.ts';
 import type { ClusterStartupSettings } from '../cluster/cluster-startup.ts';
@@ -99,7 +99,7 @@ export class Replica implements ReplicaHandle {
   /** True from the moment that the timer fires until the core has been ticked. */
   #isTickDue = false;
   /** Null unless the replica is hosted. */
-  readonly #onOverdue: (() => void) | null;
+  readonly #overdue: OverdueWatch | null;
   /** The effects that `#drainProtocol` took from the core, and left for the next drain. */
   #postponed: Effect[] = [];
   /** The number of events that the state machine had emitted at the previous drain. */
@@ -114,11 +114,12 @@ export class Replica implements ReplicaHandle {
       () => this.#tick(),
       () => {
         this.#isTickDue = true;
-        this.#watchBacklog();
+        this.#overdue?.start();
       },
     );
     // Like the callbacks of the node's clock, this one runs in the async context in which the node was opened.
-    this.#onOverdue = parts.settings.backlog && AsyncResource.bind(() => this.#drainProtocol());
+    this.#overdue =
+      parts.settings.backlog?.createWatch(AsyncResource.bind(() => this.#drainProtocol())) ?? null;
     this.#clocks = new ClockWatch(clock);
     this.#addresses = new AddressBook(transport, (state) => ownAddress.in(state), bootstrap ?? join ?? []);
   }
@@ -227,7 +228,7 @@ export class Replica implements ReplicaHandle {
     this.boot = null;
     this.notifyActivity?.();
     this.#timer.disarm();
-    this.#unwatchBacklog();
+    this.#overdue?.stop();
     this.#postponed = [];
     running?.end();
   }
@@ -318,7 +319,7 @@ export class Replica implements ReplicaHandle {
    */
   wake(): void {
     if (this.stopped !== undefined) return;
-    this.#watchBacklog();
+    this.#overdue?.start();
     if (this.#drainScheduled) return;
     this.#drainScheduled = true;
     if (!this.#isDraining) this.#settings.clock.endOfTurn(this.#drain);
@@ -340,17 +341,9 @@ export class Replica implements ReplicaHandle {
     } finally {
       this.#isDraining = false;
       if (this.#drainScheduled) this.#settings.clock.endOfTurn(this.#drain);
-      else if (!this.#isTickDue) this.#unwatchBacklog();
+      else if (!this.#isTickDue) this.#overdue?.stop();
     }
   };
-
-  #watchBacklog(): void {
-    if (this.#onOverdue !== null) this.#settings.backlog?.watch(this.#onOverdue);
-  }
-
-  #unwatchBacklog(): void {
-    if (this.#onOverdue !== null) this.#settings.backlog?.unwatch(this.#onOverdue);
-  }
 
   /**
    * Does the part of an overdue drain that keeps the leader in place, or elects one: timers, messages and writes. New
