@@ -41,8 +41,8 @@ export function gradeOf(state: RaftState): Grade {
  */
 function priorityOf({ fitness, hardState: { term }, options, role }: RaftState): number {
   if (role !== 'leader') return term === fitness.yieldedTerm ? 0 : options.electionPriority;
-  const isAppointed = term === fitness.transferredTerm && term !== fitness.inheritedTerm;
-  return isAppointed ? FULLY_FIT.priority : options.electionPriority;
+  const wasNamed = term === fitness.transferredTerm && term !== fitness.inheritedTerm;
+  return wasNamed || term === fitness.confirmedTerm ? FULLY_FIT.priority : options.electionPriority;
 }
 
 /**

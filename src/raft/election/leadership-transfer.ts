@@ -61,8 +61,7 @@ export function transferLeadership(context: Context, to: NodeId | null): Transfe
   if (state.role !== 'leader') return refused('not-leader', 'this replica is not the leader');
   if (to === state.self.id) {
     // The caller wants this replica to lead, so it must not hand over for its priority (fitness.ts).
-    state.fitness.transferredTerm = state.hardState.term;
-    state.fitness.inheritedTerm = 0;
+    state.fitness.confirmedTerm = state.hardState.term;
     return refused('already-leader', `${to} is already the leader`);
   }
   if (state.leadershipTransfer !== null) {

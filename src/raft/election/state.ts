@@ -117,6 +117,8 @@ export interface FitnessState {
    * as an operator's choice, because the announcement can be lost, and releases up to 0.5.0 make none.
    */
   inheritedTerm: Term;
+  /** The latest term in which this replica, as the leader, was itself named in `transferLeadership`, or 0. */
+  confirmedTerm: Term;
   /** The term after the one in which this replica was last asked to give up its leadership, or null. */
   yieldedTerm: Term | null;
   /** The target of this replica's latest transfer, if the replica chose it by itself. The embedder announces that. */
@@ -128,6 +130,7 @@ export const noFitness: FitnessState = {
   peers: [],
   transferredTerm: 0,
   inheritedTerm: 0,
+  confirmedTerm: 0,
   yieldedTerm: null,
   heir: null,
 };

@@ -99,6 +99,17 @@ describe('a leader with a low priority', () => {
       expect(cluster.transfers).toEqual([]);
     }));
 
+  it('hands over although it has missed the announcement that no operator chose it', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', { n1: 100, n2: 0, n3: 0 });
+      let announcements = 0;
+      cluster.fate = (message) => (extensionIn(message)?.topic === 'heir' && ++announcements === 1 ? 0 : 1);
+      await cluster.stop('n1');
+      await cluster.start('n1', options(100));
+      await cluster.sleep(10_000);
+      expect(cluster.leader.id).toBe('n1');
+    }));
+
   it.each(['stepDown', 'transferLeadership'] as const)(
     'does not undo the %s() of a preferred leader',
     (method) =>

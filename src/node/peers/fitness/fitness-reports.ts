@@ -128,6 +128,10 @@ export class FitnessReports implements BootService {
   }
 
   #answer(leader: ReplicaId, ofLeader: Fitness): void {
+    const { fitness, hardState } = this.#state;
+    // An heir that asks, although it claims to be fully fit, has missed the announcement.
+    if (fitness.heir?.term === hardState.term && compareFitness(ofLeader, FULLY_FIT) === 0)
+      this.#announceHeir();
     this.#send(leader);
     this.#lastAnswer = { at: this.#clock.now(), busyMs: this.#parts.pace.busyMs };
     if (compareFitness(fitnessOf(this.#state), ofLeader) > 0) this.#probe.probe();
