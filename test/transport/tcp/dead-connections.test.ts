@@ -180,6 +180,18 @@ describe("a client's connection", () => {
     expect(client.net.sockets.size).toBe(0);
   });
 
+  it('is closed soon although the first connection that tests the replica is reset', async () => {
+    const { pass, repeat, connectClient } = await connected();
+    const client = await connectClient();
+    await pass(20_000);
+    client.ask();
+    const [forgotten] = client.net.sockets;
+    const probe = () => [...client.net.sockets].find((socket) => socket !== forgotten && !socket.connecting);
+    while (probe() === undefined) await pass(1);
+    probe()?.destroy();
+    expect(await repeat(client.ask, 30_000, () => client.isClosed)).toBeLessThanOrEqual(1000);
+  });
+
   it('is closed soon after a partition has healed, instead of waiting for its retransmission', async () => {
     const { repeat, cut, connectClient } = await connected();
     const client = await connectClient();

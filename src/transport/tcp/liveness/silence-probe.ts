@@ -59,6 +59,10 @@ export class SilenceProbe {
       if (wasIdle) this.#timer.stop();
       else conclude(this.#attempts > LOST_ATTEMPTS_MAX);
     });
+    // A handshake that is reset proves nothing, so it is repeated.
+    socket.once('close', () => {
+      if (socket === this.#socket) this.#timer.startIfIdle(redialMs, () => this.#dial());
+    });
     this.#timer.start(redialMs, () => this.#dial());
   }
 }
