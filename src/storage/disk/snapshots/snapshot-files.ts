@@ -343,7 +343,7 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
       );
       meta = await withFile(file, () => this.#stream(file, tempName, content));
       await this.#rename(tempName, name);
-      this.#sizes.rename(tempName, name);
+      this.#sizes.noteRenamed(tempName, name);
     } catch (error) {
       // Delete the temporary file of the failed write. If that fails too, it is deleted at the next open.
       await this.#remove(tempName).catch(() => {});

@@ -25,7 +25,7 @@ export class SnapshotSizes {
     this.#bytes.set(name, bytes);
   }
 
-  rename(from: string, to: string): void {
+  noteRenamed(from: string, to: string): void {
     this.#bytes.set(to, this.#bytes.get(from) ?? 0);
     this.#bytes.delete(from);
   }
