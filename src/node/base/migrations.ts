@@ -19,6 +19,8 @@ export interface MigrationHooks {
   forgetHistory?(): void;
   /** Sets the time after which the following trials are of no use, for a state machine that can interrupt one. */
   limitTrials?(timeMs: number): void;
+  /** Whether a transaction is open in the applied state. A migration would end it. */
+  hasOpenTransaction?(): boolean;
   /** Returns the same object until something in it changes. */
   view(): MigrationView;
   /** Tries the steps up to `version`, and returns the content that their activation needs. It changes nothing. */

@@ -107,6 +107,7 @@ function migrationHooksOf(state: ReplicaState): MigrationHooks {
     limitTrials(timeMs) {
       state.migrationTimeoutMs = timeMs;
     },
+    hasOpenTransaction: () => state.lock.isHeldByTransaction,
     view: () => state.status.view,
     prepare: (version, stamp) =>
       state.tryMigration((settings) => state.link.ask('prepare', version, stamp, settings)),

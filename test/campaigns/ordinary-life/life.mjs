@@ -13,6 +13,8 @@ const DATABASE_MIB = 48;
 const DAILY_MIB = 4;
 /** Calls on the other members may fail for this long after a disk is filled. */
 const GRACE_MS = 10_000;
+/** The log, which is shown if the campaign fails, lists the calls that take longer. */
+const SLOW_MS = 2000;
 
 const numbers = (count) =>
   `(WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ${count}) SELECT n FROM s)`;
@@ -36,27 +38,27 @@ const figures = {
   calls: 0,
   backups: 0,
   excusedFailures: 0,
-  conflicts: 0,
   longestCallMs: 0,
   longestWalMiB: 0,
 };
 const [failedCalls, acknowledged] = [[], []];
 let activity = 'the start';
-/** The times between which a migration was pending, and between which the machine with a filled disk was unhealthy. */
-const migrating = { from: Infinity, to: Infinity };
+/** The times between which the machine with a filled disk was unhealthy. */
 const filled = { machine: null, from: Infinity, to: Infinity };
 
 function onOutcome(machine, { name, result, error, code, begunAt, endedAt }) {
   const overlaps = (from, to) => endedAt >= from && begunAt <= to;
   figures.calls += 1;
   figures.longestCallMs = Math.max(figures.longestCallMs, endedAt - begunAt);
+  if (error !== undefined || endedAt - begunAt > SLOW_MS)
+    console.error(
+      `${new Date(endedAt).toISOString()} ${machine.id} ${name}: ${code ?? 'ok'} after ${endedAt - begunAt} ms`,
+    );
   if (error === undefined) {
     if (name === 'insert') acknowledged.push(result);
     if (name === 'backup') figures.backups += 1;
   } else if (overlaps(filled.from, machine === filled.machine ? filled.to : filled.from + GRACE_MS))
     figures.excusedFailures += 1;
-  // A migration ends the open transaction, as docs/reference/sqlite.md says.
-  else if (code === 'SQLITE_BUSY_SNAPSHOT' && overlaps(migrating.from, migrating.to)) figures.conflicts += 1;
   else
     failedCalls.push(`${name} on ${machine.id} during ${activity}, after ${endedAt - begunAt} ms: ${error}`);
 }
@@ -90,14 +92,12 @@ async function deploy(migration) {
   for (const machine of machines) {
     await machine.call('endLoad');
     await machine.stop();
-    if (machine === machines.at(-1)) Object.assign(migrating, { from: Date.now(), to: Infinity });
     await machine.start(migrations);
     await machine.call('beginLoad');
   }
   await until('the migration was not applied', async () =>
     (await onAll('metrics')).every((one) => one.raft_state_machine_version === migrations.length),
   );
-  migrating.to = Date.now();
 }
 
 /** What happens on some of the days, besides the daily work. */

@@ -23,6 +23,8 @@ export interface TrialSettings {
   /** How long the followers wait for a leader that the trial keeps from sending heartbeats. */
   readonly waitMs: number;
   members(): readonly MemberId[];
+  /** Whether the trial must not begin on the state as it is now. */
+  isDeferred(): boolean;
   onEnded(outcome: TrialOutcome): void;
 }
 
@@ -101,6 +103,7 @@ export class MigrationTrial {
     const { appliedIndex, options } = this.#state;
     if (this.isRunning || this.#hasEnded || appliedIndex < this.#heldFrom || !this.#parts.applier.isIdle)
       return false;
+    if (this.#settings.isDeferred()) return false;
     const isOverdue = this.#clock.now() - this.#createdAt >= options.electionTimeoutMaxMs;
     return isOverdue || this.#notified.every((id) => this.#confirmed.has(id));
   }

@@ -63,6 +63,8 @@ const CONTENT_PART_BYTES = 32 * 1024;
 const BACKOFF_MAX = 32;
 /** The least time that followers wait for a leader that is trying a migration, in election timeouts. */
 const TRIAL_TIMEOUTS_MIN = 60;
+/** How long a migration waits for a moment without an open transaction. It is the default of `busyTimeoutMs`. */
+const TRANSACTIONS_WAIT_MS = 5000;
 /** How long the first commands of a new cluster wait for an optional activation, in election timeouts. */
 const START_TIMEOUTS_MAX = 5;
 
@@ -114,6 +116,8 @@ export class VersionAgreement implements BootService {
   #isRefused = false;
   #term = 0;
   #trial: MigrationTrial | null = null;
+  /** When the next trial first had to wait for a transaction. */
+  #deferredAt: number | null = null;
   /** The latest trial that has succeeded in `#term`. */
   #passed: PassedTrial | null = null;
   /** When this leader began to hold back the first commands of a new cluster, and whether it has given up. */
@@ -268,6 +272,7 @@ export class VersionAgreement implements BootService {
       this.#term = hardState.term;
       this.#appended = null;
       this.#passed = null;
+      this.#deferredAt = null;
     }
     if (role !== 'leader') {
       if (this.#requests.length > 0) this.#failAll(new NotLeader(leaderOf(this.#state)));
@@ -324,9 +329,7 @@ export class VersionAgreement implements BootService {
     const calls = this.#callsFor(poll);
     const migration = hasPassed ? 'none' : versions.migrationTo(version, poll.plan);
     if (migration === 'triable') {
-      this.#trial ??= this.#newTrial(poll);
-      for (const call of calls) call.joinTrial();
-      this.#trial?.startIfReady();
+      this.#prepareTrial(poll);
       return;
     }
     const dryRuns = calls.filter(({ options }) => options.dryRun === true);
@@ -339,6 +342,24 @@ export class VersionAgreement implements BootService {
     // The entry gets the stamp of its trial, because a migration can fail for one seed and pass for another.
     else if (hasPassed) this.#append(poll, passed.stamp, passed.content);
     else this.#append(poll, this.#stampFor(poll));
+  }
+
+  #prepareTrial(poll: Poll): void {
+    // A trial holds all commands, and so would keep the transaction from committing.
+    if (this.#isDeferred(poll)) this.#endTrial();
+    else {
+      this.#trial ??= this.#newTrial(poll);
+      for (const call of this.#callsFor(poll)) call.joinTrial();
+      this.#trial?.startIfReady();
+    }
+  }
+
+  /** The wait is bounded, because transactions can follow each other without a gap, and a call must not time out for it. */
+  #isDeferred(poll: Poll): boolean {
+    if (!this.#parts.versions.migrations?.hasOpenTransaction?.()) return false;
+    const halfTimeouts = this.#callsFor(poll).map(({ options }) => options.timeoutMs / 2);
+    this.#deferredAt ??= this.#clock.now();
+    return this.#clock.now() - this.#deferredAt < Math.min(TRANSACTIONS_WAIT_MS, ...halfTimeouts);
   }
 
   #stampFor({ stamped }: Poll): Stamp | undefined {
@@ -359,6 +380,7 @@ export class VersionAgreement implements BootService {
       stamp,
       waitMs,
       members: () => this.#members(),
+      isDeferred: () => this.#isDeferred(poll),
       onEnded: (outcome) => this.#onTried(poll, outcome, waitMs, stamp),
     });
   }
@@ -370,6 +392,7 @@ export class VersionAgreement implements BootService {
     // A trial that can be interrupted fails once it is too slow.
     const failure = isTooSlow && this.#parts.versions.migrations?.limitTrials ? null : outcome.failure;
     this.#endTrial();
+    this.#deferredAt = null;
     poll.beganAt = this.#clock.now();
     if (failure === null && !isTooSlow)
       this.#passed = { ...poll, lastIndex: this.#state.log.lastIndex, stamp, content };
