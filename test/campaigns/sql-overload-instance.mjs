@@ -5,7 +5,8 @@ import { start } from 'kontiki/service';
 const CALLS_PER_TURN_MAX = 2000;
 
 process.on('disconnect', () => process.exit());
-const { id, kv, locks, sql } = await start(JSON.parse(process.argv[2]));
+const cluster = await start(JSON.parse(process.argv[2]));
+const { id, kv, locks, sql } = cluster;
 const lock = await new Promise((resolve) => locks.request(id, (held) => new Promise(() => resolve(held))));
 
 const any = () => 1 + Math.floor(Math.random() * 10_000);
@@ -70,6 +71,7 @@ process.on('message', async ({ name, callers = 0, rate = 0, ms }) => {
     errors,
     rss,
     holdsLock: !lock.signal.aborted,
+    terms: (await cluster.metrics.nodes()).map((node) => node.metrics().raft_term),
   });
 });
 process.send('ready');

@@ -52,24 +52,27 @@ it.each<[string, object]>([
         rssMiB: Math.round(Math.max(...all.map((one) => one.rss)) / 2 ** 20),
         errors: all.flatMap((one) => Object.entries(one.errors)).join(' '),
         holdsLocks: all.every((one) => one.holdsLock),
+        terms: all[0].terms,
       };
     };
     // Few callers would not saturate the calls that are batched, and many would time out waiting for the write lock.
     const callers = { put: 512, insert: 256, update: 128 }[name] ?? 16;
+    const idle = await run({ ms: 100 });
     const sustained = await run({ callers, ms: 8000 });
     const each = sustained.perSecond / ids.length;
     const before = await run({ rate: each / 3, ms: 3000 });
     const during = await run({ rate: 3 * each, ms: 30_000 });
     await run({ rate: each / 3, ms: 2 * TIMEOUT_MS });
     const after = await run({ rate: each / 3, ms: 3000 });
-    console.log(name, JSON.stringify({ client, sustained, before, during, after }));
+    console.log(name, JSON.stringify({ client, terms: idle.terms, sustained, before, during, after }));
     // The callers share the cores with the members, and may fall short of their rate.
     expect(during.offered).toBeGreaterThanOrEqual(2 * sustained.perSecond);
     expect(during.perSecond).toBeGreaterThanOrEqual(0.7 * sustained.perSecond);
     // A call waits for one timeout at most. Without that bound, twice as many would be waiting at the end.
     const waitingMax = (3 * each * TIMEOUT_MS) / 1000;
     expect(during.rssMiB).toBeLessThan(before.rssMiB + 256 + (waitingMax * 4096) / 2 ** 20);
-    expect(after).toMatchObject({ errors: '', holdsLocks: true });
+    // All members suffer from the load alike, so no leader has a reason to hand over.
+    expect(after).toMatchObject({ errors: '', holdsLocks: true, terms: idle.terms });
     expect(after.medianMs).toBeLessThanOrEqual(3 * before.medianMs + 10);
   },
 );
