@@ -32,9 +32,10 @@ export type WorldObservation =
     }
   /**
    * The disk was wiped after a crash. The next storage opened on it gets a new incarnation (storage id), so
-   * the replica counts as a different server.
+   * the replica counts as a different server. With `keepsDisk`, a host has deleted only this group's log, and
+   * the files that it shared with other groups remain.
    */
-  | { readonly atMs: number; readonly replica: NodeId; readonly kind: 'wiped' }
+  | { readonly atMs: number; readonly replica: NodeId; readonly kind: 'wiped'; readonly keepsDisk?: true }
   /** The disk was rolled back to an earlier state after a crash. All later writes are gone. */
   | { readonly atMs: number; readonly replica: NodeId; readonly kind: 'rolled-back' };
 

@@ -14,6 +14,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     '?? address.replace(',
     '?? address ?? address.replace(',
   ],
+  'check-behind-a-slow-state': [
+    'lab/features/upgrades/divergence.js',
+    'BACKLOG_COMMANDS = 20',
+    'BACKLOG_COMMANDS = 0',
+  ],
   'close-during-a-state-repair': ['src/node/runtime/lifecycle.js', 'this.#parts.consistency.end();', ''],
   'closing-leader-reopened': 'closing-leader-cannot-be-reopened',
   'compaction-during-a-load': [
@@ -27,8 +32,14 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     "hasFault(scenario, 'old-volume') &&",
     'false &&',
   ],
+  'heir-misses-its-announcement': [
+    'src/node/peers/fitness/fitness-reports.js',
+    'fitness.heir?.term === hardState.term',
+    'false',
+  ],
   'idle-leader-wakes-in-the-past': ['src/node/runtime/replica.js', 'core.tick(this.#now(core));', ';'],
   'job-in-a-full-store': ['lab/features/service/job-workload.js', "error.reason !== 'store-full'", 'true'],
+  'moved-group-meets-old-rot': ['lab/checkers/durability/persisted-survives.js', ' && !world.keepsDisk', ''],
   'late-heartbeat-blocks-bootstrap': [
     'src/node/cluster/cluster-startup.js',
     'settings.releasedBy.set(clusterId, coordinator);',

@@ -50,7 +50,7 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
     const { replica } = world;
     let message: string | null = null;
     if (world.kind === 'rolled-back') this.#rolledBack.add(replica);
-    else if (world.kind === 'wiped') this.#rot.delete(replica);
+    else if (world.kind === 'wiped' && !world.keepsDisk) this.#rot.delete(replica);
     else if (world.kind === 'rotted' && !isRedundant(world.what)) {
       const before = this.#rot.get(replica);
       const affectsDurableState = holdsDurableState(world.what) || before?.affectsDurableState === true;

@@ -169,7 +169,7 @@ export class OtherGroup implements AdditionalGroup {
     const { cluster } = this.#run;
     cluster.machine(id).groups.remove(this.name, () => {
       // To the group's checkers, a removed replica is one whose disk was wiped.
-      this.observe({ atMs: cluster.nowMs, replica: id, kind: 'wiped' });
+      this.observe({ atMs: cluster.nowMs, replica: id, kind: 'wiped', keepsDisk: true });
       // A state without a log keeps its replica out of a new cluster, so the operator deletes both (docs/reference/persistence.md).
       if (this.scenario.cluster.replicas === 1 || this.#reopen !== null)
         for (const driver of this.#current.drivers) driver.deleteState?.(id);

@@ -138,6 +138,7 @@ export class PlacedHosts implements Extension {
     this.#identities.set(`${machine} ${group}`, identity);
     if (before === undefined || before.incarnation === identity.incarnation) return;
     if (isVoter(this.#checker.committedConfiguration(group), before)) return;
-    this.#run.group(group).check({ atMs: this.#run.cluster.nowMs, replica: machine, kind: 'wiped' });
+    const atMs = this.#run.cluster.nowMs;
+    this.#run.group(group).check({ atMs, replica: machine, kind: 'wiped', keepsDisk: true });
   }
 }

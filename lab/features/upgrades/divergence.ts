@@ -8,6 +8,9 @@ import { TrueVerdicts } from './checkers/true-verdicts.ts';
 import { isDocumented, persist } from './persist.ts';
 import { type Corruption, intact, probeCommand } from './versioned-kv.ts';
 
+/** The number of commands that may precede the entry of a final check. */
+const BACKLOG_COMMANDS = 20;
+
 type StateMachineOf = (machine: NodeId) => { corruption: Corruption } | null;
 
 /** Makes replicas of the first group diverge, and checks and repairs them as an operator would. */
@@ -45,9 +48,9 @@ export class Divergence {
   }
 
   /** Resolves with null if the call fails. */
-  check(machine: NodeId): Promise<ConsistencyCheck | null> {
+  check(machine: NodeId, timeoutMs = this.#timeoutMs): Promise<ConsistencyCheck | null> {
     return this.#call(machine, async (node) => {
-      const result = await node.checkConsistency({ timeoutMs: this.#timeoutMs });
+      const result = await node.checkConsistency({ timeoutMs });
       this.report(this.checker.checkResult(machine, result, node.status().configuration));
       return result;
     });
@@ -116,7 +119,9 @@ export class Divergence {
     const asked = ids[this.#rounds++ % ids.length];
     if (asked === undefined || ids.length === 1) return null;
     await this.#probe();
-    const result = await this.check(asked);
+    // The clients keep a slow state machine busy, and the check entry waits behind their commands (docs/reference/bounds.md).
+    const backlogMs = BACKLOG_COMMANDS * (this.#run.scenario.cluster.applyLatency?.toMs ?? 0);
+    const result = await this.check(asked, this.#timeoutMs + backlogMs);
     if (result === null) return `${asked} cannot run a check`;
     const source = ids.find((id) => this.#corruptionOf(id).id === 0) ?? asked;
     const differing = ids.filter((id) => this.#corruptionOf(id).id !== this.#corruptionOf(source).id);
