@@ -12,7 +12,6 @@ import type { Emit } from './base/events.ts';
 import { Instruments } from './base/instruments.ts';
 import { Change } from './base/service.ts';
 import { hooks, type StateMachine } from './base/state-machine.ts';
-import { type WriterHooks, writerHooks } from './base/writer.ts';
 import { OwnAddress } from './cluster/own-address.ts';
 import { hostingOf } from './hosting.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
@@ -26,6 +25,7 @@ import { bindClockToAsyncContext } from './runtime/context-bound-clock.ts';
 import { Lifecycle } from './runtime/lifecycle.ts';
 import { observedStateMachine } from './runtime/observed-state-machine.ts';
 import { ObservedStorage } from './runtime/observed-storage.ts';
+import { type NodePlugin, pluginOf } from './runtime/plugin.ts';
 import { Replica, type ReplicaSettings } from './runtime/replica.ts';
 import { LeaderTasks } from './serving/leader-tasks.ts';
 import { SubscriptionHub } from './serving/subscriptions/subscription-hub.ts';
@@ -69,7 +69,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly timed: TimedState;
   readonly applier: Applier<Command, Result>;
   readonly codec: CommandCodec<Command>;
-  readonly writer: WriterHooks | undefined;
+  readonly plugin: NodePlugin | undefined;
   readonly memory: MemoryHooks | undefined;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
@@ -95,7 +95,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.emit = emit;
     this.clock = clock;
     this.codec = codec;
-    this.writer = Reflect.get(stateMachine[hooks] ?? {}, writerHooks);
+    this.plugin = pluginOf(stateMachine[hooks]);
     this.memory = Reflect.get(stateMachine[hooks] ?? {}, memoryHooks);
     this.instruments = new Instruments({ id, group }, clock);
     this.storage = new ObservedStorage(options.storage, this.instruments);
@@ -129,7 +129,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.leadership = new LeadershipRequests(clock, this.replica);
     this.queue = new ProposalQueue(this, limits, codec);
     this.sessions = new NodeSessions(this, options, limits, codec);
-    this.versions = new AppliedVersions(stateMachine[hooks]);
+    this.versions = new AppliedVersions(stateMachine[hooks], this.plugin?.migrations);
     this.timed = new TimedState(stateMachine[hooks], this.versions);
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(
@@ -176,31 +176,32 @@ export class NodeParts<Command, Result, Query, Answer> {
       (index, error) => emit('snapshot-failed', { index, origin: 'taken', error }),
       () => this.versions.migrations?.view().snapshotIndex ?? 0,
     );
-    // The budget of a writer admits a state that a minority has no room to snapshot.
-    this.taker.postponesWhenFull = this.writer !== undefined;
+    this.taker.guard = this.plugin?.snapshots;
     this.reads = new ReadQueue(this, limits, stateMachine);
     this.consistency = new Consistency(this, options);
     this.subscriptions = new SubscriptionHub(this, options.subscriptionsMax);
     this.leaderTasks = new LeaderTasks(this);
     this.versions.migrations?.attach((error) => this.lifecycle.stop(error));
-    this.writer?.attach({
+    this.plugin?.attach?.({
       emit,
       requestTimeoutMs: limits.timeoutMs,
+      codec,
+      versions: this.versions,
+      sessions: this.sessions,
+      settings: this.settings,
+      disk: this.disk,
+      taker: this.taker,
+      running: () => this.replica.running?.plugin ?? null,
       hasLostDirectory: () => this.replica.lost !== null,
       upcoming: () => this.applier.upcoming(),
       announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
-      room: () => this.replica.running?.budget?.room() ?? null,
-      storageSpace: () => this.disk.last,
-      spareSnapshotBytes: () => this.replica.running?.budget?.spareSnapshotBytes ?? 0,
-      admitsUntried: (bytes) => this.replica.running?.budget?.admitsUntried(bytes) ?? true,
-      lackingFunctions: () => this.replica.running?.functions?.lacking() ?? new Map(),
     });
   }
 
   #snapshotToStore(stateMachine: StateMachine<Command, Result, Query, Answer>): AsyncIterable<Uint8Array> {
     this.consistency.onSnapshotBegun();
     const chunks = this.snapshotOf(stateMachine);
-    const whole = this.writer?.space.whileFitting(chunks) ?? chunks;
+    const whole = this.plugin?.snapshots?.whileFitting(chunks) ?? chunks;
     return this.applier.persistent?.syncAfter(whole, (error) => this.lifecycle.stop(error)) ?? whole;
   }
 

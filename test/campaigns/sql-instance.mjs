@@ -10,7 +10,7 @@ const { id, members, directory, driver, callers, journal } = JSON.parse(process.
 /** With this variable, the leader appends writes without a trial, as one of 0.3.0 does. */
 function asConfigured(database) {
   if (process.env.KONTIKI_UNTRIED)
-    database[hooks][Symbol.for('kontiki.writer')].try = async ({ length }) => ({
+    database[hooks][Symbol.for('kontiki.plugin')].writer.try = async ({ length }) => ({
       passed: length,
       substitutes: new Map(),
       usesSeed: false,

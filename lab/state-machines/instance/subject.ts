@@ -1,8 +1,8 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import { migrationHooks } from '../../../src/node/base/migrations.ts';
 import { hooks } from '../../../src/node/base/state-machine.ts';
+import { pluginOf } from '../../../src/node/runtime/plugin.ts';
 import { validateVersioning } from '../../../src/node/state/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
@@ -85,7 +85,7 @@ export class Subject {
         `${option}: expected the function to return an object with apply() and query(), found ${found}`,
       ]);
     }
-    Reflect.get((machine as UntypedStateMachine)[hooks] ?? {}, migrationHooks)?.forgetHistory?.();
+    pluginOf((machine as UntypedStateMachine)[hooks])?.migrations?.forgetHistory?.();
     const created = new CreatedMachine(machine as UntypedStateMachine, directory, environment);
     if (directory !== null) this.#unreleased.add(created);
     if (created.isPersistent) this.startIndex = 1;

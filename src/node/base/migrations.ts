@@ -1,11 +1,8 @@
-// The contract between the node and a state machine whose versions count migrations. It is not public: only the state
-// machines of `kontiki/sqlite` have it. Without it, they still work in command format 1.
+// The part of a `NodePlugin` for a state machine whose versions count migrations. The node agrees on activations and
+// carries their content, and the state machine says which steps they consist of. Without it, the command format stays 1.
 import type { VersionStatus } from '../../common/status/node-status.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { ContentPart, Stamp } from '../../storage/library-format.ts';
-
-/** The key of the `MigrationHooks` among a state machine's hooks. */
-export const migrationHooks: unique symbol = Symbol.for('kontiki.migrations');
 
 /** From command format 2 on, these methods take the place of `tryMigrate`, `stamps.activated` and `migrate`. */
 export interface MigrationHooks {

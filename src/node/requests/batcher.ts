@@ -4,14 +4,14 @@ import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 const LENGTH_MIN = 16;
 
-/** Cuts the batches that a member offers to a leader, which may admit only the beginning of each (see `CommandTrials` and `ProposalGate`). */
+/** Cuts the batches that a member offers to a leader, which may admit only the beginning of each (see `AdmissionStage` and `ProposalGate`). */
 export class Batcher {
   /** Returns how long an appended command would wait for this member's state machine. */
   applyLagMs = (): number => 0;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #bytesMax: number;
   readonly #backlog = new Backlog();
-  /** Adapts to what the leader admits, so that a long queue is not sent and decoded again for each trial. */
+  /** Adapts to what the leader admits, so that a long queue is not sent and decoded again for each small part. */
   #lengthMax = Number.POSITIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'now'>, bytesMax: number) {

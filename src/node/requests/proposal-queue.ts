@@ -270,7 +270,7 @@ export class ProposalQueue<Command, Result> {
     return this.#proposals;
   }
 
-  /** Sets the first batch aside for a trial, unless one is aside already, and returns it. */
+  /** Sets the first batch aside for the admission stage, unless one is aside already, and returns it. */
   takeBatch(): readonly QueuedProposal[] {
     if (this.#taken.length > 0) return this.#taken;
     this.batcher.dropLate(this.#proposals);

@@ -10,7 +10,6 @@ import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../../storage/er
 import { groupSpaceOf } from '../../storage/local-files.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { type BootService, Change } from '../base/service.ts';
-import type { WriterHooks } from '../base/writer.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import type { Applier } from '../state/applier.ts';
 import type { ApplyPace } from '../state/apply-pace.ts';
@@ -18,10 +17,11 @@ import { SnapshotContent } from '../state/snapshots/snapshot-content.ts';
 import { SnapshotReceiver } from '../state/snapshots/snapshot-receiver.ts';
 import type { SnapshotTaker } from '../state/snapshots/snapshot-taker.ts';
 import { type StallLimits, StallWatch } from '../storage/stall-watch.ts';
+import type { CommandProcess, NodePlugin } from './plugin.ts';
 
 export interface EffectRunnerParts {
   readonly applier: Applier<unknown, unknown>;
-  readonly writer?: WriterHooks | undefined;
+  readonly plugin?: NodePlugin | undefined;
   readonly taker: SnapshotTaker;
   readonly consistency: Pick<Consistency, 'onSnapshotTaken' | 'onRestored' | 'monitor'>;
 }
@@ -52,7 +52,7 @@ export class EffectRunner implements BootService {
   readonly #receiver: SnapshotReceiver;
   readonly #watch: StallWatch;
   readonly #pace: ApplyPace;
-  readonly #writer: EffectRunnerParts['writer'];
+  readonly #process: CommandProcess | undefined;
   /** The index of the committed position that the storage has. */
   #savedIndex: Index;
   /** Counts the snapshots taken, since a replacement can have the same metadata as the snapshot it replaces. */
@@ -61,7 +61,7 @@ export class EffectRunner implements BootService {
   constructor(
     boot: Boot,
     settings: StallLimits & { readonly clock: Clock },
-    { applier, taker, consistency, writer }: EffectRunnerParts,
+    { applier, taker, consistency, plugin }: EffectRunnerParts,
     actions: BootActions,
     pace: ApplyPace,
   ) {
@@ -69,9 +69,9 @@ export class EffectRunner implements BootService {
     this.#pace = pace;
     this.#applier = applier;
     this.#taker = taker;
-    this.#writer = writer;
+    this.#process = plugin?.process;
     this.#consistency = consistency;
-    const progress = (): number => applier.appliedIndex + (writer?.progress() ?? 0);
+    const progress = (): number => applier.appliedIndex + (this.#process?.progress() ?? 0);
     this.#watch = new StallWatch(settings.clock, settings, progress, {
       stalled: (what, forMs) => {
         if (actions.isOver()) return;
@@ -91,7 +91,7 @@ export class EffectRunner implements BootService {
 
   begin(): void {
     const { core, snapshots, restoredFrom, resumedAt = null, instance } = this.#boot;
-    this.#writer?.watch((isAwaited) => this.#watch.writerProgressed(isAwaited));
+    this.#process?.watch((isAwaited) => this.#watch.processProgressed(isAwaited));
     this.#retainSnapshots(() => snapshotsInUse(core.state));
     instance.failed.then((error) => this.#actions.storageFailed(error));
     if (restoredFrom !== null) this.#onRestored(restoredFrom);
@@ -159,7 +159,7 @@ export class EffectRunner implements BootService {
     this.#saveApplied(this.#boot.core.state.durable.index);
     this.#taker.end();
     this.#retainSnapshots(() => []);
-    this.#writer?.watch(null);
+    this.#process?.watch(null);
     this.#watch.stop();
     this.#receiver.stop();
   }

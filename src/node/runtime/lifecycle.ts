@@ -275,7 +275,7 @@ export class Lifecycle {
   #closeStateMachine(): Promise<void> | undefined {
     const { applier, emit } = this.#parts;
     const { persistent } = applier;
-    this.#parts.writer?.interrupt();
+    this.#parts.plugin?.process?.interrupt();
     return persistent
       ?.close(this.#settings.clock, () => applier.settled())
       .then(() => {

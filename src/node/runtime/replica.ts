@@ -21,7 +21,7 @@ import type { OverdueWatch, TurnBacklog } from '../base/turn-backlog.ts';
 import { WakeTimer } from '../base/wake-timer.ts';
 import { AddressBook } from '../cluster/address-book.ts';
 import type { ClusterStartupSettings } from '../cluster/cluster-startup.ts';
-import type { WaitingBatch } from '../requests/command-trials.ts';
+import type { WaitingBatch } from '../requests/admission-stage.ts';
 import type { LeadershipRequests } from '../requests/leadership-requests.ts';
 import type { MembershipRequests } from '../requests/membership-requests.ts';
 import { mayBeProposed, proposalRefusal } from '../requests/proposal-refusal.ts';
@@ -388,7 +388,7 @@ export class Replica implements ReplicaHandle {
         mayBeProposed(core.state) &&
         !running.agreement.holdsProposals &&
         !running.forwarding.holdsProposals &&
-        running.trials?.isBusy !== true
+        running.plugin?.admission?.isBusy !== true
       )
         this.wake();
     } catch (error) {
@@ -437,7 +437,7 @@ export class Replica implements ReplicaHandle {
   }
 
   #flushProposals(running: RunningBoot): void {
-    const { reserves, forwarding, services, trials } = running;
+    const { reserves, forwarding, services, plugin } = running;
     const { core } = running.boot;
     const { stall, role } = core.state;
     // A result would come from the diverged state machine, even if the command were forwarded.
@@ -446,7 +446,8 @@ export class Replica implements ReplicaHandle {
       return;
     }
     if (forwarding.holdsProposals) return;
-    if (trials?.holds(core.state.self.id, this.#parts.queue.queued, this.#ownBatch(running))) return;
+    if (plugin?.admission?.holds(core.state.self.id, this.#parts.queue.queued, this.#ownBatch(running)))
+      return;
     this.#parts.queue.flush(
       (proposals, isHighPriority) => reserves.propose(this.#now(core), core, proposals, isHighPriority),
       (refused) => proposalRefusal(refused, core.state),

@@ -1,23 +1,18 @@
 import type { MemoryHooks } from '../../common/memory-hooks.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { groupSpaceOf } from '../../storage/local-files.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { BootClock } from '../base/boot-clock.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
-import { DiskBudget, type DiskBudgetParts } from '../peers/disk-budget.ts';
 import { FitnessReports } from '../peers/fitness/fitness-reports.ts';
 import { MemoryGuard } from '../peers/memory-guard.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
-import { SharedFunctions } from '../peers/negotiation/shared-functions.ts';
 import { ReadWindow } from '../peers/read-window.ts';
 import { SharedBoots } from '../peers/shared-boots.ts';
-import { MigrationWarnings } from '../peers/versions/migration-warnings.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
-import { type CommandTrialParts, CommandTrials } from '../requests/command-trials.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
 import { LogReserves } from '../requests/log-reserves.ts';
 import { ProposalGate } from '../requests/proposal-gate.ts';
@@ -30,6 +25,7 @@ import { LogRepair } from '../storage/log-repair.ts';
 import { QuarantineList } from '../storage/quarantine-list.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
+import type { RunningPlugin } from './plugin.ts';
 import { Services } from './services.ts';
 
 /**
@@ -39,15 +35,14 @@ import { Services } from './services.ts';
 export interface RunningBootParts extends EffectRunnerParts, VersionAgreementParts, VersionAdmissionParts {
   readonly settings: ClusterStartupSettings & StallLimits & VersionAgreementParts['settings'];
   readonly applier: EffectRunnerParts['applier'];
-  readonly disk: BootService & DiskBudgetParts['disk'];
+  readonly disk: BootService;
   readonly leaderTasks: BootService;
   readonly reads: BootService & VersionAgreementParts['reads'];
   readonly queue: ProposalQueue<unknown, unknown>;
   readonly instruments: Instruments;
   readonly consistency: Consistency;
   readonly timed: TimedState;
-  readonly sessions: CommandTrialParts['sessions'] & { readonly stamps: SessionStamps };
-  readonly codec: CommandTrialParts['codec'];
+  readonly sessions: { readonly stamps: SessionStamps };
   readonly memory?: MemoryHooks | undefined;
 }
 
@@ -57,10 +52,7 @@ export class RunningBoot {
   readonly state: RaftState;
   readonly agreement: VersionAgreement;
   readonly admission: VersionAdmission;
-  /** These three are null unless the state machine has a writer. */
-  readonly trials: CommandTrials | null;
-  readonly functions: SharedFunctions | null;
-  readonly budget: DiskBudget | null;
+  readonly plugin: RunningPlugin | undefined;
   readonly memory: MemoryGuard | null;
   readonly time: TimeKeeper;
   readonly reserves: LogReserves;
@@ -75,7 +67,7 @@ export class RunningBoot {
   readonly #clock: BootClock;
 
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
-    const { instruments, timed, writer = null, memory = null } = parts;
+    const { instruments, timed, memory = null } = parts;
     const { stamps } = parts.sessions;
     const { persistent } = parts.applier;
     const { state } = boot.core;
@@ -98,25 +90,18 @@ export class RunningBoot {
     this.reserves = new LogReserves(this.time);
     this.boots = new SharedBoots(state, clock, negotiation, actions);
     this.gate = new ProposalGate(state, clock, parts, actions);
-    this.trials =
-      writer &&
-      stampKeeper &&
-      new CommandTrials(state, parts, { writer, agreement, stamps: stampKeeper, actions });
-    this.functions = writer && new SharedFunctions(state, clock, negotiation, writer.functions);
-    this.budget =
-      writer &&
-      new DiskBudget(
-        state,
-        clock,
-        negotiation,
-        writer.space,
-        parts,
-        actions.input,
-        groupSpaceOf(boot.snapshots),
-      );
+    this.plugin = parts.plugin?.start({
+      core: boot.core,
+      snapshots: boot.snapshots,
+      clock,
+      actions,
+      negotiation,
+      agreement,
+      stamps: stampKeeper,
+    });
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
     const forwardingParts = {
-      trials: this.trials,
+      admission: this.plugin?.admission,
       gate: this.gate,
       instruments,
       stamps,
@@ -145,11 +130,8 @@ export class RunningBoot {
       this.repair,
       persistent?.serviceFor(actions.emit),
       agreement,
-      parts.versions.migrations && new MigrationWarnings(parts.versions.migrations, actions.emit),
       this.memory,
-      this.functions,
-      this.budget,
-      this.trials,
+      this.plugin?.services,
       timed.isDeclared ? this.time : null,
       parts.disk,
       this.quarantines,

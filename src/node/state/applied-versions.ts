@@ -12,7 +12,7 @@ import {
   TIME_FORMAT,
   type Versions,
 } from '../../storage/library-format.ts';
-import { type MigrationHooks, type MigrationPlan, migrationHooks } from '../base/migrations.ts';
+import type { MigrationHooks, MigrationPlan } from '../base/migrations.ts';
 import type { ApplyMeta, RestoreMeta, StampHooks, StateMachineHooks } from '../base/state-machine.ts';
 import { supportOf, whyUnsupported } from './support.ts';
 import { StampTable } from './time/stamp-table.ts';
@@ -48,9 +48,9 @@ export class AppliedVersions {
   #isSupported: boolean;
   #announced = initialVersions;
 
-  constructor(hooks: StateMachineHooks = {}) {
+  constructor(hooks: StateMachineHooks = {}, migrations?: MigrationHooks) {
     this.#hooks = hooks;
-    this.migrations = Reflect.get(hooks, migrationHooks);
+    this.migrations = migrations;
     this.#isDeclared = hooks.versions !== undefined;
     this.#support = supportOf(hooks);
     this.#supportWithStamps = { ...this.#support, stamps: true };

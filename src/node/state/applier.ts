@@ -10,7 +10,6 @@ import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
 import type { StateMachine } from '../base/state-machine.ts';
-import type { PlacedCommand } from '../base/writer.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import { AppliedVersions } from './applied-versions.ts';
 import type { PendingRequests } from './pending-requests.ts';
@@ -20,7 +19,6 @@ import { restoreState } from './snapshots/restore-state.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { LibraryState } from './tables/library-state.ts';
 import { TimedState } from './time/timed-state.ts';
-import { upcomingCommands } from './upcoming-commands.ts';
 
 /**
  * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
@@ -29,6 +27,12 @@ type Outcome = ApplyOutcome | SessionOutcome | RecordOutcome | undefined;
 
 /** The applier's place in a batch: the entry being applied, and its position in the batch. */
 type ApplyCursor = { entries: readonly Entry[]; position: number; entry: Entry };
+
+/** The entries of a batch from the position `from` on. */
+export interface UpcomingEntries {
+  readonly entries: readonly Entry[];
+  readonly from: number;
+}
 
 /** The methods of a state machine that the applier calls. The query types are irrelevant here. */
 type ApplyingStateMachine<Command, Result> = Pick<
@@ -197,15 +201,10 @@ export class Applier<Command, Result> {
     return outcome;
   }
 
-  /** See `WriterHost.upcoming`. */
-  upcoming(): Iterable<PlacedCommand> {
+  /** During a persistent state machine's `apply`, returns the committed entries that follow its command. */
+  upcoming(): UpcomingEntries {
     const entries = this.#batch ?? [];
-    return upcomingCommands(
-      entries,
-      this.#appliedIndex + 2 - (entries[0]?.index ?? 0),
-      this.#versions,
-      this.#codec,
-    );
+    return { entries, from: this.#appliedIndex + 2 - (entries[0]?.index ?? 0) };
   }
 
   /** Stops applying. The entry in progress, if any, is the last one applied. */

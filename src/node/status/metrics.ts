@@ -1,5 +1,6 @@
 import type { MetricSample, Metrics } from '../../metrics/catalogue.ts';
 import { earliestExpiries } from '../../metrics/certificate-expiries.ts';
+import { pluginMetricDefaults } from '../../metrics/plugin-metrics.ts';
 import { cacheBytes } from '../../raft/log/log.ts';
 import { uncommittedBytes } from '../../raft/log/proposals.ts';
 import { isJoint } from '../../raft/membership/configuration.ts';
@@ -15,8 +16,6 @@ export interface EventCounters {
   /** The number of times this node learned of a new leader. Losing a leader does not count. */
   leaderChanges: number;
   storageFailures: number;
-  writesRefused: number;
-  writerRestarts: number;
   /** The number of times the log was found damaged when the storage was opened. */
   damageFound: number;
   clockAnomalies: number;
@@ -31,8 +30,6 @@ export function newCounters(): EventCounters {
   return {
     leaderChanges: 0,
     storageFailures: 0,
-    writesRefused: 0,
-    writerRestarts: 0,
     damageFound: 0,
     clockAnomalies: 0,
     eventLoopBlockedMs: 0,
@@ -47,8 +44,6 @@ export function countEvent(counters: EventCounters, name: EventName, event: obje
   if (name === 'leader-changed') {
     if ('leader' in event && event.leader !== null) counters.leaderChanges += 1;
   } else if (name === 'storage-failed') counters.storageFailures += 1;
-  else if (name === 'write-refused') counters.writesRefused += 1;
-  else if (name === 'writer-restarted') counters.writerRestarts += 1;
   else if (name === 'damage-found' || name === 'damage-covered') counters.damageFound += 1;
   else if (name === 'clock-anomaly') {
     const { anomaly, byMs } = event as RaftNodeEvents['clock-anomaly'][0];
@@ -138,12 +133,7 @@ export function metricsOf(
     raft_subscription_events_total: parts.subscriptions.delivered,
 
     raft_short_of_memory: Number(running && replica.running?.memory?.isShort() === true),
-    raft_sql_writes_refused_total: counters.writesRefused,
-    raft_sql_writer_restarts_total: counters.writerRestarts,
-    raft_sql_writer_paused: Number(running && parts.writer?.space.isPaused === true),
-    raft_sql_room_bytes: replica.running?.budget?.growthBytesMax ?? null,
-    raft_sql_database_bytes: replica.running?.budget?.usage?.databaseBytes ?? null,
-    raft_sql_used_bytes: replica.running?.budget?.usage?.usedBytes ?? null,
+    ...(parts.plugin?.metrics?.(running) ?? pluginMetricDefaults),
     raft_state_machine_version: parts.versions.active.stateMachine,
     raft_state_machine_version_max: parts.versions.support.stateMachine.max,
     raft_sessions: sessions.table.size,

@@ -137,9 +137,8 @@ function whyNotReady(
   const isReplacing = members(configuration).some((one) => one.id === self.id && !sameMember(one, self));
   if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
   if (running.repair.damage !== null) return 'the log is being repaired';
-  if (running.budget?.isPaused)
-    return 'the disk has no room for the SQL database, so the replica applies no entries';
-  if (whyUnreadable !== null) return whyUnreadable;
+  const whyNotApplying = running.plugin?.whyNotReady?.() ?? whyUnreadable;
+  if (whyNotApplying !== null) return whyNotApplying;
   if (state.stall.storageStalled) return 'the storage has stalled, so the replica acknowledges no entries';
   // An idle group that has paused its heartbeats (quiesced), or has just resumed them, has no staleness
   // bound. It still counts as ready, because the other replicas confirmed moments ago that there are no new

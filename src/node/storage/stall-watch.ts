@@ -26,7 +26,7 @@ export interface StallLimits {
 export class StallWatch {
   readonly #storage: Watch;
   readonly #stateMachine: Watch;
-  readonly #writer: Watch;
+  readonly #process: Watch;
   #pendingWrites = 0;
 
   /** @param appliedIndex - Returns the index of the last entry that the state machine finished. */
@@ -34,7 +34,7 @@ export class StallWatch {
     this.#storage = new Watch('storage', clock, limits.storageStallMs, actions);
     const either = combined(actions);
     this.#stateMachine = new Watch('state-machine', clock, limits.applyStallMs, either, appliedIndex);
-    this.#writer = new Watch('state-machine', clock, limits.applyStallMs, either);
+    this.#process = new Watch('state-machine', clock, limits.applyStallMs, either);
   }
 
   writeBegun(): void {
@@ -62,16 +62,16 @@ export class StallWatch {
    * Records the progress of the process that runs the state machine's commands. It has a watch of its own, because the
    * replica also waits for it outside `apply`, and goes on applying the entries that do not need it.
    */
-  writerProgressed(isAwaited: boolean): void {
-    this.#writer.end();
-    if (isAwaited) this.#writer.begin();
+  processProgressed(isAwaited: boolean): void {
+    this.#process.end();
+    if (isAwaited) this.#process.begin();
   }
 
   /** Stops watching. Called when the storage is closed. */
   stop(): void {
     this.#storage.stop();
     this.#stateMachine.stop();
-    this.#writer.stop();
+    this.#process.stop();
   }
 }
 

@@ -1,7 +1,6 @@
 import { resolve } from 'node:path';
 import { CommandRefused, StateDamaged, StateMachineFailed } from '../../common/errors.ts';
 import { assertOptions } from '../../common/option-checks.ts';
-import { migrationHooks } from '../../node/base/migrations.ts';
 import type { StateCommit, StoredState } from '../../node/base/persistence.ts';
 import {
   type ApplyMeta,
@@ -13,6 +12,7 @@ import {
   type StateMachine,
   type StateMachineHooks,
 } from '../../node/base/state-machine.ts';
+import { pluginHook } from '../../node/runtime/plugin.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
@@ -30,6 +30,7 @@ import { WalDatabase, type WalPlatform } from '../files/wal-database.ts';
 import { Migrator } from '../migrations/migrator.ts';
 import { listOf, stepsOf } from '../migrations/steps/folder.ts';
 import { RememberedSteps } from '../migrations/steps/remembered-steps.ts';
+import { migrationPlugin } from '../replica/migration-plugin.ts';
 import { FORMATS, LibraryState } from '../state/library-state.ts';
 import { OpenState, type Speculation } from '../state/open-state.ts';
 import { type DriverProbe, probeDriver } from './driver-probe.ts';
@@ -117,7 +118,7 @@ export class Sqlite<Command, Result, Query, Answer>
     const { timers, events, timedSince } = options;
     const stampMode = (): StampHooks['mode'] => this.#stampMode();
     this[hooks] = {
-      ...{ [migrationHooks]: migrator },
+      ...{ [pluginHook]: migrationPlugin(migrator) },
       get versions() {
         return { min: versionMin, max: migrator.versionMax };
       },

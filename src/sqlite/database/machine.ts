@@ -1,5 +1,5 @@
 import { assertOptions } from '../../common/option-checks.ts';
-import { type MigrationHooks, migrationHooks } from '../../node/base/migrations.ts';
+import type { MigrationHooks } from '../../node/base/migrations.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -7,10 +7,12 @@ import {
   type RestoreMeta,
   type StateMachineHooks,
 } from '../../node/base/state-machine.ts';
-import { type WriterHooks, writerHooks } from '../../node/base/writer.ts';
+import { pluginHook } from '../../node/runtime/plugin.ts';
 import { labHooks } from '../../platform/lab-hooks.ts';
 import { nodeClock } from '../../platform/system/node-clock.ts';
 import type { SqliteStateMachine } from '../adapter/state-machine.ts';
+import { DatabasePlugin } from '../replica/database-plugin.ts';
+import type { WriterHooks } from '../replica/writer-hooks.ts';
 import { databaseOptions, type SqlDatabaseOptions } from './commands/options.ts';
 import { warnOfLimitations } from './limitations.ts';
 import type { SqlCommand, SqlQuery } from './protocol/protocol.ts';
@@ -42,7 +44,7 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
   return {
     [hooks]: {
       ...hooksOf(state),
-      ...{ [migrationHooks]: migrationHooksOf(state), [writerHooks]: writerHooksOf(state, options) },
+      ...{ [pluginHook]: new DatabasePlugin(migrationHooksOf(state), writerHooksOf(state, options)) },
     },
     get sqliteVersion() {
       return state.status.sqliteVersion;

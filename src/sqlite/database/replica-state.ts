@@ -2,7 +2,6 @@ import { resolve } from 'node:path';
 import { CommandRefused, StateDamaged } from '../../common/errors.ts';
 import type { StateCommit, StoredState } from '../../node/base/persistence.ts';
 import type { ApplyMeta, RestoreMeta } from '../../node/base/state-machine.ts';
-import type { WriterHost } from '../../node/base/writer.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
 import { type Pin, pinDirectory } from '../../platform/files/pinned-directories.ts';
 import { type Spawn, spawnInThread } from '../../platform/processes.ts';
@@ -15,6 +14,7 @@ import { restoredState, type SqlitePlatform } from '../adapter/state-machine.ts'
 import type { Connect } from '../base/driver.ts';
 import { StateDirectory } from '../files/state-directory.ts';
 import { stepsOf } from '../migrations/steps/folder.ts';
+import type { WriterHost } from '../replica/writer-hooks.ts';
 import { commandFormatOf } from './commands/command-format.ts';
 import { decide, decodeCommand, keepsLock, type Work } from './commands/commands.ts';
 import { queryLimits, type SqlDatabaseOptions, writeLimits } from './commands/options.ts';

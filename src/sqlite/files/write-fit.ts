@@ -1,5 +1,5 @@
 // Decides whether a write fits on the disks. See docs/reference/disk-space.md for the rule.
-import type { SharedRoom } from '../../node/base/disk-usage.ts';
+import type { SharedRoom } from '../replica/disk-usage.ts';
 import type { Pages } from './database-size.ts';
 
 /** The space that a write needs, together with the earlier writes of its transaction. */

@@ -139,7 +139,7 @@ describe('state machine commands watched by the stall detector (StallWatch)', ()
   it('are not reported if a command and the SQL writer go on after a pause of the machine', () => {
     const { clock, watch, events, pass } = setUp();
     watch.applyBegun();
-    watch.writerProgressed(true);
+    watch.processProgressed(true);
     clock.pause(60_000);
     pass(500);
     expect(events).toEqual([]);

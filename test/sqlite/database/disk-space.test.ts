@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { encodeRoom, parseRoom } from '../../../src/node/peers/disk-room.ts';
+import { encodeRoom, parseRoom } from '../../../src/sqlite/replica/disk-room.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
 import { valuesOf } from './sql-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { DiskBudget } from '../../../src/node/peers/disk-budget.ts';
+import { DiskBudget } from '../../../src/sqlite/replica/disk-budget.ts';
 import { sqlCluster, valuesOf } from './sql-cluster.ts';
 
 it('a trial is stopped while it runs once the disk has too little free space', async () => {

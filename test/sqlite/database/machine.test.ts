@@ -42,7 +42,7 @@ it('gives a transaction other random values than the group of writes that hands 
 it('has a commit announced if it hands the lock to a caller on another replica', async () => {
   const machine = sqlDatabase({ directory: temporaryFolder(), driver });
   const announceCommit = vi.fn();
-  machine[hooks][Symbol.for('kontiki.writer')].attach({ announceCommit });
+  machine[hooks][Symbol.for('kontiki.plugin')].writer.attach({ announceCommit });
   let index = 0;
   const apply = (...command: SqlCommand) =>
     machine.apply(command, { index: ++index, term: 1, version: 1, stamp: { time: 0, seed: `${index}` } });
@@ -98,7 +98,8 @@ it.each([2, 3])(
   'gives the commands of format 3 their recorded results in format %i',
   async (commandFormat) => {
     const machine = sqlDatabase({ directory: temporaryFolder(), driver });
-    const { persistence, [Symbol.for('kontiki.migrations')]: migrations } = machine[hooks];
+    const { persistence } = machine[hooks];
+    const { migrations } = machine[hooks][Symbol.for('kontiki.plugin')];
     migrations.attach(() => {});
     await persistence.open();
     onTestFinished(() => persistence.close());

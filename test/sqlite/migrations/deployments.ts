@@ -10,8 +10,7 @@ import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts
 import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import { SqlFiles } from '../../../lab/world/simulated/service/sql-files.ts';
 import { SimulatedThread } from '../../../lab/world/simulated/service/thread.ts';
-import { migrationHooks } from '../../../src/node/base/migrations.ts';
-import { writerHooks } from '../../../src/node/base/writer.ts';
+import { pluginHook } from '../../../src/node/runtime/plugin.ts';
 import { listOf, stepsInFolder } from '../../../src/sqlite/migrations/steps/folder.ts';
 import { leaderOf, membersOf } from '../../support/replicas.ts';
 import { sleepOn } from '../../support/waiting.ts';
@@ -28,7 +27,7 @@ export const stepsIn = (folder: Folder) =>
 /** Members of `sqlDatabase` in virtual time, which apply migrations by themselves as those of a service do. */
 export class Deployments {
   ids = ['n1', 'n2', 'n3'];
-  /** If true, members start without the hooks of migrations, and so use command format 1 as release 0.3.0 does. */
+  /** If true, members start without their plugin, and so use command format 1 as release 0.3.0 does. */
   isEarlierRelease = false;
   options: Partial<SqlDatabaseOptions> = {};
   readonly nodes = new Map<string, SqlNode>();
@@ -119,8 +118,7 @@ export class Deployments {
     }
     const migrations = release === undefined || Array.isArray(release) ? release : listOf(stepsIn(release));
     const stateMachine = disk.files.open(this.thread, { driver, ...this.options, directory: id, migrations });
-    if (this.isEarlierRelease)
-      for (const key of [migrationHooks, writerHooks, 'tryMigrate']) delete stateMachine[hooks][key];
+    if (this.isEarlierRelease) for (const key of [pluginHook, 'tryMigrate']) delete stateMachine[hooks][key];
     const node = await RaftNode.open({
       id,
       stateMachine,

@@ -24,7 +24,7 @@ export const hangsPart: ServicePart = {
   name: 'hangs',
   steps: { hang },
   situations: {
-    'src/node/requests/command-trials.js': {
+    'src/sqlite/replica/command-trials.js': {
       'a leader steps down during a trial': 'if (!turns.every(({ place })',
     },
   },

@@ -49,7 +49,7 @@ export const smallDisks: ServicePart = {
       'a member pauses its SQL for lack of disk space': 'this.#failures += 1;',
     },
     'src/sqlite/files/wal-database.js': { 'the WAL is trimmed after a rollback': 'const keptBytes =' },
-    'src/node/peers/disk-budget.js': {
+    'src/sqlite/replica/disk-budget.js': {
       'a small write is tried because little room is left': 'if (untriedBytes - this.#measuredBytes',
     },
   },

@@ -11,7 +11,7 @@ import { followWriters, workDoneBy } from './writer-calls.ts';
 export const trialPremisesPart: ServicePart = {
   name: 'trial premises',
   situations: {
-    'src/node/requests/command-trials.js': {
+    'src/sqlite/replica/command-trials.js': {
       'one trial covers the batches of several members': [
         'const stamp = newStamp(settings);',
         'turns.length > 1',

@@ -1,6 +1,6 @@
 import type { Mutant } from '../../mutant.ts';
 
-const TRIALS = 'src/node/requests/command-trials.js';
+const TRIALS = 'src/sqlite/replica/command-trials.js';
 const DECISION = 'docs/internals/decisions/0028-the-leader-tries-writes.md';
 
 /** Bugs in the admission of SQL writes. Service scenarios detect them. */

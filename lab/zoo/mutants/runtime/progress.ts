@@ -6,7 +6,7 @@ export const progressMutants: readonly Mutant[] = [
     name: 'leader-keeps-a-tight-disk',
     description: 'A leader without room for SQL refuses every insert, although its followers have plenty.',
     source: 'Kontiki 0.5.0',
-    file: 'src/node/peers/disk-budget.js',
+    file: 'src/sqlite/replica/disk-budget.js',
     edits: [{ find: '#setHandicap(isPresent) {', plant: '#setHandicap(isPresent) { return;' }],
   },
   {
@@ -29,7 +29,7 @@ export const progressMutants: readonly Mutant[] = [
     name: 'sql-budget-is-halved',
     description: 'A disk of four times the database refuses inserts, because the budget counts space twice.',
     source: 'Kontiki 0.5.0',
-    file: 'src/node/peers/disk-room.js',
+    file: 'src/sqlite/replica/disk-room.js',
     edits: [{ find: 'Math.min(budget,', plant: 'Math.min(budget / 2,' }],
   },
   {

@@ -6,14 +6,14 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import type { CommandTrials } from '../command-trials.ts';
+import type { AdmissionStage } from '../admission-stage.ts';
 import type { ProposalGate } from '../proposal-gate.ts';
 import type { PartialAnswer } from './partial-answer.ts';
 
 type Answer = ProposeAnswer | PartialAnswer;
 
-/** A request that has passed its trial may have lost the proposals at its end. */
-type Request = ProposeRequest & { readonly isTried?: boolean; readonly isCut?: boolean };
+/** A request that has passed the admission stage may have lost the proposals at its end. */
+type Request = ProposeRequest & { readonly isReleased?: boolean; readonly isCut?: boolean };
 
 /**
  * A member that forwards proposals to this leader, and the answer to its latest request, cached in case the
@@ -36,7 +36,7 @@ export interface ForwardedProposalsActions {
   ): ProposeResult | null;
   send(to: ReplicaId, answer: Answer): void;
   takesPartialAnswers(sender: ReplicaId): boolean;
-  readonly trials?: CommandTrials | null;
+  readonly admission?: AdmissionStage | null | undefined;
   readonly gate?: Pick<ProposalGate, 'admit'>;
 }
 
@@ -103,19 +103,20 @@ export class ForwardedProposals {
     const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
     if (proposals.length === 0) return { ...refused, reason: 'not-received' };
-    // To the sender, a request that waits for its trial is like one that the network has delayed.
-    const isHeld = this.#actions.trials?.holds(from.id, proposals, {
+    // To the sender, a request that waits in the admission stage is like one that the network has delayed.
+    const isHeld = this.#actions.admission?.holds(from.id, proposals, {
       isDivisible: () => this.#actions.takesPartialAnswers(from),
       take: () => proposals,
-      release: (tried) =>
+      release: (released) =>
         this.receive(
           from,
-          { ...request, proposals: tried, isTried: true, isCut: tried.length < proposals.length },
+          { ...request, proposals: released, isReleased: true, isCut: released.length < proposals.length },
           isHighPriority,
         ),
     });
     if (isHeld) return null;
-    const count = isHighPriority || request.isTried ? proposals.length : this.#admit(from, proposals.length);
+    const count =
+      isHighPriority || request.isReleased ? proposals.length : this.#admit(from, proposals.length);
     // After this refusal, a sender of any release keeps the proposals in its queue, and offers them again.
     if (count === 0) return { ...refused, reason: 'transferring-leadership' };
     const isCut = count < proposals.length;

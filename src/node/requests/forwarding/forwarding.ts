@@ -9,7 +9,7 @@ import type { Instruments } from '../../base/instruments.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
 import type { SessionStamps } from '../../sessions/session-stamps.ts';
-import type { CommandTrials } from '../command-trials.ts';
+import type { AdmissionStage } from '../admission-stage.ts';
 import type { LogReserves } from '../log-reserves.ts';
 import type { OutgoingProposals } from '../outgoing-proposals.ts';
 import type { ProposalGate } from '../proposal-gate.ts';
@@ -26,7 +26,7 @@ interface ForwardingParts {
   readonly negotiation: Negotiation;
   readonly agreement: { readonly holdsProposals: boolean };
   readonly reserves: LogReserves;
-  readonly trials: CommandTrials | null;
+  readonly admission: AdmissionStage | null | undefined;
   readonly gate: ProposalGate;
 }
 
@@ -49,7 +49,7 @@ export class Forwarding implements BootService {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { instruments, stamps, negotiation, agreement, reserves, trials, gate }: ForwardingParts,
+    { instruments, stamps, negotiation, agreement, reserves, admission, gate }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -68,7 +68,7 @@ export class Forwarding implements BootService {
         if (!isKnown) negotiation.ask(sender);
         return isKnown && negotiation.supports(sender, PARTIAL_TOPIC);
       },
-      trials,
+      admission,
       gate,
       propose: (proposals, forwardedBy, isHighPriority) => {
         // This refusal makes the sender try again after a pause.

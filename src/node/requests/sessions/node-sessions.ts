@@ -20,10 +20,10 @@ import type { Index } from '../../../raft/log/entry.ts';
 import type { Allocate } from '../../../transport/wire/byte-writer.ts';
 import type { Emit } from '../../base/events.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
-import type { WriterHooks } from '../../base/writer.ts';
 import { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { resolveSessionLimits, type SessionSettings } from '../../sessions/session-limits.ts';
 import { SessionStamps } from '../../sessions/session-stamps.ts';
+import type { AdmissionStage } from '../admission-stage.ts';
 import type { ProposalLimits, ProposalQueue } from '../proposal-queue.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
 import { FirstAttempts } from './first-attempt.ts';
@@ -48,10 +48,10 @@ interface NodeSessionsParts<Command, Result> {
   readonly replica: ReplicaHandle & {
     readonly running: {
       readonly agreement: { readonly isTrying: boolean };
-      readonly trials: { readonly isBusy: boolean } | null;
+      readonly plugin: { readonly admission?: AdmissionStage | null } | undefined;
     } | null;
   };
-  readonly writer?: WriterHooks | undefined;
+  readonly plugin?: { readonly isSubstitute?: (command: unknown) => boolean } | undefined;
   readonly emit: Emit;
 }
 
@@ -74,7 +74,7 @@ export class NodeSessions<Command, Result> {
   readonly #port: SessionPort<Command, Result>;
 
   constructor(
-    { clock, settings, queue, replica, emit, writer }: NodeSessionsParts<Command, Result>,
+    { clock, settings, queue, replica, emit, plugin }: NodeSessionsParts<Command, Result>,
     options: NodeSessionsOptions<Result>,
     defaults: ProposalLimits,
     codec: CommandCodec<Command>,
@@ -91,7 +91,7 @@ export class NodeSessions<Command, Result> {
     // encoded bytes to user code, which could transfer the underlying ArrayBuffer and so detach the other
     // commands in it.
     this.#memory = options.codec === undefined ? logMemory() : Buffer.alloc;
-    this.#firstAttempts = new FirstAttempts(clock, codec, replica, writer?.isSubstitute);
+    this.#firstAttempts = new FirstAttempts(clock, codec, replica, plugin?.isSubstitute);
     this.applied = new AppliedSessions(
       results,
       (index, error) => emit('result-not-kept', { index, error }),
@@ -109,7 +109,7 @@ export class NodeSessions<Command, Result> {
         table: () => this.applied.table,
         append,
         isHeld: () =>
-          replica.running?.agreement.isTrying === true || replica.running?.trials?.isBusy === true,
+          replica.running?.agreement.isTrying === true || replica.running?.plugin?.admission?.isBusy === true,
       },
       { defers: settings.isHosted },
     );

@@ -1,5 +1,5 @@
 import type { FailedSnapshots } from '../../../common/status/node-status.ts';
-import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
+import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { entryBytes } from '../../../raft/log/entry-size.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
@@ -7,7 +7,6 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { SnapshotStorage } from '../../../storage/contract.ts';
 import { isDiskFull } from '../../../storage/disk/refusals.ts';
 import { SnapshotMismatch } from '../../../storage/errors.ts';
-import { WRITER_RESTARTED } from '../../base/writer.ts';
 import { KEEP_ENTRIES, type SnapshotPolicy } from './snapshot-policy.ts';
 import { SnapshotSource } from './snapshot-source.ts';
 
@@ -22,7 +21,19 @@ export interface SnapshotTakerBoot {
   storageFailed(error: unknown): void;
 }
 
-/** A snapshot during which the writer has ended this often in a row may be the cause. */
+/**
+ * The part of a `NodePlugin` for a state machine that budgets its own disk space. Such a budget can admit a state that a
+ * minority has no room to snapshot. So a snapshot that does not fit is retried like one that the state machine has failed
+ * to produce. Reopening the storage would repeat it at once, and keep the disk full.
+ */
+export interface SnapshotGuard {
+  /** Passes on the chunks of a snapshot that is being stored, and fails as soon as the rest would not fit. */
+  whileFitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
+  /** Whether an error says only that the snapshot was interrupted, so that another can begin at once. */
+  isInterruption(error: unknown): boolean;
+}
+
+/** A snapshot that was interrupted this often in a row may be the cause. */
 const INTERRUPTIONS_MAX = 5;
 
 interface SnapshotWaiter {
@@ -46,11 +57,7 @@ interface Writing {
  * number of entries that doubles each time, or when the next one is due.
  */
 export class SnapshotTaker {
-  /**
-   * If true, a snapshot that does not fit is retried like one that the state machine has failed to produce. Reopening the
-   * storage would repeat it at once, and keep the disk full.
-   */
-  postponesWhenFull = false;
+  guard: SnapshotGuard | undefined;
   /** The snapshots that have failed since the last one succeeded, or null if none has. */
   failures: FailedSnapshots | null = null;
   readonly #snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null;
@@ -330,7 +337,7 @@ export class SnapshotTaker {
     const { source, index } = writing;
     // Restoring a later snapshot may close the files that this one was reading, which is no failure.
     const isSuperseded = (boot.core.state.snapshot?.index ?? 0) > index;
-    const failure = source.failure ?? (this.postponesWhenFull && isDiskFull(error) ? { error } : null);
+    const failure = source.failure ?? (this.guard && isDiskFull(error) ? { error } : null);
     if (failure !== null && !isSuperseded) {
       if (!this.#finishIfCurrent(writing)) return;
       this.#onFailed(writing, failure.error);
@@ -355,8 +362,7 @@ export class SnapshotTaker {
    * policy requested is retried automatically.
    */
   #onFailed({ index, isDue, waiters }: Omit<Writing, 'source'>, error: unknown): void {
-    // A write that exceeds its limits ends the writer, and that must not fail a backup.
-    if (codeOf(error) === WRITER_RESTARTED && ++this.#interruptions < INTERRUPTIONS_MAX) {
+    if (this.guard?.isInterruption(error) && ++this.#interruptions < INTERRUPTIONS_MAX) {
       this.#isDue ||= isDue;
       this.#mustBeFresh = true;
       this.#waiters.unshift(...waiters);

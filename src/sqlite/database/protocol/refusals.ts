@@ -1,7 +1,8 @@
 // The refusals of trials and of limits. Those that a query throws travel as text, as all did before command format 3.
-import type { SharedRoom } from '../../../node/base/disk-usage.ts';
+
 import type { ChildExit, WorkLimits } from '../../../platform/processes.ts';
 import { withRebuildAdvice } from '../../files/write-fit.ts';
+import type { SharedRoom } from '../../replica/disk-usage.ts';
 import type { Failure, WireResult } from './protocol.ts';
 
 const RAW_CODES = { ERROR: 1, BUSY: 5, INTERRUPT: 9, IOERR: 10, FULL: 13, TOOBIG: 18 } as const;

@@ -1,5 +1,4 @@
 import { dirname } from 'node:path';
-import type { DiskUsage, SharedRoom } from '../../../node/base/disk-usage.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { fileSizeOf } from '../../../platform/files/node-file-probes.ts';
@@ -7,6 +6,7 @@ import type { Parent } from '../../../platform/processes.ts';
 import { isWriteError } from '../../base/driver.ts';
 import { probeQuota } from '../../files/quota.ts';
 import { needsVacuum, vacuumPeakOf } from '../../files/write-fit.ts';
+import type { DiskUsage, SharedRoom } from '../../replica/disk-usage.ts';
 import type { OpenState } from '../../state/open-state.ts';
 import { NoRoom } from './no-room.ts';
 

@@ -1,4 +1,3 @@
-import type { SharedRoom } from '../../../node/base/disk-usage.ts';
 import type { WorkLimits } from '../../../platform/processes.ts';
 import { isOutOfSpace } from '../../base/driver.ts';
 import type { Footprint, Pages } from '../../files/database-size.ts';
@@ -10,6 +9,7 @@ import {
   whyNotFitting,
   withRebuildAdvice,
 } from '../../files/write-fit.ts';
+import type { SharedRoom } from '../../replica/disk-usage.ts';
 import { isQuery } from '../protocol/statements.ts';
 import { NoRoom } from './no-room.ts';
 import type { OpenDatabase, OwnSpace } from './own-space.ts';

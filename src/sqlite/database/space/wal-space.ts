@@ -1,9 +1,9 @@
-import { WRITER_RESTARTED } from '../../../node/base/writer.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import type { ChildExit } from '../../../platform/processes.ts';
 import { sleep } from '../../../platform/timer.ts';
 import type { StorageSpace } from '../../../storage/contract.ts';
+import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
 import type { WriterUsage } from './own-space.ts';
 
 export interface WalSpaceParts {
@@ -74,7 +74,7 @@ export class WalSpace {
     }
   }
 
-  /** See `SpaceHooks.whileFitting`. */
+  /** See `SnapshotGuard.whileFitting`. */
   async *whileFitting(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     let obstacle: string | null = null;
     for await (const chunk of chunks) {

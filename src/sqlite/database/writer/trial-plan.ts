@@ -1,4 +1,4 @@
-import type { Candidate } from '../../../node/base/writer.ts';
+import type { Candidate } from '../../replica/writer-hooks.ts';
 import { decide, decodeCommand, type Work } from '../commands/commands.ts';
 import type { WriteLock } from '../commands/write-lock.ts';
 import type { CommandFormat, Failure } from '../protocol/protocol.ts';

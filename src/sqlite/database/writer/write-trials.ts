@@ -1,7 +1,7 @@
-import type { Candidate, TrialVerdict, WriterHost } from '../../../node/base/writer.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { WorkLimits } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
+import type { Candidate, TrialVerdict, WriterHost } from '../../replica/writer-hooks.ts';
 import { decodeCommand } from '../commands/commands.ts';
 import { TRIAL_SHARE } from '../commands/options.ts';
 import type { WriteLock } from '../commands/write-lock.ts';

@@ -1,6 +1,5 @@
 import { StateDamaged, StateMachineFailed } from '../../../common/errors.ts';
 import type { StoredState } from '../../../node/base/persistence.ts';
-import { WRITER_RESTARTED } from '../../../node/base/writer.ts';
 import { backoffMs } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { pinnedPath } from '../../../platform/files/pinned-directories.ts';
@@ -8,6 +7,7 @@ import type { Child, ChildExit, Spawn } from '../../../platform/processes.ts';
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
+import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
 import type { SpaceWait } from '../space/space-wait.ts';
 import { CONCURRENT, type PackedError, type Reply, type Request, unpackError } from './messages.ts';
 import type { Writer, WriterSettings } from './writer.ts';
@@ -111,7 +111,7 @@ export class WriterLink {
     });
   }
 
-  /** See `WriterHooks.watch`. */
+  /** See `CommandProcess.watch`. */
   watch(listener: ((isAwaited: boolean) => void) | null): void {
     this.#watcher = listener;
     this.#reportProgress();

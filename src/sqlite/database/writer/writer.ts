@@ -1,7 +1,6 @@
 import type { MigrationView, StepActivation } from '../../../node/base/migrations.ts';
 import type { Persistence, StateCommit, StoredState } from '../../../node/base/persistence.ts';
 import { hooks, type Stamp, type StampHooks } from '../../../node/base/state-machine.ts';
-import { WRITER_RESTARTED } from '../../../node/base/writer.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { nodeDisk } from '../../../platform/files/node-disk.ts';
 import { type Link, pinnedPath } from '../../../platform/files/pinned-directories.ts';
@@ -13,6 +12,7 @@ import { Sqlite, type SqlitePlatform } from '../../adapter/state-machine.ts';
 import { type Connect, type DriverStatement, prepare } from '../../base/driver.ts';
 import { listOf } from '../../migrations/steps/folder.ts';
 import { labelOf, type StepList } from '../../migrations/steps/steps.ts';
+import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
 import { FORMATS } from '../../state/library-state.ts';
 import { keepsLock, statementsIn, type TransactionStep, type Work } from '../commands/commands.ts';
 import type { Answer, Failure } from '../protocol/protocol.ts';

@@ -1,7 +1,8 @@
 // The part of the contract with a writer that concerns disk space. See `DiskBudget`.
+import type { SnapshotGuard } from '../../node/state/snapshots/snapshot-taker.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
 
-export interface SpaceHooks {
+export interface SpaceHooks extends Pick<SnapshotGuard, 'whileFitting'> {
   /** Whether the writer applies nothing until its disk has more space. */
   readonly isPaused: boolean;
   /**
@@ -9,8 +10,6 @@ export interface SpaceHooks {
    * Resolves with null if it cannot.
    */
   measure(): Promise<DiskUsage | null>;
-  /** Passes on the chunks of a snapshot that is being stored, and fails as soon as the rest would not fit. */
-  whileFitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
 }
 
 export interface DiskUsage {

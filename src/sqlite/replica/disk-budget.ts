@@ -1,3 +1,6 @@
+import type { BootActions } from '../../node/base/boot.ts';
+import { type BootService, Change } from '../../node/base/service.ts';
+import type { Negotiation } from '../../node/peers/negotiation/negotiation.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { MemberId, NodeId } from '../../raft/identity.ts';
@@ -9,11 +12,8 @@ import { isSilent } from '../../raft/replication/presence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
 import type { GroupSpace } from '../../storage/local-files.ts';
-import type { BootActions } from '../base/boot.ts';
-import type { DiskRoom, DiskUsage, RoomSource, SharedRoom, SpaceHooks } from '../base/disk-usage.ts';
-import { type BootService, Change } from '../base/service.ts';
 import { budgetOf, encodeRoom, isCramped, parseRoom, roomOf, type StorageUsage } from './disk-room.ts';
-import type { Negotiation } from './negotiation/negotiation.ts';
+import type { DiskRoom, DiskUsage, RoomSource, SharedRoom, SpaceHooks } from './disk-usage.ts';
 
 export interface DiskBudgetParts {
   readonly disk: { readonly last: StorageSpace | null };

@@ -1,13 +1,13 @@
-import { backoffMs } from '../../../platform/backoff.ts';
-import { sha256 } from '../../../platform/bytes/digest.ts';
-import type { Clock } from '../../../platform/clock.ts';
-import { type MemberId, sameMember } from '../../../raft/identity.ts';
-import { members } from '../../../raft/membership/configuration.ts';
-import { currentConfiguration } from '../../../raft/membership/membership.ts';
-import type { RaftState } from '../../../raft/state.ts';
-import { type BootService, Change } from '../../base/service.ts';
-import type { WriterHooks } from '../../base/writer.ts';
-import type { Negotiation } from './negotiation.ts';
+import { type BootService, Change } from '../../node/base/service.ts';
+import type { Negotiation } from '../../node/peers/negotiation/negotiation.ts';
+import { backoffMs } from '../../platform/backoff.ts';
+import { sha256 } from '../../platform/bytes/digest.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { type MemberId, sameMember } from '../../raft/identity.ts';
+import { members } from '../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../raft/membership/membership.ts';
+import type { RaftState } from '../../raft/state.ts';
+import type { WriterHooks } from './writer-hooks.ts';
 
 /** A member that has this feature also has one for each of its functions. Release 0.3.0 is taken to have them all. */
 const FUNCTIONS = 'functions';

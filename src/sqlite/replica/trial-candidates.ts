@@ -1,23 +1,19 @@
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
-import type { TimedCall } from '../../common/requests/backlog.ts';
 import type { SessionCommand } from '../../common/sessions/session-record.ts';
-import type { CommandProposal } from '../../raft/log/proposal.ts';
+import type { Proposed } from '../../node/requests/admission-stage.ts';
+import type { AppliedSessions } from '../../node/sessions/applied-sessions.ts';
+import type { AppliedVersions } from '../../node/state/applied-versions.ts';
+import { stampOfCall } from '../../node/state/time/stamp-table.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Stamp } from '../../storage/library-format.ts';
-import type { Candidate } from '../base/writer.ts';
-import type { AppliedSessions } from '../sessions/applied-sessions.ts';
-import type { AppliedVersions } from '../state/applied-versions.ts';
-import { stampOfCall } from '../state/time/stamp-table.ts';
-import { commandIn, type DecodedCommand } from '../state/upcoming-commands.ts';
+import { commandIn, type DecodedCommand } from './upcoming-commands.ts';
+import type { Candidate } from './writer-hooks.ts';
 
 export interface CandidateParts {
   readonly codec: CommandCodec<unknown>;
   readonly versions: AppliedVersions;
   readonly sessions: { readonly applied: AppliedSessions };
 }
-
-/** A forwarded proposal has no times. */
-export type Proposed = CommandProposal & Partial<TimedCall>;
 
 /** The proposals with which one member takes part in a trial. */
 export interface Offer {

@@ -1,24 +1,15 @@
-// The contract between the node and a state machine whose commands run in a process that can be killed. It is not
-// public: only `sqlDatabase` has it.
-import type { RoomSource, SpaceHooks } from './disk-usage.ts';
-import type { Emit } from './events.ts';
-import type { ApplyMeta } from './state-machine.ts';
+// The contract between `DatabasePlugin` and the writer, which runs the commands in a process that can be killed.
 
-/** The key of the `WriterHooks` among a state machine's hooks. */
-export const writerHooks: unique symbol = Symbol.for('kontiki.writer');
+import type { ApplyMeta } from '../../node/base/state-machine.ts';
+import type { CommandProcess, PluginNode } from '../../node/runtime/plugin.ts';
+import type { RoomSource, SpaceHooks } from './disk-usage.ts';
 
 /** The `code` of an error that says only that the writer has ended during the work, which can therefore be repeated. */
 export const WRITER_RESTARTED = 'WRITER_RESTARTED';
 
-export interface WriterHooks {
+export interface WriterHooks extends CommandProcess {
   /** Called before the state machine opens. */
   attach(host: WriterHost): void;
-  /** Grows while a command is being worked on, so that a long one does not count as a stall. */
-  progress(): number;
-  /** Replaces the listener that is called when a wait for the process begins or ends, and whenever the process makes progress. */
-  watch(listener: ((isAwaited: boolean) => void) | null): void;
-  /** Called when the node closes. A command that is still running need not finish. */
-  interrupt(): void;
   /** Whether a command of this encoded size is harmless on every state with the schema that the last trial has left. */
   needsNoTrial(command: unknown, bytes: number): boolean;
   /** Runs the commands in order on the applied state, under limits, and undoes them. Never rejects. */
@@ -35,15 +26,11 @@ export interface WriterHooks {
   };
 }
 
-export interface WriterHost extends RoomSource {
-  readonly emit: Emit;
-  readonly requestTimeoutMs: number;
-  /** Whether the log's files were deleted, so that the state machine may hold the last copy and must stay open. */
-  hasLostDirectory(): boolean;
+export interface WriterHost
+  extends RoomSource,
+    Pick<PluginNode<unknown>, 'emit' | 'requestTimeoutMs' | 'hasLostDirectory' | 'announceCommit'> {
   /** During `apply`, yields the commands that probably follow at once. A session may yet find one to be a duplicate. */
   upcoming(): Iterable<PlacedCommand>;
-  /** Makes a leader tell its followers at once what is committed, because a caller on one of them may be waiting. */
-  announceCommit(): void;
   /** Maps each function that a command must not call to a member that has not reported it. */
   lackingFunctions(): ReadonlyMap<string, string>;
 }

@@ -1,5 +1,5 @@
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
-import type { DiskRoom, DiskUsage } from '../base/disk-usage.ts';
+import type { DiskRoom, DiskUsage } from './disk-usage.ts';
 
 /** The space that the log's storage needs on the same disk. */
 export interface StorageUsage {

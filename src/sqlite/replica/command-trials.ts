@@ -1,36 +1,20 @@
 import { encodeSessionRecord } from '../../common/sessions/session-record.ts';
+import type { BootActions } from '../../node/base/boot.ts';
+import type { BootService } from '../../node/base/service.ts';
+import type { VersionAgreement } from '../../node/peers/versions/version-agreement.ts';
+import type { AdmissionStage, Proposed, WaitingBatch } from '../../node/requests/admission-stage.ts';
+import type { StampKeeper } from '../../node/requests/stamp-keeper.ts';
+import { newStamp, type StampSource } from '../../node/state/time/stamp-table.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
-import type { CommandProposal } from '../../raft/log/proposal.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Stamp } from '../../storage/library-format.ts';
-import type { BootActions } from '../base/boot.ts';
-import type { BootService } from '../base/service.ts';
-import type { WriterHooks } from '../base/writer.ts';
-import type { VersionAgreement } from '../peers/versions/version-agreement.ts';
-import { newStamp, type StampSource } from '../state/time/stamp-table.ts';
-import { commandIn } from '../state/upcoming-commands.ts';
-import type { StampKeeper } from './stamp-keeper.ts';
-import {
-  type CandidateParts,
-  candidatesOf,
-  type Offer,
-  type OfferedCandidate,
-  type Proposed,
-} from './trial-candidates.ts';
+import { type CandidateParts, candidatesOf, type Offer, type OfferedCandidate } from './trial-candidates.ts';
+import { commandIn } from './upcoming-commands.ts';
+import type { WriterHooks } from './writer-hooks.ts';
 
 export interface CommandTrialParts extends CandidateParts {
   readonly settings: StampSource & { readonly clock: Pick<Clock, 'now'> };
-}
-
-/** The proposals of one member that wait for their turn. */
-export interface WaitingBatch {
-  isDivisible(): boolean;
-  /** Returns the proposals. They stay the same until `release` or `putBack` is called, even if their callers give up. */
-  take(): readonly Proposed[];
-  /** Proposes that many of them in the usual way and in one append, with these payloads. The member offers the rest again. */
-  release(proposals: readonly CommandProposal[]): void;
-  putBack?(): void;
 }
 
 interface Place {
@@ -69,7 +53,7 @@ interface Collaborators {
  * **Why every backlog drains.** A trial is bounded by time, and passes or refuses at least its first statement. What has
  * passed is appended even if its caller has left. A member that has had its turn goes behind the others.
  */
-export class CommandTrials implements BootService {
+export class CommandTrials implements BootService, AdmissionStage {
   readonly #state: RaftState;
   readonly #parts: CommandTrialParts;
   readonly #with: Collaborators;
@@ -86,12 +70,10 @@ export class CommandTrials implements BootService {
     this.#with = collaborators;
   }
 
-  /** Whether this replica leads, and all commands must wait. */
   get isBusy(): boolean {
     return this.#state.role === 'leader' && (this.#waiting.size > 0 || this.#phase !== 'idle');
   }
 
-  /** Returns false if the proposals may be appended at once. Otherwise `batch.release` is called later. */
   holds(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): boolean {
     if (this.#state.role !== 'leader' || this.#phase === 'releasing') return false;
     if (!this.isBusy && this.#areHarmless(proposals)) return false;

@@ -1,7 +1,7 @@
-import type { RaftState } from '../../../raft/state.ts';
-import type { Emit } from '../../base/events.ts';
-import type { MigrationHooks, MigrationView } from '../../base/migrations.ts';
-import { type BootService, Change } from '../../base/service.ts';
+import type { Emit } from '../../node/base/events.ts';
+import type { MigrationHooks, MigrationView } from '../../node/base/migrations.ts';
+import { type BootService, Change } from '../../node/base/service.ts';
+import type { RaftState } from '../../raft/state.ts';
 
 /** Emits each warning about this member's migrations when it first appears. */
 export class MigrationWarnings implements BootService {

@@ -1,11 +1,11 @@
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { parseSessionRecord, type SessionCommand } from '../../common/sessions/session-record.ts';
-import type { Entry } from '../../raft/log/entry.ts';
+import type { AppliedVersions } from '../../node/state/applied-versions.ts';
+import type { UpcomingEntries } from '../../node/state/applier.ts';
+import { stampOfCall } from '../../node/state/time/stamp-table.ts';
 import type { CommandProposal } from '../../raft/log/proposal.ts';
 import { parseStampRecord } from '../../storage/library-format.ts';
-import type { PlacedCommand } from '../base/writer.ts';
-import type { AppliedVersions } from './applied-versions.ts';
-import { stampOfCall } from './time/stamp-table.ts';
+import type { PlacedCommand } from './writer-hooks.ts';
 
 export interface DecodedCommand {
   readonly command: unknown;
@@ -29,8 +29,7 @@ export function commandIn(
 
 /** Yields the commands from a position in a batch on, up to the first entry that is neither a command nor a stamp. */
 export function* upcomingCommands(
-  entries: readonly Entry[],
-  from: number,
+  { entries, from }: UpcomingEntries,
   versions: AppliedVersions,
   codec: CommandCodec<unknown>,
 ): Generator<PlacedCommand> {

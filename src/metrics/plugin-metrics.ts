@@ -1,0 +1,13 @@
+import type { Metrics } from './catalogue.ts';
+
+/** The metrics that a state machine reports through its plugin. Every node has them, with these values by default. */
+export const pluginMetricDefaults: PluginMetrics = {
+  raft_sql_writes_refused_total: 0,
+  raft_sql_writer_restarts_total: 0,
+  raft_sql_writer_paused: 0,
+  raft_sql_room_bytes: null,
+  raft_sql_database_bytes: null,
+  raft_sql_used_bytes: null,
+};
+
+export type PluginMetrics = Pick<Metrics, Extract<keyof Metrics, `raft_sql_${string}`>>;
