@@ -199,7 +199,7 @@ export const limitsFeature: Feature = {
   focusPerMille: 15,
   aim: atRequestLimits,
   situations: {
-    'src/node/requests/proposal-queue.js': {
+    'src/node/requests/proposals/proposal-queue.js': {
       'the limit of pending proposals is reached': "return new Overloaded('pending-requests'",
       'some batches of a turn are accepted and the rest refused': [
         'if (!result.accepted)',

@@ -18,7 +18,7 @@ import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
 import { Consistency } from './peers/consistency/consistency.ts';
 import { LeadershipRequests } from './requests/leadership-requests.ts';
 import { MembershipRequests } from './requests/membership-requests.ts';
-import { ProposalQueue } from './requests/proposal-queue.ts';
+import { ProposalQueue } from './requests/proposals/proposal-queue.ts';
 import { ReadQueue } from './requests/read-queue.ts';
 import { NodeSessions } from './requests/sessions/node-sessions.ts';
 import { bindClockToAsyncContext } from './runtime/context-bound-clock.ts';

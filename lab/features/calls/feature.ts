@@ -20,7 +20,7 @@ export const callsFeature: Feature = {
     'lab/features/calls/silent-leader.js': {
       'a client loses only its link to the leader': "caller.examines('avoids-silent-leader');",
     },
-    'src/node/requests/proposal-queue.js': {
+    'src/node/requests/proposals/proposal-queue.js': {
       'proposals that wait and that fail are refused together': [
         'const noLeader = error',
         'new Set(proposals.map((one) => one.waitsForLeader)).size > 1',

@@ -16,7 +16,7 @@ export const progressFeature: Feature = {
     'lab/features/progress/lasting-faults.js': {
       'a majority serves every call while a fault stays': 'this.#run.examined.add(serviceChecker);',
     },
-    'src/node/requests/proposal-gate.js': {
+    'src/node/requests/proposals/proposal-gate.js': {
       'a leader that is behind holds commands back': 'if (admitted < count)',
     },
   },

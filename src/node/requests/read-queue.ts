@@ -20,7 +20,7 @@ import type { Observer } from '../base/observation.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
 import type { hooks, StateMachine } from '../base/state-machine.ts';
 import type { Applier } from '../state/applier.ts';
-import type { ProposalLimits } from './proposal-queue.ts';
+import type { ProposalLimits } from './proposals/proposal-queue.ts';
 import { LazyQueryContext, takesQueryContext } from './query-context.ts';
 import { type Batch, QueuedRead, type ReadOwner, type ReadRecipient } from './queued-read.ts';
 import { whyReadsWait } from './why-no-leader.ts';

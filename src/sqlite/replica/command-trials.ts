@@ -2,8 +2,12 @@ import { encodeSessionRecord } from '../../common/sessions/session-record.ts';
 import type { BootActions } from '../../node/base/boot.ts';
 import type { BootService } from '../../node/base/service.ts';
 import type { VersionAgreement } from '../../node/peers/versions/version-agreement.ts';
-import type { AdmissionStage, Proposed, WaitingBatch } from '../../node/requests/admission-stage.ts';
-import type { StampKeeper } from '../../node/requests/stamp-keeper.ts';
+import type {
+  AdmissionStage,
+  Proposed,
+  WaitingBatch,
+} from '../../node/requests/proposals/admission-stage.ts';
+import type { StampKeeper } from '../../node/requests/proposals/stamp-keeper.ts';
 import { newStamp, type StampSource } from '../../node/state/time/stamp-table.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';

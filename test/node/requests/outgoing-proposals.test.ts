@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { Instruments } from '../../../src/node/base/instruments.ts';
-import { Batcher } from '../../../src/node/requests/batcher.ts';
-import { OutgoingProposals } from '../../../src/node/requests/outgoing-proposals.ts';
-import type { QueuedProposal } from '../../../src/node/requests/queued-proposal.ts';
+import { Batcher } from '../../../src/node/requests/proposals/batcher.ts';
+import { OutgoingProposals } from '../../../src/node/requests/proposals/outgoing-proposals.ts';
+import type { QueuedProposal } from '../../../src/node/requests/proposals/queued-proposal.ts';
 import type { PendingRequests } from '../../../src/node/state/pending-requests.ts';
 import { ManualClock } from '../manual-clock.ts';
 

@@ -64,11 +64,11 @@ export const loadPart: ServicePart = {
     'src/sqlite/database/client/write-groups.js': {
       'a group of writes stays open behind a backlog': 'this.#sendLingering = send;',
     },
-    'src/node/requests/batcher.js': {
+    'src/node/requests/proposals/batcher.js': {
       'a trial ends in the middle of a batch': ['const isCut = admitted < offered;', 'admitted < offered'],
       'a call is dropped from a backlog': 'proposal.request.fail(error);',
     },
-    'src/node/requests/proposal-queue.js': {
+    'src/node/requests/proposals/proposal-queue.js': {
       'a write is appended after its caller has left': [
         'const later = this.#takeQueued();',
         'admitted.some((one) => one.request.settled)',

@@ -14,7 +14,7 @@ export const progressMutants: readonly Mutant[] = [
     description:
       'A leader that applies slowly neither hands over nor holds commands back, so calls time out long after a surge.',
     source: 'Kontiki 0.5.0',
-    file: 'src/node/requests/proposal-gate.js',
+    file: 'src/node/requests/proposals/proposal-gate.js',
     edits: [{ find: 'const isBehind = ', plant: 'const isBehind = false; ' }],
   },
   {

@@ -136,7 +136,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'timers-pass-the-trial',
     description: 'A leader lets timers fire between the trial of a migration and its activation.',
     source: 'docs/reference/state-machines.md#versions',
-    file: 'src/node/requests/time-keeper.js',
+    file: 'src/node/requests/proposals/time-keeper.js',
     edits: [{ find: 'if (this.#agreement.isTrying)', plant: 'if (false)' }],
   },
   {
@@ -201,7 +201,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'refused-timer-is-not-reported',
     description: 'A replica emits no event for a refused timer.',
     source: 'docs/reference/state-machines.md#timers-and-events',
-    file: 'src/node/requests/time-keeper.js',
+    file: 'src/node/requests/proposals/time-keeper.js',
     edits: [{ find: "this.#actions.emit('timer-refused', event)", plant: '' }],
   },
   {

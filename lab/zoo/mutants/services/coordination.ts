@@ -19,7 +19,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'election-loses-lease-time',
     description: 'A new leader does not count the time since the last time record.',
     source: 'etcd #17132',
-    file: 'src/node/requests/time-keeper.js',
+    file: 'src/node/requests/proposals/time-keeper.js',
     edits: [
       {
         find: 'const elapsedMs = Math.floor(',
@@ -32,14 +32,14 @@ export const coordinationMutants: readonly Mutant[] = [
     description:
       'A former leader that is elected again counts the time that other leaders have recorded since.',
     source: 'etcd #15247',
-    file: 'src/node/requests/time-keeper.js',
+    file: 'src/node/requests/proposals/time-keeper.js',
     edits: [{ find: 'if (!isUnaffected)', plant: 'if (!isUnaffected && this.#recordTerm === 0)' }],
   },
   {
     name: 'lease-starts-at-an-old-time',
     description: 'A command gets no time record, so its lease starts at the time of an earlier one.',
     source: 'a common mistake',
-    file: 'src/node/requests/time-keeper.js',
+    file: 'src/node/requests/proposals/time-keeper.js',
     edits: [{ find: 'elapsedMs >= TIME_STEP_MS || ', plant: '' }],
   },
   {
@@ -268,7 +268,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'renewal-waits-behind-bulk-work',
     description: 'A replica treats the renewal of a lease like any other command, and refuses it under load.',
     source: 'release 0.2.0 of Kontiki',
-    file: 'src/node/requests/proposal-queue.js',
+    file: 'src/node/requests/proposals/proposal-queue.js',
     edits: [
       { find: "const isHighPriority = options.priority === 'high';", plant: 'const isHighPriority = false;' },
       { find: 'PRIORITY_RESERVE.requests', plant: '0' },

@@ -6,8 +6,8 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import type { AdmissionStage } from '../admission-stage.ts';
-import type { ProposalGate } from '../proposal-gate.ts';
+import type { AdmissionStage } from '../proposals/admission-stage.ts';
+import type { ProposalGate } from '../proposals/proposal-gate.ts';
 import type { PartialAnswer } from './partial-answer.ts';
 
 type Answer = ProposeAnswer | PartialAnswer;

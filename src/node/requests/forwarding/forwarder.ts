@@ -8,9 +8,9 @@ import type { Message, ProposalsRefused, ProposeAnswer, RepairAnswer } from '../
 import type { RaftState } from '../../../raft/state.ts';
 import { leaderOf } from '../../base/leader.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
-import type { OutgoingProposals } from '../outgoing-proposals.ts';
-import { overloadedAt } from '../proposal-refusal.ts';
-import type { QueuedProposal } from '../queued-proposal.ts';
+import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
+import { overloadedAt } from '../proposals/proposal-refusal.ts';
+import type { QueuedProposal } from '../proposals/queued-proposal.ts';
 import { forwardingProbe, parseProbeAnswer } from './capability-probe.ts';
 import { inTransitMs } from './hand-over.ts';
 import { encodePriorityRequest, PRIORITY_TOPIC } from './priority-request.ts';

@@ -1,6 +1,6 @@
-import type { Request } from '../../common/requests/request.ts';
-import { commandMemoryBytes } from '../../raft/log/entry-size.ts';
-import type { ProposeMessage } from '../base/channels.ts';
+import type { Request } from '../../../common/requests/request.ts';
+import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
+import type { ProposeMessage } from '../../base/channels.ts';
 
 /** A proposal that the leader's Raft core has not accepted yet. */
 export interface QueuedProposal {

@@ -1,6 +1,6 @@
-import type { TimedCall } from '../../common/requests/backlog.ts';
-import type { NodeId } from '../../raft/identity.ts';
-import type { CommandProposal } from '../../raft/log/proposal.ts';
+import type { TimedCall } from '../../../common/requests/backlog.ts';
+import type { NodeId } from '../../../raft/identity.ts';
+import type { CommandProposal } from '../../../raft/log/proposal.ts';
 
 /**
  * A stage in which a leader's proposals can wait before they are appended. A `NodePlugin` may bring one. The stage gets the

@@ -1,5 +1,5 @@
-import { Backlog, droppedFromBacklog } from '../../common/requests/backlog.ts';
-import type { Clock } from '../../platform/clock.ts';
+import { Backlog, droppedFromBacklog } from '../../../common/requests/backlog.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 const LENGTH_MIN = 16;

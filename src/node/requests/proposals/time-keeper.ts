@@ -1,15 +1,15 @@
-import { isTimestampOnly } from '../../common/sessions/session-record.ts';
-import type { Clock } from '../../platform/clock.ts';
-import type { ReplicaId } from '../../raft/identity.ts';
-import type { Entry, Index, Term } from '../../raft/log/entry.ts';
-import { cachedEntry, lastTerm, termAt } from '../../raft/log/log.ts';
-import type { Proposal, ProposeResult, Raft } from '../../raft/raft.ts';
-import type { RaftState } from '../../raft/state.ts';
-import { encodeTimeRecord, TIME_STEP_MS } from '../../storage/time-record.ts';
-import type { BootActions } from '../base/boot.ts';
-import { type BootService, Change } from '../base/service.ts';
-import { WakeTimer } from '../base/wake-timer.ts';
-import type { TimedState } from '../state/time/timed-state.ts';
+import { isTimestampOnly } from '../../../common/sessions/session-record.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import type { ReplicaId } from '../../../raft/identity.ts';
+import type { Entry, Index, Term } from '../../../raft/log/entry.ts';
+import { cachedEntry, lastTerm, termAt } from '../../../raft/log/log.ts';
+import type { Proposal, ProposeResult, Raft } from '../../../raft/raft.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import { encodeTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
+import type { BootActions } from '../../base/boot.ts';
+import { type BootService, Change } from '../../base/service.ts';
+import { WakeTimer } from '../../base/wake-timer.ts';
+import type { TimedState } from '../../state/time/timed-state.ts';
 
 interface Agreement {
   readonly recordsTime: boolean;

@@ -1,7 +1,7 @@
-import type { Term } from '../../raft/log/entry.ts';
-import type { Raft } from '../../raft/raft.ts';
-import { encodeStampRecord, type Stamp } from '../../storage/library-format.ts';
-import { newStamp, type StampSource } from '../state/time/stamp-table.ts';
+import type { Term } from '../../../raft/log/entry.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import { encodeStampRecord, type Stamp } from '../../../storage/library-format.ts';
+import { newStamp, type StampSource } from '../../state/time/stamp-table.ts';
 
 /**
  * Wraps the Raft core when the leader proposes a batch, and puts a stamp record before the batch, in the same

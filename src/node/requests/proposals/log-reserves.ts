@@ -1,9 +1,9 @@
-import type { NodeId, ReplicaId } from '../../raft/identity.ts';
-import type { Index, Term } from '../../raft/log/entry.ts';
-import { commandMemoryBytes } from '../../raft/log/entry-size.ts';
-import type { CommandProposal } from '../../raft/log/proposal.ts';
-import type { RaftOptions } from '../../raft/options.ts';
-import type { ProposeResult, Raft } from '../../raft/raft.ts';
+import type { NodeId, ReplicaId } from '../../../raft/identity.ts';
+import type { Index, Term } from '../../../raft/log/entry.ts';
+import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
+import type { CommandProposal } from '../../../raft/log/proposal.ts';
+import type { RaftOptions } from '../../../raft/options.ts';
+import type { ProposeResult, Raft } from '../../../raft/raft.ts';
 import type { TimeKeeper } from './time-keeper.ts';
 
 /** The batches of one source that are not both committed and durable yet, oldest first. */

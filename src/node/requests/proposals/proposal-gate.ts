@@ -1,11 +1,11 @@
-import type { Clock } from '../../platform/clock.ts';
-import { Timer } from '../../platform/timer.ts';
-import type { NodeId } from '../../raft/identity.ts';
-import type { Index } from '../../raft/log/entry.ts';
-import type { RaftState } from '../../raft/state.ts';
-import type { BootActions } from '../base/boot.ts';
-import { type BootService, Change } from '../base/service.ts';
-import { ApplyPace } from '../state/apply-pace.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
+import type { NodeId } from '../../../raft/identity.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import type { BootActions } from '../../base/boot.ts';
+import { type BootService, Change } from '../../base/service.ts';
+import { ApplyPace } from '../../state/apply-pace.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 
 interface GateParts {

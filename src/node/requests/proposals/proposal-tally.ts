@@ -1,8 +1,8 @@
-import type { KontikiError } from '../../common/errors.ts';
-import type { Caller } from '../../common/requests/caller.ts';
-import type { GiveUp, Interruption, RequestOwner } from '../../common/requests/request.ts';
-import { refusalError, type SessionOutcome } from '../../common/sessions/session-outcome.ts';
-import type { Instruments } from '../base/instruments.ts';
+import type { KontikiError } from '../../../common/errors.ts';
+import type { Caller } from '../../../common/requests/caller.ts';
+import type { GiveUp, Interruption, RequestOwner } from '../../../common/requests/request.ts';
+import { refusalError, type SessionOutcome } from '../../../common/sessions/session-outcome.ts';
+import type { Instruments } from '../../base/instruments.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
 
 /** The counter and callbacks that all proposals of one node share. */

@@ -1,8 +1,8 @@
-import { NotLeader, Overloaded } from '../../common/errors.ts';
-import type { NodeId } from '../../raft/identity.ts';
-import type { ProposalBound, ProposeResult } from '../../raft/log/proposal.ts';
-import type { RaftState } from '../../raft/state.ts';
-import { leaderOf } from '../base/leader.ts';
+import { NotLeader, Overloaded } from '../../../common/errors.ts';
+import type { NodeId } from '../../../raft/identity.ts';
+import type { ProposalBound, ProposeResult } from '../../../raft/log/proposal.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import { leaderOf } from '../../base/leader.ts';
 
 /** Creates the error for proposals that the Raft core refused. */
 export function proposalRefusal(

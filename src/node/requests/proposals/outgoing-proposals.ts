@@ -1,6 +1,6 @@
-import type { Index, Term } from '../../raft/log/entry.ts';
-import type { Instruments } from '../base/instruments.ts';
-import type { PendingRequests } from '../state/pending-requests.ts';
+import type { Index, Term } from '../../../raft/log/entry.ts';
+import type { Instruments } from '../../base/instruments.ts';
+import type { PendingRequests } from '../../state/pending-requests.ts';
 import type { Batcher } from './batcher.ts';
 import { bytesOf, type QueuedProposal } from './queued-proposal.ts';
 

@@ -1,30 +1,30 @@
-import type { CommandCodec } from '../../common/codec/command-codec.ts';
-import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../common/errors.ts';
-import { AwaitingCaller, type Caller, settleFromPromise } from '../../common/requests/caller.ts';
-import { PRIORITY_RESERVE, validatePriority } from '../../common/requests/priority.ts';
+import type { CommandCodec } from '../../../common/codec/command-codec.ts';
+import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../../common/errors.ts';
+import { AwaitingCaller, type Caller, settleFromPromise } from '../../../common/requests/caller.ts';
+import { PRIORITY_RESERVE, validatePriority } from '../../../common/requests/priority.ts';
 import {
   type GiveUp,
   giveUpProposal,
   type ProposeOptions,
   Request,
   refusalOf,
-} from '../../common/requests/request.ts';
-import { SharedTimer } from '../../common/requests/shared-timer.ts';
-import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
-import type { Clock } from '../../platform/clock.ts';
-import type { Index, Term } from '../../raft/log/entry.ts';
-import type { CommandProposal } from '../../raft/log/proposal.ts';
-import type { ProposeResult } from '../../raft/raft.ts';
-import { channels, type ProposeMessage } from '../base/channels.ts';
-import type { Instruments } from '../base/instruments.ts';
-import type { ReplicaHandle } from '../base/replica-handle.ts';
-import type { PendingRequests } from '../state/pending-requests.ts';
+} from '../../../common/requests/request.ts';
+import { SharedTimer } from '../../../common/requests/shared-timer.ts';
+import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import type { Index, Term } from '../../../raft/log/entry.ts';
+import type { CommandProposal } from '../../../raft/log/proposal.ts';
+import type { ProposeResult } from '../../../raft/raft.ts';
+import { channels, type ProposeMessage } from '../../base/channels.ts';
+import type { Instruments } from '../../base/instruments.ts';
+import type { ReplicaHandle } from '../../base/replica-handle.ts';
+import type { PendingRequests } from '../../state/pending-requests.ts';
+import { whyProposalsWait } from '../why-no-leader.ts';
 import { Batcher } from './batcher.ts';
 import { HeldProposals } from './held-proposals.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import { CountedProposal, type ProposalTally } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
-import { whyProposalsWait } from './why-no-leader.ts';
 
 export interface ProposalLimits {
   readonly timeoutMs: number;
