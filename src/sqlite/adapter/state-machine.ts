@@ -122,14 +122,14 @@ export class Sqlite<Command, Result, Query, Answer>
       get versions() {
         return { min: versionMin, max: migrator.versionMax };
       },
-      migrate: ({ to, stamp }) => migrator.migrateTo(to, stamp),
+      migrate: ({ to, stamp }) => migrator.positional?.migrateTo(to, stamp),
       tryMigrate: ({ to, stamp }) => migrator.try(to, stamp),
       startsAtHighestVersion: options.startAtLatest === true,
       stamps: {
         get mode() {
           return stampMode();
         },
-        activated: (activation) => migrator.onActivated(activation),
+        activated: (activation) => migrator.positional?.onActivated(activation),
       },
       environment: () => this.#probe?.environment ?? 'an unopened database',
       digest: () => {
@@ -243,7 +243,7 @@ export class Sqlite<Command, Result, Query, Answer>
       await this.#closeCurrent();
       await directory.installStaged();
       await this.#openCurrent();
-      this.migrator.onRestored();
+      this.migrator.positional?.onRestored();
       this.#releaseQueries();
     });
   }
@@ -259,7 +259,7 @@ export class Sqlite<Command, Result, Query, Answer>
         'the initial migrations need the second rules of SQL, but this entry follows the first',
       );
     // Kontiki does not call `migrate` for the versions up to `versionMin`, which may have been raised.
-    this.migrator.migrateTo(version, stamp);
+    this.migrator.positional?.migrateTo(version, stamp);
     const run = (): T => {
       try {
         return synchronous(body(this.#forCommands));
@@ -311,7 +311,7 @@ export class Sqlite<Command, Result, Query, Answer>
       await this.#openCurrent();
       const stored = this.#state.library.read();
       if (stored === null) await this.#startEmpty();
-      await this.migrator.remember(stored !== null);
+      await this.migrator.positional?.remember(stored !== null);
       if (!isRestart) this.migrator.checkPending();
       return stored;
     } catch (cause) {
@@ -325,7 +325,7 @@ export class Sqlite<Command, Result, Query, Answer>
       throw new StateDamaged(`${this.path} holds data, but not the log position that the data belongs to`);
     // A database without a position may hold the schema of earlier code.
     const isUntouched = this.#state.version === 0 && this.#state.library.format === FORMATS.firstRules;
-    await (isUntouched ? this.migrator.create() : this.#createEmpty());
+    await (isUntouched ? this.#createSchema() : this.#createEmpty());
   }
 
   async #openCurrent(): Promise<void> {
@@ -348,8 +348,13 @@ export class Sqlite<Command, Result, Query, Answer>
     await this.#closeCurrent();
     await this.#directory.removeCurrent();
     await this.#openCurrent();
-    await this.migrator.remember(false);
-    await this.migrator.create();
+    await this.migrator.positional?.remember(false);
+    await this.#createSchema();
+  }
+
+  /** An empty database has no journal yet. */
+  #createSchema(): Promise<void> | undefined {
+    return this.migrator.positional?.create(this.migrator.stopReplica !== null);
   }
 
   async #quarantine(): Promise<string> {
@@ -368,7 +373,7 @@ export class Sqlite<Command, Result, Query, Answer>
     const database = await WalDatabase.open(this.#directory.scratchPath, this.#platform);
     try {
       const fresh = new OpenState(database, () => {});
-      this.migrator.rebuildIn(fresh);
+      this.migrator.positional?.rebuildIn(fresh);
       await fresh.commit(null);
       return (await this.#digest(fresh)) !== (await this.#digest());
     } finally {

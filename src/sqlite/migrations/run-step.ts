@@ -2,15 +2,9 @@ import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { SqlConnection } from '../base/connection.ts';
 import { type Connect, type DriverConnection, quoteName } from '../base/driver.ts';
-import { whyNotInCommand } from '../legacy/rules/first-rules.ts';
 import { excerptOf, lineAt, type ParsedStatement, statementsOf } from '../rules/sql-text.ts';
-import {
-  isIgnored,
-  kindOf,
-  misspellingIn,
-  pragmaOf,
-  whyNotUnderSecondRules,
-} from '../rules/statement-rules.ts';
+import { isIgnored, kindOf, misspellingIn, pragmaOf } from '../rules/statement-rules.ts';
+import { whyRefused } from '../state/open-state.ts';
 import type { RefusedWrite } from './refused-writes.ts';
 import { withoutOuterTransaction } from './steps/outer-transaction.ts';
 import type { PlacedStep } from './steps/plans.ts';
@@ -32,7 +26,7 @@ export function flawAmong(
   const empty = connect(':memory:');
   try {
     for (const step of steps) {
-      for (const statement of statementsOf(typeof step.body === 'string' ? step.body : '')) {
+      for (const statement of statementsIn(step)) {
         const why = misspellingIn(statement) ?? flawOf(statement, empty, hasSecondRules);
         if (why !== null) return stepFailed(step, statement, new CommandRefused(why));
       }
@@ -68,10 +62,7 @@ export function blameFor(
   steps: readonly RunnableStep[],
 ): StateMachineFailed {
   const statements = steps.flatMap((step) =>
-    Array.from(statementsOf(typeof step.body === 'string' ? step.body : ''), (statement) => ({
-      step,
-      statement,
-    })),
+    Array.from(statementsIn(step), (statement) => ({ step, statement })),
   );
   const mentioning = (...names: string[]): (typeof statements)[number] | undefined =>
     statements.findLast(
@@ -87,6 +78,11 @@ export function blameFor(
   );
 }
 
+/** A step that is a function has no statements. */
+function statementsIn({ body }: RunnableStep): Iterable<ParsedStatement> {
+  return statementsOf(typeof body === 'string' ? body : '');
+}
+
 function flawOf(
   { sql, tokens }: ParsedStatement,
   empty: DriverConnection,
@@ -94,8 +90,7 @@ function flawOf(
 ): string | null {
   // Pragmas and the like are left to the trial, because merely compiling one can apply it.
   if (hasSecondRules && (kindOf(tokens) === null || isIgnored(tokens))) return null;
-  const refusal = hasSecondRules ? whyNotUnderSecondRules(tokens, new Set()) : whyNotInCommand(tokens);
-  return refusal ?? syntaxErrorOf(sql, empty);
+  return whyRefused(tokens, hasSecondRules) ?? syntaxErrorOf(sql, empty);
 }
 
 /**

@@ -10,7 +10,6 @@ import {
   extendedCodeOf,
   lacksCode,
 } from '../base/driver.ts';
-import { wasSeveral } from '../legacy/rules/first-rules.ts';
 import { type ArrayStatement, convertCells, ExactQueries, plainStatement } from './exact-queries.ts';
 import { sortsByRank } from './ranked-search.ts';
 import { type ParsedStatement, statementsOf } from './sql-text.ts';
@@ -30,6 +29,8 @@ export interface RunnerRole {
    * @throws CommandRefused
    */
   admit(statement: ParsedStatement): ParsedStatement | (() => void);
+  /** Whether `prepare` must refuse this statement as more than one. */
+  countsAsSeveral?(statement: ParsedStatement): boolean;
   /** Called before the statements of `exec`. */
   beforeScript?(sql: string): void;
   /** Runs a statement that the driver has compiled. */
@@ -240,7 +241,7 @@ export class SqlRunner {
     const cached = this.#cache.get(sql);
     if (cached !== undefined) return cached;
     const [parsed, another] = parse(sql);
-    if (parsed === undefined || another !== undefined || (!this.#role.isExact && wasSeveral(parsed)))
+    if (parsed === undefined || another !== undefined || this.#role.countsAsSeveral?.(parsed))
       throw new CommandRefused('prepare() takes exactly one SQL statement: use exec() for several');
     const compiled = this.#compile(parsed);
     if (this.#cache.size >= CACHED_STATEMENTS_MAX) this.clearCache();

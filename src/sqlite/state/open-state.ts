@@ -11,15 +11,21 @@ import {
   quoteName,
 } from '../base/driver.ts';
 import type { WalDatabase } from '../files/wal-database.ts';
-import { CascadingDrops } from '../legacy/rules/cascading-drops.ts';
-import { whyNotInCommand } from '../legacy/rules/first-rules.ts';
+import { FirstRules, whyNotInCommand } from '../legacy/rules/first-rules.ts';
 import { Determinism } from '../rules/determinism.ts';
 import { SecondRules } from '../rules/second-rules.ts';
-import { queryRunner, SqlRunner, unlessRefused } from '../rules/sql-runner.ts';
+import { queryRunner, SqlRunner } from '../rules/sql-runner.ts';
+import type { Token } from '../rules/sql-text.ts';
+import { whyNotUnderSecondRules } from '../rules/statement-rules.ts';
 import { type Format, LibraryState } from './library-state.ts';
 
 /** The stamp of a schema that is built before the log has one. */
 export const PROVISIONAL_STAMP: Stamp = { time: 0, seed: '' };
+
+/** Returns why a command may not run the statement in an empty database, or null if it may. */
+export function whyRefused(tokens: readonly Token[], isStamped: boolean): string | null {
+  return isStamped ? whyNotUnderSecondRules(tokens, new Set()) : whyNotInCommand(tokens);
+}
 
 type Control = 'begin' | 'commit' | 'savepoint' | 'release' | 'undo';
 
@@ -51,6 +57,7 @@ export class OpenState {
   readonly #determinism: Determinism;
   readonly #first: SqlRunner;
   readonly #second: SqlRunner;
+  readonly #firstRules: FirstRules;
   readonly #rules: SecondRules;
   readonly #control: Readonly<Record<Control, DriverStatement>>;
   #queries: { readonly reader: DriverConnection; readonly runner: SqlRunner } | null = null;
@@ -66,8 +73,6 @@ export class OpenState {
     null;
   #isAllStaged = true;
   #speculation: { end(): void } | null = null;
-  /** Set during the trial of a migration. */
-  #drops: CascadingDrops | null = null;
   #failure: { readonly error: unknown; readonly isDamage: boolean } | null = null;
   /** Counts the statements that may have changed the schema. */
   schemaChanges = 0;
@@ -80,15 +85,11 @@ export class OpenState {
     database.dropVacuumPlaceholders();
     this.#determinism = new Determinism(writer, database.pin);
     const failed = (error: unknown): void => this.#fail(error);
-    this.#first = new SqlRunner(writer, {
-      admit: (statement) => unlessRefused(statement, whyNotInCommand(statement.tokens)),
-      around: (statement, kind, run) =>
-        kind === 'schema'
-          ? this.#changeSchema(() => (this.#drops === null ? run() : this.#drops.around(statement, run)))
-          : run(),
+    this.#firstRules = new FirstRules(writer, {
+      changeSchema: (change) => this.#changeSchema(change),
       failed,
-      isExact: false,
     });
+    this.#first = new SqlRunner(writer, this.#firstRules);
     this.#rules = new SecondRules(writer, this.#determinism, {
       turnKeysOff: () =>
         this.#own(() => {
@@ -238,16 +239,13 @@ export class OpenState {
   attempt(body: () => void, keeps = false): void {
     this.committed();
     const version = this.#version;
-    this.#drops = keeps ? null : new CascadingDrops(this.database.writer);
     try {
-      body();
-      this.#drops?.check();
+      if (keeps) body();
+      else this.#firstRules.refuseCascadingDrops(body);
       if (!keeps) this.database.size.undone = this.database.size.footprint;
     } catch (error) {
       this.#rollBack(version);
       throw error;
-    } finally {
-      this.#drops = null;
     }
     if (!keeps) this.#rollBack(version);
   }

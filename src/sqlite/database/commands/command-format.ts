@@ -1,5 +1,12 @@
-import { earlierFormats } from '../../legacy/commands/command-formats.ts';
-import type { CommandFormat, Failure, Refusal, Ticket, WireStatement } from '../protocol/protocol.ts';
+import { earlierFormats, isRefusingStatement } from '../../legacy/commands/command-formats.ts';
+import {
+  type CommandFormat,
+  type Failure,
+  type Refusal,
+  refusalAt,
+  type Ticket,
+  type WireStatement,
+} from '../protocol/protocol.ts';
 import { MESSAGE_LENGTH_MAX } from '../protocol/refusals.ts';
 
 export const LATEST_FORMAT: CommandFormat = {
@@ -13,6 +20,11 @@ export const LATEST_FORMAT: CommandFormat = {
 
 export function commandFormatOf(number: number): CommandFormat {
   return earlierFormats[number - 1] ?? LATEST_FORMAT;
+}
+
+/** Whether a statement is the `refusedStatement` of any format. */
+export function isRefused(statement: WireStatement): boolean {
+  return refusalAt(statement) !== null || isRefusingStatement(statement);
 }
 
 function refusalCommand(failure: Failure, ticket: Ticket | null): Refusal {

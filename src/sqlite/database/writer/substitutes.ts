@@ -1,12 +1,11 @@
 // The commands that a leader appends in place of those that it does not admit. See `CommandTrials`.
 
-import { isRefusingStatement } from '../../legacy/commands/command-formats.ts';
+import { isRefused } from '../commands/command-format.ts';
 import { type Command, decodeCommand, statementsIn, type Work } from '../commands/commands.ts';
 import {
   type CommandFormat,
   commitCommand,
   type Failure,
-  refusalAt,
   type SqlCommand,
   type Ticket,
   type WireStatement,
@@ -79,8 +78,4 @@ export function substituteFor(
 
 function failAlike([one]: WireStatement, [other]: WireStatement, { code }: Failure): boolean {
   return one === other || (code === 'SQLITE_FULL' && INSERTION.test(one) && INSERTION.test(other));
-}
-
-function isRefused(statement: WireStatement): boolean {
-  return refusalAt(statement) !== null || isRefusingStatement(statement);
 }

@@ -224,12 +224,12 @@ export class Writer {
     return this.#entry(() => this.#engine.migrator.activate(activation));
   }
 
-  onActivated(activation: Pick<StepActivation, 'from' | 'to' | 'stamp'>): Promise<void> {
-    return this.#entry(() => this.#engine.migrator.onActivated(activation));
+  onActivated(activation: Pick<StepActivation, 'from' | 'to' | 'stamp'>): Promise<void> | undefined {
+    return this.#entry(() => this.#engine.migrator.positional?.onActivated(activation));
   }
 
   migrateTo(version: number, stamp: Stamp | undefined): void {
-    this.#entry(() => this.#engine.migrator.migrateTo(version, stamp));
+    this.#entry(() => this.#engine.migrator.positional?.migrateTo(version, stamp));
   }
 
   tryMigrate(version: number, stamp: Stamp | undefined, settings: TrialSettings): void {

@@ -1,6 +1,5 @@
-import { fingerprintAt } from '../../migrations/positional-plans.ts';
 import type { AppliedStep } from '../../migrations/steps/comparison.ts';
-import { journalOutlook, type Outlook, rowOf } from '../../migrations/steps/plans.ts';
+import { fingerprintAt, journalOutlook, type Outlook, rowOf } from '../../migrations/steps/plans.ts';
 import { labelOf, type StepList, stepOf } from '../../migrations/steps/steps.ts';
 
 /**

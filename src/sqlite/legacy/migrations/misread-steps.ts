@@ -16,7 +16,15 @@ export function whyMisread(
   return `migration ${labelOf(step, step.at)} would not run as intended, ${explainReading(mayHaveJournal)}`;
 }
 
-export function explainReading(mayHaveJournal: boolean): string {
+/** Returns a warning for each step that command format 1 does not read at all. */
+export function skippedSteps({ original, current }: StepList, mayHaveJournal: boolean): string[] {
+  const names = new Set(original.map(({ name }) => name));
+  return current
+    .filter(({ name }) => !names.has(name))
+    .map(({ name }) => `migration ${name} is not run, ${explainReading(mayHaveJournal)}`);
+}
+
+function explainReading(mayHaveJournal: boolean): string {
   const remedy = mayHaveJournal
     ? 'Upgrade every member, and run `kontiki upgrade --journal`'
     : 'Give it that form and a name that sorts last, or upgrade every member and activate stamps';

@@ -1,8 +1,67 @@
 // The rules of SQL for commands without a stamp, as in release 0.2.0. Their refusals must not change.
+import type { DriverConnection } from '../../base/driver.ts';
+import { type RunnerRole, unlessRefused } from '../../rules/sql-runner.ts';
 import { isSymbol, isWord, type ParsedStatement, type Token } from '../../rules/sql-text.ts';
-import { kindOf, LIMIT, outerWordsOf, RESERVED_NAME, reserved } from '../../rules/statement-rules.ts';
+import {
+  kindOf,
+  LIMIT,
+  outerWordsOf,
+  RESERVED_NAME,
+  reserved,
+  type StatementKind,
+} from '../../rules/statement-rules.ts';
+import { CascadingDrops } from './cascading-drops.ts';
 
 const TEMP = 'TEMP is not allowed: temporary objects are lost when a replica restarts';
+
+/** The parts of the open database that the first rules call. */
+export interface FirstRulesHost {
+  changeSchema<T>(change: () => T): T;
+  failed(error: unknown): void;
+}
+
+export class FirstRules implements RunnerRole {
+  readonly isExact = false;
+  readonly #writer: DriverConnection;
+  readonly #host: FirstRulesHost;
+  /** Set during the trial of a migration. */
+  #drops: CascadingDrops | null = null;
+
+  constructor(writer: DriverConnection, host: FirstRulesHost) {
+    this.#writer = writer;
+    this.#host = host;
+  }
+
+  admit(statement: ParsedStatement): ParsedStatement {
+    return unlessRefused(statement, whyNotInCommand(statement.tokens));
+  }
+
+  /** The first rules split the body of a temporary trigger at its semicolons. */
+  countsAsSeveral({ tokens }: ParsedStatement): boolean {
+    if (!isWord(tokens[1], 'temp') && !isWord(tokens[1], 'temporary')) return false;
+    return tokens.some((token, at) => !isSymbol(token, ';') && isSymbol(tokens[at - 1], ';'));
+  }
+
+  around<T>(statement: ParsedStatement, kind: StatementKind | null, run: () => T): T {
+    if (kind !== 'schema') return run();
+    return this.#host.changeSchema(() => (this.#drops === null ? run() : this.#drops.around(statement, run)));
+  }
+
+  failed(error: unknown): void {
+    this.#host.failed(error);
+  }
+
+  /** Runs the trial of a migration. @throws CommandRefused if its `DROP TABLE` has taken rows from another table. */
+  refuseCascadingDrops(trial: () => void): void {
+    this.#drops = new CascadingDrops(this.#writer);
+    try {
+      trial();
+      this.#drops.check();
+    } finally {
+      this.#drops = null;
+    }
+  }
+}
 
 /** Returns the reason why a command may not run the statement under the first rules, or null if it may. */
 export function whyNotInCommand(tokens: readonly Token[]): string | null {
@@ -30,10 +89,4 @@ function whyTokenIsRefused(tokens: readonly Token[]): string | null {
     if (RESERVED_NAME.test(token.text)) return reserved(token.text);
   }
   return null;
-}
-
-/** The first rules split the body of a temporary trigger at its semicolons. */
-export function wasSeveral({ tokens }: ParsedStatement): boolean {
-  if (!isWord(tokens[1], 'temp') && !isWord(tokens[1], 'temporary')) return false;
-  return tokens.some((token, at) => !isSymbol(token, ';') && isSymbol(tokens[at - 1], ';'));
 }

@@ -27,6 +27,11 @@ export function fingerprintOf(step: Step, at: number, list: readonly Step[]): st
   return hashOf(`journal ${text} ${labelOf(step, at)}`).slice(0, 16);
 }
 
+/** Without a journal, members must agree on the position of a step. */
+export function fingerprintAt(commandFormat: number, at: number, { hash }: Step): string {
+  return hashOf(`${commandFormat} ${at} ${hash}`).slice(0, 16);
+}
+
 /** With a journal, every step that it does not know is pending, wherever it sorts. */
 export function journalOutlook(
   journal: readonly AppliedStep[],
@@ -52,6 +57,11 @@ export function journalOutlook(
     obstacle: comparison.obstacle ?? refusalAmong(pending) ?? doubtAmong(pending, steps),
   };
   return { plan, comparison, pending, updates: { steps: [], aliases }, warnings: comparison.warnings };
+}
+
+/** Returns the pending steps that an activation of `version` runs. */
+export function pendingUpTo({ pending, plan }: Outlook, version: number): readonly PlacedStep[] {
+  return pending.slice(0, Math.max(0, version - plan.applied));
 }
 
 export function rowOf(step: PlacedStep, origin: NewRow['origin'], list: readonly Step[]): NewRow {
