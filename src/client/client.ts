@@ -65,7 +65,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     const onEnded = this.#onEnded;
     this.#settings = settings;
     this.#dispatcher = dispatcher;
-    routeOf.set(this, () => dispatcher.cluster.routeToLeader);
+    (settings as RouteOption)[ROUTE_READER]?.(() => dispatcher.cluster.routeToLeader);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
     this.#subscriptions = new RemoteSubscriptions(dispatcher);
     this.#readContext = {
@@ -230,5 +230,12 @@ const CLOSE_WITHIN_MS = 1000;
 const readNotStarted: GiveUp = (_isSent, why, interruption) =>
   new ReadFailed(`the call was not started: ${why}`, interruption);
 
-/** The member to which each client sends its commands: the leader, unless only another member answers. */
-export const routeOf = new WeakMap<object, () => ClusterView['routeToLeader']>();
+/** Returns the member to which a client sends its commands: the leader, unless only another member answers. */
+export type Route = () => ClusterView['routeToLeader'];
+
+/** The key of an internal setting: a function to which a new client passes its `Route`. */
+export const ROUTE_READER = Symbol('route reader');
+
+interface RouteOption {
+  readonly [ROUTE_READER]?: (route: Route) => void;
+}

@@ -12,7 +12,6 @@ import type { RaftNodeOptions } from '../node/options.ts';
 import { RaftNode } from '../node/raft-node.ts';
 import { AdminService } from '../node/serving/admin/admin-service.ts';
 import { EventReporter } from '../node/status/event-reporter.ts';
-import type { Clock } from '../platform/clock.ts';
 import { labHooks } from '../platform/lab-hooks.ts';
 import { settleInSlices } from '../platform/slices.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
@@ -22,7 +21,6 @@ import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { platformKey } from '../raft/option-validation.ts';
 import type { TransportEvent } from '../transport/contract.ts';
 import { GroupStorage } from './group-storage.ts';
-import type { HostNotices } from './host-notices.ts';
 import { hostOperations } from './host-operations.ts';
 import {
   assertValidGroup,
@@ -31,6 +29,7 @@ import {
   MEMBERS_OF_ALL_GROUPS,
   type RaftHostOptions,
 } from './host-options.ts';
+import { HOST_OWNER, type HostOwner } from './host-owner.ts';
 import { PlacedGroups } from './placed-groups.ts';
 import { SharedEndpoint } from './shared-endpoint.ts';
 import { SharedStorage } from './shared-storage.ts';
@@ -52,17 +51,6 @@ export interface RaftHostEvents {
 
 /** A `RaftNode` that runs on a `RaftHost`, whatever its command and query types. */
 export type HostedNode = RaftNode<never, unknown, never, unknown>;
-
-/** What the member of a service needs of its host beyond the public API. */
-export interface HostControl {
-  readonly groups: Pick<PlacedGroups, 'reopen'>;
-  readonly storage: Pick<SharedStorage, 'holdsLastCopy'>;
-  readonly notices: Pick<HostNotices, 'send' | 'listen'>;
-  readonly clock: Clock;
-}
-
-/** It is not public, so the class assigns it. */
-export let controlOf: (host: RaftHost) => HostControl;
 
 /**
  * Runs many replicated state machines in one process. Each group has its own log, leader and members, and its
@@ -102,15 +90,6 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   /** False if a node gave up waiting for the storage or transport while the host was closing. */
   #isResponsive = true;
   #closing: Promise<void> | null = null;
-
-  static {
-    controlOf = (host) => ({
-      groups: host.#placed,
-      storage: host.#storage,
-      notices: host.#endpoint.hostNotices,
-      clock: host.#platform.clock,
-    });
-  }
 
   /**
    * Opens the storage and starts listening. With the `groups` option, it also opens the groups that are placed
@@ -156,7 +135,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     });
     this.#turns = new SharedTurns(clock);
     this.#platform = { clock: this.#turns.clock, random };
-    this.#endpoint = new SharedEndpoint(options.id, options.transport, clock);
+    const owner: HostOwner | undefined = Reflect.get(options, HOST_OWNER);
+    this.#endpoint = new SharedEndpoint(options.id, options.transport, clock, owner);
     this.#storage = new SharedStorage(
       options.storage,
       options.id,
@@ -182,11 +162,17 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       reportFailure: (group, error) => this.#reportFailure(group, error),
     });
     this.#admin = AdminService.serve(
-      options,
+      { serveAdmin: options.serveAdmin, transport: owner?.clients ?? options.transport },
       clock,
       (name, event) => this.#reporter.report(name, event),
       hostOperations(options, this.#placed, this.#running),
     );
+    owner?.attach({
+      groups: this.#placed,
+      storage: this.#storage,
+      notices: this.#endpoint.hostNotices,
+      clock: this.#platform.clock,
+    });
   }
 
   /**

@@ -11,6 +11,7 @@ import type { NewCallers } from '../transport/new-callers.ts';
 import { GroupAnnouncer } from './group-announcer.ts';
 import { GroupClients } from './group-clients.ts';
 import { HostNotices, isNotice } from './host-notices.ts';
+import type { ClientListener, HostOwner } from './host-owner.ts';
 import { QuiescenceCoordinator } from './quiescence-coordinator.ts';
 import { SharedPeers } from './shared-peers.ts';
 
@@ -23,6 +24,8 @@ export class SharedEndpoint {
   readonly announcer: GroupAnnouncer;
   readonly hostNotices: HostNotices;
   readonly #transport: Transport;
+  readonly #listener: ClientListener;
+  readonly #hasNewAddress: boolean;
   readonly #clock: Clock;
   readonly #groups = new Map<GroupId, LocalEndpoint>();
   readonly #peers = new SharedPeers();
@@ -32,7 +35,7 @@ export class SharedEndpoint {
   #openedAt = 0;
   #acceptsGroups = true;
 
-  constructor(id: NodeId, transport: Transport, clock: Clock) {
+  constructor(id: NodeId, transport: Transport, clock: Clock, owner?: HostOwner) {
     const sendNotice = (to: NodeId, body: Uint8Array): void =>
       this.#sendHeartbeat(to, { kind: 'HostWord', sequence: 0, body });
     this.hostNotices = new HostNotices(sendNotice);
@@ -42,6 +45,8 @@ export class SharedEndpoint {
       deliver: (envelope) => this.#groups.get(envelope.group)?.receive(envelope),
     });
     this.#transport = transport;
+    this.#listener = owner?.clients ?? transport;
+    this.#hasNewAddress = owner?.hasNewAddress ?? false;
     this.#clock = clock;
     this.#notices = new NoticeSender(clock, {
       send: (envelope) => transport.send(envelope),
@@ -99,14 +104,14 @@ export class SharedEndpoint {
     const shared: Transport & NewCallers = this.#transport;
     const clients = new GroupClients();
     let state: 'new' | 'open' | 'closed' = 'new';
-    const waitMs = (): number => {
-      const { callsAgainWithinMs = 0 } = shared;
-      return Math.max(0, this.#openedAt + callsAgainWithinMs - this.#clock.now());
-    };
+    const callsAgainWithinMs = (): number | undefined =>
+      this.#hasNewAddress ? 0 : shared.callsAgainWithinMs;
+    const waitMs = (): number =>
+      Math.max(0, this.#openedAt + (callsAgainWithinMs() ?? 0) - this.#clock.now());
     // While this thread is blocked, a peer's connection waits to be accepted. If any peer can call, a group
     // therefore assumes that one did when the endpoint opened, and listens for two election timeouts of its own.
     const lastCallMsAgo = (): number | undefined =>
-      shared.lastCallMsAgo === Number.POSITIVE_INFINITY && shared.callsAgainWithinMs !== 0
+      shared.lastCallMsAgo === Number.POSITIVE_INFINITY && callsAgainWithinMs() !== 0
         ? this.#clock.now() - this.#openedAt
         : shared.lastCallMsAgo;
     return {
@@ -130,7 +135,7 @@ export class SharedEndpoint {
       },
       ...(shared.addressMistake === undefined ? {} : { addressMistake: shared.addressMistake.bind(shared) }),
       ...(shared.foundBy === undefined ? {} : { foundBy: shared.foundBy.bind(shared) }),
-      ...(shared.serveClients === undefined
+      ...(this.#listener.serveClients === undefined
         ? {}
         : { serveClients: (_group, accept) => clients.serve(accept) }),
       open: async (local) => {
@@ -143,7 +148,7 @@ export class SharedEndpoint {
         this.#groups.set(group, local);
         if (local.resting !== undefined) this.#quiescence.watch(group, local.resting);
         const accept = clients.acceptor();
-        if (accept !== null) shared.serveClients?.(group, accept);
+        if (accept !== null) this.#listener.serveClients?.(group, accept);
       },
       // Ignore a group's identity changes. The endpoint is shared by all groups, so its handshakes use the
       // identity of the host's storage.
@@ -162,7 +167,7 @@ export class SharedEndpoint {
         this.#groups.delete(group);
         this.#quiescence.unwatch(group);
         this.announcer.forget(group);
-        shared.stopServingClients?.(group);
+        this.#listener.stopServingClients?.(group);
         clients.close();
         if (this.#peers.set(group, [])) this.#updatePeers();
       },

@@ -1,4 +1,4 @@
-import type { HostControl } from '../host/raft-host.ts';
+import type { HostControl } from '../host/host-owner.ts';
 import { Timer } from '../platform/timer.ts';
 import type { NodeId } from '../raft/identity.ts';
 import { type Configuration, members } from '../raft/membership/configuration.ts';

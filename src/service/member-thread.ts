@@ -15,7 +15,7 @@ import { type Answers, type FromMember, type Opened, PortChannel, type ToMember 
 import { loadersFor, loadModule, moduleFailed } from './module.ts';
 import type { ServiceGroup, ServiceOptions } from './options.ts';
 import type { Port, ServicePlatform } from './platform.ts';
-import type { AnyClientSettings } from './remote-members.ts';
+import type { AnyClientSettings, Role } from './role.ts';
 import { serveMember } from './serve-member.ts';
 import type { MemberSettings } from './settings.ts';
 
@@ -50,7 +50,10 @@ const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: {
 }).catch((error) => process.nextTick(() => { throw error; }));`;
 
 /** The application's end of a member, which runs in a worker or, if asked, on the same thread. */
-export class MemberThread {
+export class MemberThread implements Role {
+  readonly hasReplicas = true;
+  readonly pollIntervalMs = 20;
+  readonly dialChild: Role['dialChild'];
   readonly #clock: Clock;
   readonly #owner: MemberOwner;
   readonly #platform: ServicePlatform;
@@ -67,6 +70,7 @@ export class MemberThread {
   constructor(platform: ServicePlatform, owner: MemberOwner) {
     this.#platform = platform;
     this.#clock = platform.clock;
+    this.dialChild = platform.dialChild;
     this.#ports = platform.channel();
     this.#owner = owner;
     this.#ports.port1.on('message', (message: FromMember) => this.#onMessage(unpackErrors(message)));

@@ -6,7 +6,7 @@ import type { Logger } from 'pino';
 import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { coordination } from '../coordination/index.ts';
 import { type AnyGroupOptions, MEMBERS_OF_ALL_GROUPS } from '../host/host-options.ts';
-import { controlOf } from '../host/raft-host.ts';
+import { type ClientListener, HOST_OWNER, type HostControl, type HostOwner } from '../host/host-owner.ts';
 import { Closed, type EventMessage, InvalidOptions, type NodeStatus, RaftHost, Removed } from '../index.ts';
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { channels } from '../node/base/channels.ts';
@@ -146,8 +146,14 @@ export class Member {
     const unused = new Map<string, AnyGroupOptions>();
     for (const group of this.#groups) unused.set(group, await this.#optionsOf(group));
     const transport = this.#platform.transport({ listen, tls });
-    // No existing cluster can list a port that has only just been chosen, so there is no peer to wait for.
-    if (this.#settings.listen === null) Object.defineProperty(transport, 'callsAgainWithinMs', { value: 0 });
+    let control!: HostControl;
+    const owner: HostOwner = {
+      clients: this.#listenerFor(transport, isServed),
+      hasNewAddress: this.#settings.listen === null,
+      attach: (given) => {
+        control = given;
+      },
+    };
     const needsRestart = new Set<string>();
     const host = await RaftHost.open({
       id,
@@ -155,9 +161,9 @@ export class Member {
       logger,
       platform: this.#platform.host,
       storage: this.#platform.fileStorage({ ...this.#settings.storage, directory: join(directory, 'raft') }),
-      transport: this.#withLocalClients(transport, isServed),
+      transport,
       serveAdmin: { insecure: isServed && (tls === undefined || insecure) },
-      ...{ [MEMBERS_OF_ALL_GROUPS]: members },
+      ...{ [MEMBERS_OF_ALL_GROUPS]: members, [HOST_OWNER]: owner },
       initialGroups: this.#groups.map((name) => ({ name, members })),
       onGroupOpened: ({ group, clusterId }) => {
         // A new cluster can bootstrap this group while the others are still being opened.
@@ -174,7 +180,7 @@ export class Member {
     });
     const isolates = this.#settings.onGroupFailure === 'isolate';
     const statusOf = (group: string): NodeStatus | undefined => host.nodes.get(group)?.status();
-    const stopped = new StoppedGroups(controlOf(host), { id, statusOf, isolates, needsRestart }, (message) =>
+    const stopped = new StoppedGroups(control, { id, statusOf, isolates, needsRestart }, (message) =>
       this.#post(message),
     );
     this.#host = host;
@@ -223,23 +229,24 @@ export class Member {
     return { ...common, ...this.#module.codecs, stateMachine };
   }
 
-  /** Makes a transport offer its groups to the application's thread, and to the network only if `isServed`. */
-  #withLocalClients(transport: Transport, isServed: boolean): Transport {
-    const { serveClients, stopServingClients } = transport;
-    transport.serveClients = (group, accept) => {
-      this.#clients.serve(group, accept);
-      if (isServed) serveClients?.call(transport, group, accept);
-      if (group !== ADMIN_CHANNEL) return;
-      this.#clients.serve(BACKUP_CHANNEL, acceptOwnBackups(accept, this.#settings.id));
-      const allowsMachine = this.#module.allowClientBackups === true;
-      const policy = { allowsMachine, statusOf: (name: string) => this.#host?.nodes.get(name)?.status() };
-      if (isServed) serveClients?.call(transport, BACKUP_CHANNEL, acceptBackups(accept, policy));
+  /** Offers the host's groups to the application's thread, and to the network only if `isServed`. */
+  #listenerFor(transport: Transport, isServed: boolean): ClientListener {
+    const network = isServed ? transport : null;
+    return {
+      serveClients: (group, accept) => {
+        this.#clients.serve(group, accept);
+        network?.serveClients?.(group, accept);
+        if (group !== ADMIN_CHANNEL) return;
+        this.#clients.serve(BACKUP_CHANNEL, acceptOwnBackups(accept, this.#settings.id));
+        const allowsMachine = this.#module.allowClientBackups === true;
+        const policy = { allowsMachine, statusOf: (name: string) => this.#host?.nodes.get(name)?.status() };
+        network?.serveClients?.(BACKUP_CHANNEL, acceptBackups(accept, policy));
+      },
+      stopServingClients: (group) => {
+        this.#clients.stopServing(group);
+        transport.stopServingClients?.(group);
+      },
     };
-    transport.stopServingClients = (group) => {
-      this.#clients.stopServing(group);
-      stopServingClients?.call(transport, group);
-    };
-    return transport;
   }
 
   #accept(group: string, port: Port): void {

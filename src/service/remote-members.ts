@@ -1,20 +1,19 @@
-import type { Client } from '../client/client.ts';
-import { type ClientSettings, clientSettings } from '../client/options.ts';
+import type { Route } from '../client/client.ts';
+import { clientSettings } from '../client/options.ts';
 import { log } from '../common/plain-logger.ts';
-import type { Anything } from '../common/requests/read-options.ts';
+import type { RequestOptions } from '../common/requests/request.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
 import { earliestExpiries } from '../metrics/certificate-expiries.ts';
 import { messageOf } from '../platform/thrown-value.ts';
+import type { DialledReplica } from '../transport/client-channel.ts';
 import type { CertificateStatus } from '../transport/contract.ts';
 import { type Certificates, certificatesOf } from '../transport/tcp/tls/tls-options.ts';
 import type { Opened } from './messages.ts';
 import { groupsOf, tlsOf } from './module.ts';
 import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
 import type { ServicePlatform } from './platform.ts';
+import type { AnyClient, AnyClientSettings, Role } from './role.ts';
 import type { MemberSettings } from './settings.ts';
-
-export type AnyClient = Client<Anything, Anything, Anything, Anything>;
-export type AnyClientSettings = ClientSettings<Anything, Anything, Anything, Anything>;
 
 interface ClientInstance {
   readonly settings: MemberSettings;
@@ -26,7 +25,10 @@ interface ClientInstance {
 const RELOAD_INTERVAL_MS = 60_000;
 
 /** The cluster as an instance with the role `client` reaches it: over the network, without a replica of its own. */
-export class RemoteMembers {
+export class RemoteMembers implements Role {
+  readonly hasReplicas = false;
+  /** A check fails early only if every member refuses it, and the next check connects to them all again. */
+  readonly pollIntervalMs = 250;
   readonly #platform: ServicePlatform;
   readonly #instance: ClientInstance;
   /** One function for all groups, so that their clients share a connection to each member. */
@@ -80,6 +82,18 @@ export class RemoteMembers {
     const problems = (await Promise.all(checks)).flat();
     if (problems.length === 0) this.#logClusterChange();
     return problems;
+  }
+
+  ask(): Promise<null> {
+    return Promise.resolve(null);
+  }
+
+  /** Any member can take a backup, and a leader is one that is known to be up. */
+  async backupSource(client: AnyClient, route: Route, limits: RequestOptions): Promise<DialledReplica> {
+    const leader = await client.waitForLeader(limits);
+    // The route leads to a follower if the leader does not answer this instance.
+    const { id, address } = route() ?? leader;
+    return { id, address };
   }
 
   /**

@@ -5,7 +5,7 @@ import type {
   MetricsSource,
   ServiceMetricsSource,
 } from '../adapters/metrics-source.ts';
-import { Client, routeOf } from '../client/client.ts';
+import { Client, ROUTE_READER, type Route } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import { log } from '../common/plain-logger.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
@@ -33,7 +33,8 @@ import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MachineTypes, MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
 import type { ServicePlatform } from './platform.ts';
 import { realClock } from './real-time.ts';
-import { type AnyClient, type AnyClientSettings, RemoteMembers } from './remote-members.ts';
+import { RemoteMembers } from './remote-members.ts';
+import type { AnyClient, AnyClientSettings, Role } from './role.ts';
 import { type MemberSettings, memberSettings } from './settings.ts';
 import { createTemporaryDirectory } from './temporary-directory.ts';
 
@@ -87,13 +88,15 @@ export function start<Value = unknown, Module = unknown>(
   return Service.start(options);
 }
 
-/** Like `start`, but on another platform. It is not public, so the class assigns it. */
-export let startOn: <Value>(platform: ServicePlatform, options: ServiceOptions) => Promise<Service<Value>>;
+/** The key of an internal option of `start`, whose value is a `ServicePlatform`. */
+const PLATFORM = Symbol('service platform');
+
+/** Like `start`, but on another platform. It is not public. */
+export function startOn<Value>(platform: ServicePlatform, options: ServiceOptions): Promise<Service<Value>> {
+  return Service.start({ ...options, ...{ [PLATFORM]: platform } });
+}
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
-const POLL_INTERVAL_MS = 20;
-/** A client's check fails early only if every member refuses it, and the next check connects to them all again. */
-const REDIAL_INTERVAL_MS = 250;
 const WARNING_INTERVAL_MS = 5000;
 
 /** A running instance, and the clients through which the application uses the cluster. Create it with `start`. */
@@ -114,8 +117,9 @@ export class Service<Value = unknown, Module = unknown>
   readonly #logger: NonNullable<ServiceOptions['logger']>;
   readonly #platform: ServicePlatform;
   readonly #clock: Clock;
-  readonly #member: MemberThread | RemoteMembers;
+  readonly #member: Role;
   readonly #clients = new Map<ServiceGroup, AnyClient>();
+  readonly #routes = new Map<ServiceGroup, Route>();
   readonly #stoppedBy = new Map<ServiceGroup, unknown>();
   readonly #calls = new CallCounter();
   readonly #monitor: HealthMonitor;
@@ -130,13 +134,11 @@ export class Service<Value = unknown, Module = unknown>
   #failure: MemberFailed | null = null;
   #closing: Promise<void> | null = null;
 
-  static {
-    startOn = async (platform, options) =>
-      Service.#start(platform, memberSettings(options, platform.variables), options);
-  }
-
   /** The same as the function `start`. */
   static async start<Value, Module = unknown>(options: ServiceOptions): Promise<Service<Value, Module>> {
+    const platform: ServicePlatform | undefined = Object(options)[PLATFORM];
+    if (platform !== undefined)
+      return Service.#start(platform, memberSettings(options, platform.variables), options);
     // This precedes the first wait, because the caller may then change the options or variables for another member.
     const settings = memberSettings(options, process.env);
     labHooks()?.checkService(settings);
@@ -251,15 +253,10 @@ export class Service<Value = unknown, Module = unknown>
       groups: [...this.#clients.keys()],
       allMembers: () => this.#reachAllMembers(settings),
       warn: (message) => log(this.#logger, 'warn', {}, message),
-      // Any member can take a backup, and a leader is one that is known to be up.
-      memberFor: async (group, limits) => {
-        const client =
-          this.#clients.get(group as ServiceGroup) ?? (this.#clients.get('default') as AnyClient);
-        if (!(this.#member instanceof RemoteMembers)) return { id: this.id, address: this.address };
-        const leader = await client.waitForLeader(limits);
-        // The route leads to a follower if the leader does not answer this instance.
-        const { id, address } = routeOf.get(client)?.() ?? leader;
-        return { id, address };
+      memberFor: async (name, limits) => {
+        const group = this.#clients.has(name as ServiceGroup) ? (name as ServiceGroup) : 'default';
+        const [client, route] = [this.#clients.get(group) as AnyClient, this.#routes.get(group) as Route];
+        return this.#member.backupSource?.(client, route, limits) ?? { id: this.id, address: this.address };
       },
     });
     return this.#backups.take(to, options);
@@ -276,7 +273,7 @@ export class Service<Value = unknown, Module = unknown>
 
   /** Reports whether the member runs and its thread answers. It does not depend on the other members. Never rejects. */
   async liveness(): Promise<Health> {
-    if (this.#member instanceof RemoteMembers) return healthOf(null);
+    if (!this.#member.hasReplicas) return healthOf(null);
     const isSilent = (await this.#ask('problems')) === null && this.#closing === null;
     return healthOf(isSilent || this.#failure !== null ? this.#whyNoAnswer : null);
   }
@@ -289,7 +286,7 @@ export class Service<Value = unknown, Module = unknown>
   } {
     const { id, coordinator } = this;
     const nodes = async (): Promise<MetricsSource[]> => {
-      if (this.#member instanceof RemoteMembers) return [];
+      if (!this.#member.hasReplicas) return [];
       const running = new Map(await this.#ask('metrics'));
       // An alert cannot fire on a series that has disappeared.
       const stopped = { raft_running: 0 } as never;
@@ -302,8 +299,7 @@ export class Service<Value = unknown, Module = unknown>
     const ofService: ServiceMetricsSource['metrics'] = () => ({
       service_ready: Number(this.#monitor.isReady),
       ...this.#calls.metrics(),
-      // A member's replicas report its certificates.
-      ...(this.#member instanceof RemoteMembers && this.#member.metrics()),
+      ...this.#member.metrics?.(),
     });
     return {
       nodes,
@@ -371,7 +367,7 @@ export class Service<Value = unknown, Module = unknown>
         warnedAt = this.#clock.now();
         this.#logger.warn(`${this.id} is waiting to become ready: ${reason}`);
       }
-      await sleep(this.#clock, this.#member instanceof RemoteMembers ? REDIAL_INTERVAL_MS : POLL_INTERVAL_MS);
+      await sleep(this.#clock, this.#member.pollIntervalMs);
     }
   }
 
@@ -379,14 +375,14 @@ export class Service<Value = unknown, Module = unknown>
     const [{ ok, reason }, answer] = await Promise.all([this.readiness(), this.#ask('metrics')]);
     const running = new Map(answer);
     const replicas = answer && [...this.#clients.keys()].map((group) => [group, running.get(group)] as const);
-    const certificates = this.#member instanceof RemoteMembers ? this.#member.certificates() : [];
+    const certificates = this.#member.certificates?.() ?? [];
     return { problem: ok ? null : reason, replicas, certificates, coordinator: this.coordinator.metrics() };
   }
 
   /** A member calls the others only if its directory is lost, because one of them may then have later writes. */
   async #reachAllMembers(own: AnyClientSettings): Promise<AnyClientSettings | null> {
     const settings = this.#settings;
-    if (settings.role === 'client' || settings.members === null) return own;
+    if (!this.#member.hasReplicas || settings.members === null) return own;
     if (!(await this.#ask('metrics'))?.some(([, metrics]) => metrics.raft_directory_lost === 1)) return null;
     const module = await loadModule(settings, this.#options);
     const instance = { settings, module, clients: this.#clients, logger: this.#logger };
@@ -397,7 +393,7 @@ export class Service<Value = unknown, Module = unknown>
 
   #connectSql(): SqlClient {
     const progress = { seenIndex: 0 };
-    const dial = this.#member instanceof MemberThread ? this.#platform.dialChild : undefined;
+    const dial = this.#member.dialChild;
     const options = { platform: this.#platform, ...this.#options.sql?.client };
     return new DirectSqlClient(this.#connect('sql', {}, progress), options, dial && { dial, progress });
   }
@@ -406,14 +402,14 @@ export class Service<Value = unknown, Module = unknown>
     const { requestTimeoutMs, pendingRequestsMax } = this.#options.node ?? {};
     const options = { ...codecs, group, requestTimeoutMs, pendingRequestsMax };
     const stoppedBy = (): unknown => this.#stoppedBy.get(group);
-    const client = new Client({ ...this.#member.clientSettings(options, this.id), progress, stoppedBy });
+    const own = { progress, stoppedBy, [ROUTE_READER]: (route: Route) => this.#routes.set(group, route) };
+    const client = new Client({ ...this.#member.clientSettings(options, this.id), ...own });
     this.#clients.set(group, client);
     if (group === 'machine') this.#machine = this.#calls.counted(group, client, ['propose', 'read']);
     return client;
   }
 
   #ask<Question extends keyof Answers>(question: Question): Promise<Answers[Question] | null> {
-    if (this.#member instanceof RemoteMembers) return Promise.resolve(null);
     return this.#member.ask(question, this.#probeTimeoutMs);
   }
 

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { routeOf } from '../../src/client/client.ts';
-import { connect, connectAdmin } from '../../src/client/index.ts';
+import { Client, ROUTE_READER, type Route } from '../../src/client/client.ts';
+import { connectAdmin } from '../../src/client/index.ts';
+import { clientSettings } from '../../src/client/options.ts';
 import { Coordinator } from '../../src/coordination/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { SilenceWatch } from '../../src/transport/tcp/liveness/silence-watch.ts';
@@ -10,11 +11,20 @@ import { bytesOf } from '../support/chunks.ts';
 import { linksBetween } from '../support/cluster.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
 
+function connectWithRoute<Value>(
+  options: Parameters<typeof clientSettings<Value, Value, unknown, unknown>>[0],
+) {
+  let route!: Route;
+  const reader = { [ROUTE_READER]: (given: Route) => (route = given) };
+  const client = new Client({ ...clientSettings(options), ...reader });
+  return { client, route };
+}
+
 it('a client that loses only its link to the leader keeps its lease, and returns to the leader afterwards', async () => {
   const cluster = await Cluster.ready();
   const { leader, members, world } = cluster;
   const platform = cluster.clientPlatform('outside');
-  const client = connect<unknown, unknown, unknown, unknown>({ members, group: leader.group, platform });
+  const { client, route } = connectWithRoute<unknown>({ members, group: leader.group, platform });
   const { leases } = new Coordinator(client, { platform });
   const lease = await cluster.settle(leases.grant({ ttlMs: 5000 }));
   const heal = world.network.cut(linksBetween(['outside'], [leader.id]));
@@ -22,7 +32,7 @@ it('a client that loses only its link to the leader keeps its lease, and returns
   expect(lease.signal.aborted).toBe(false);
   expect(cluster.leader).toBe(leader);
   heal();
-  await cluster.until(() => routeOf.get(client)?.()?.id === leader.id);
+  await cluster.until(() => route()?.id === leader.id);
 });
 
 it('a follower takes the backup and the check of an operator who cannot reach the leader', () =>
@@ -53,9 +63,12 @@ it.each([
     const platform = cluster.clientPlatform;
     const dial: Dial = (to, hello, owner) =>
       to.id === leader.id ? { send() {}, close() {}, queuedBytes: 0 } : platform.dial(to, hello, owner);
-    const client = connect<number, number>({ members: cluster.members, platform: { ...platform, dial } });
+    const { client, route } = connectWithRoute<number>({
+      members: cluster.members,
+      platform: { ...platform, dial },
+    });
     await client.propose(1);
-    hung = routeOf.get(client)?.()?.id;
+    hung = route()?.id;
     await expect(client.propose(2, { timeoutMs })).rejects.toMatchObject({ reason: 'timed-out' });
     expect(await client.propose(3, { timeoutMs: 500 }).catch(() => 'failed')).toBe(leaves ? 3 : 'failed');
     await Promise.all([client.close(), cluster.close()]);

@@ -1,3 +1,4 @@
+import { messageWithoutPlace } from '../../../src/sqlite/database/client/failed-statement.ts';
 import { roleOf, SqlError } from '../../../src/sqlite/database/protocol/statements.ts';
 import type { ResultSet, SqlClient, Value } from '../../../src/sqlite/index.ts';
 import { lineAt } from '../../../src/sqlite/rules/sql-text.ts';
@@ -55,9 +56,9 @@ export class SqlSession {
       const step = error instanceof SqlError ? steps[error.statementIndex ?? -1] : undefined;
       if (step === undefined) throw error;
       // The batch has numbered its own statements, which differ from those of the script.
-      const { extendedCode, message } = error as SqlError;
-      const located = `line ${lineAt(script, step.start)}: ${message.replace(/ \(statement \d+: /, ' (')}`;
-      throw new CommandFailed(extendedCode, located, { reason: 'sql-failed', cause: error });
+      const failed = error as SqlError;
+      const located = `line ${lineAt(script, step.start)}: ${messageWithoutPlace(failed)}`;
+      throw new CommandFailed(failed.extendedCode, located, { reason: 'sql-failed', cause: error });
     });
   }
 

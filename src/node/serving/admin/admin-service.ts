@@ -68,7 +68,7 @@ export class AdminService {
     {
       serveAdmin,
       transport,
-    }: { readonly serveAdmin?: ServeAdmin | undefined; readonly transport: Transport },
+    }: { readonly serveAdmin?: ServeAdmin | undefined; readonly transport: Pick<Transport, 'serveClients'> },
     clock: Clock,
     emit: Emit,
     operations: AdminOperations = {},

@@ -33,12 +33,23 @@ export function locatedInScript(
   return located({ ...failure, statementIndex }, script.slice(offset), place);
 }
 
+const unplaced = new WeakMap<SqlError, Failure>();
+
+/** Returns the message of an error without the place of its statement, for a caller that names the place itself. */
+export function messageWithoutPlace(error: SqlError): string {
+  const failure = unplaced.get(error);
+  return (failure === undefined ? error : new SqlError(failure)).message;
+}
+
 /** Enough for an excerpt. A statement can be megabytes long. */
 const PARSED_LENGTH_MAX = 10_000;
 
 function located(failure: Failure, sql: string, place: string | null): SqlError {
   const [statement] = statementsOf(sql.slice(0, PARSED_LENGTH_MAX));
   const message = (statement && misspellingIn(statement)) ?? failure.message;
-  const suffix = place === null ? '' : ` (${place}: ${excerptOf(statement?.text ?? sql)})`;
-  return new SqlError({ ...failure, message: message + suffix });
+  if (place === null) return new SqlError({ ...failure, message });
+  const excerpt = excerptOf(statement?.text ?? sql);
+  const error = new SqlError({ ...failure, message: `${message} (${place}: ${excerpt})` });
+  unplaced.set(error, { ...failure, message: `${message} (${excerpt})` });
+  return error;
 }
