@@ -155,7 +155,9 @@ export class SqlFiles {
   /** Leaves the files as the kill of their process found them. */
   onKilled(power = false): void {
     this.leftOpen = this.#closers.size;
-    if (this.leftOpen + this.#outsideReaders.size > 0) this.#volume?.preserveDuring(() => this.#closeAll());
+    // The driver may keep the closed connections of a dead writer, and with them an index of the WAL that no power cut leaves.
+    if (power || this.leftOpen + this.#outsideReaders.size > 0)
+      this.#volume?.preserveDuring(() => this.#closeAll());
     if (power && this.#device !== null) this.#volume?.losePower(this.#device.random);
   }
 
