@@ -32,6 +32,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     "hasFault(scenario, 'old-volume') &&",
     'false &&',
   ],
+  'expired-calls-fill-the-queue': [
+    'src/node/requests/proposals/proposal-queue.js',
+    'this.outgoing.forgetSettled();',
+    ';',
+  ],
   'heir-misses-its-announcement': [
     'src/node/peers/fitness/fitness-reports.js',
     'fitness.heir?.term === hardState.term',
@@ -39,6 +44,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   ],
   'idle-leader-wakes-in-the-past': ['src/node/runtime/replica.js', 'core.tick(this.#now(core));', ';'],
   'job-in-a-full-store': ['lab/features/service/job-workload.js', "error.reason !== 'store-full'", 'true'],
+  'power-cut-after-a-killed-writer': ['lab/world/simulated/service/sql-files.js', 'if (power || ', 'if ('],
   'moved-group-meets-old-rot': ['lab/checkers/durability/persisted-survives.js', ' && !world.keepsDisk', ''],
   'late-heartbeat-blocks-bootstrap': [
     'src/node/cluster/cluster-startup.js',

@@ -51,6 +51,15 @@ export class OutgoingProposals {
     this.#hasHighPriority ||= proposal.isHighPriority;
   }
 
+  /** Forgets the oldest proposals if their callers have left. It looks no further, because every refusal calls it. */
+  forgetSettled(): void {
+    const first = this.#proposals.findIndex(({ request }) => !request.settled);
+    const count = first < 0 ? this.#proposals.length : first;
+    if (count === 0) return;
+    this.#bytes -= bytesOf(this.#proposals.slice(0, count));
+    this.#proposals = this.#proposals.slice(count);
+  }
+
   /**
    * Takes the batch of proposals for the next message to the leader. The batch is empty if all waiting
    * proposals have already settled. The leader may append the batch, and this replica may apply it, before

@@ -414,13 +414,18 @@ export class ProposalQueue<Command, Result> {
     );
   }
 
+  get #waitingBytes(): number {
+    return this.#queuedBytes + this.outgoing.bytes + this.held.bytes;
+  }
+
   #refuseBytes(bytes: number, isHighPriority: boolean): Error | null {
-    const queued = this.#queuedBytes + this.outgoing.bytes + this.held.bytes;
     const { queuedBytesMax, commandBytesMax } = this.#limits;
     // The reserve begins above the most that normal proposals can take, which may be one large command.
     const bytesMax = isHighPriority
       ? Math.max(queuedBytesMax, commandBytesMax) + PRIORITY_RESERVE.bytes
       : queuedBytesMax;
+    if (this.#waitingBytes + bytes > bytesMax) this.outgoing.forgetSettled();
+    const queued = this.#waitingBytes;
     if (queued === 0 || queued + bytes <= bytesMax) return null;
     return new Overloaded(
       'queued-bytes',
