@@ -7,7 +7,7 @@ interface ListedProcess {
   readonly state: string;
 }
 
-/** Returns whether a process group has a living process besides its first. A zombie has ended, even if nobody collects it. */
+/** Returns whether a process group has a living process besides its first. A zombie has ended, even if no parent collects it. */
 export function hasOtherProcesses(leader: number): boolean {
   const all = process.platform === 'linux' ? listFromProc() : listFromPs();
   return all.some(({ pid, group, state }) => group === leader && pid !== leader && !state.startsWith('Z'));

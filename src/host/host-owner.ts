@@ -19,7 +19,7 @@ export interface HostOwner {
 
 export type ClientListener = Pick<Transport, 'serveClients' | 'stopServingClients'>;
 
-/** What the member of a service needs of its host beyond the public API. */
+/** The parts that the member of a service needs of its host beyond the public API. */
 export interface HostControl {
   readonly groups: Pick<PlacedGroups, 'reopen'>;
   readonly storage: Pick<SharedStorage, 'holdsLastCopy'>;

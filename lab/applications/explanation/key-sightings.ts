@@ -2,7 +2,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import { formatMoment } from '../../../src/tooling/quantities.ts';
 import { brief } from '../calls.ts';
 
-/** What a mirror has answered for a key, or a watch has delivered. */
+/** A value that a mirror has returned for a key, or that a watch has delivered. */
 export interface Sighting {
   readonly source: 'mirror' | 'watch';
   readonly key: string;

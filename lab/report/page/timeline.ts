@@ -9,7 +9,7 @@ export interface TimelineData {
   readonly lanes: readonly Lane[];
   readonly faults: readonly TimelineFault[];
   readonly operations: OperationColumns;
-  /** What `operations` holds: the calls of clients, or the probes with which the lab watches a user's code. */
+  /** The content of `operations`: the calls of clients, or the probes with which the lab watches a user's code. */
   readonly operationsName: 'operations' | 'probes';
   /**
    * The longest period of the run in which clients were waiting and no operation was acknowledged, or null if

@@ -42,7 +42,7 @@ export interface NodePlugin<Running extends RunningPlugin = RunningPlugin> {
 }
 
 export interface RunningPlugin {
-  /** They run in this order, at the plugin's place in the list of `RunningBoot`. */
+  /** The services run in this order, at the plugin's place in the list of `RunningBoot`. */
   readonly services: readonly BootService[];
   readonly admission?: AdmissionStage | null;
   /** Returns a reason for the status's `notReady`, or null if the plugin has none. */
@@ -81,7 +81,7 @@ export interface PluginNode<Running> {
 
 /** The parts of one boot that a plugin's services may use. */
 export interface PluginBoot extends Pick<Boot, 'core' | 'snapshots'> {
-  /** Its timers are cancelled when the boot ends. */
+  /** The clock's timers are cancelled when the boot ends. */
   readonly clock: Clock;
   readonly actions: BootActions;
   readonly negotiation: Negotiation;
