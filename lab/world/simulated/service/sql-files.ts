@@ -75,7 +75,7 @@ export class SqlFiles {
     return this.#volume?.databaseBytes ?? 0;
   }
 
-  /** The obstacle that keeps the files from using the free space of their disk. */
+  /** The obstacles that keep the files from using the free space of their disk. */
   get hindrances(): ('reader' | 'quota')[] {
     const hasQuota = Number.isFinite(this.#volume?.quotaBytes);
     return [
