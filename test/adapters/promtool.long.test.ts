@@ -29,6 +29,7 @@ const cases: Case[] = [
   ],
   ['KontikiQuarantinedCopies', { raft_quarantined_copies: '2x12' }, [10], [9]],
   ['KontikiLogIncomplete', { raft_log_incomplete: '1x9' }, [5], [4]],
+  ['KontikiSnapshotsFailing', { raft_snapshots_failing: '2 3x6 0' }, [6], [5, 8]],
   [
     'KontikiDiskNearlyFull',
     { 'storage_nearly_full{group="a"}': '0 1', 'storage_nearly_full{group="b"}': '0 1' },
