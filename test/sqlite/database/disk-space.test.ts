@@ -168,6 +168,26 @@ it('a burst of inserts into a full database is refused in time, and a delete beh
     expect(cluster.leader.metrics().raft_sql_writes_refused_total).toBeLessThan(60);
   }));
 
+it.each([
+  ['one client, which groups them', 1],
+  ['several clients, whose commands share a trial', 8],
+])('updates that each fit a full database succeed when they come at once from %s', (_, count) =>
+  onDisks([2, 2, 2], async (cluster) => {
+    const clients = Array.from({ length: count }, () => cluster.client());
+    for (const db of clients) await db.execute(grow(120 / count));
+    cluster.limitDisk('n1', 1.1 * MIB);
+    cluster.limitDisk('n2', 1.1 * MIB);
+    cluster.limitDisk('n3', 1.1 * MIB);
+    await cluster.sleep(2000);
+    const sql = 'UPDATE bulk SET body = randomblob(4000) WHERE (rowid - 1) / 15 = ?';
+    await expect(clients[0].execute('UPDATE bulk SET body = randomblob(4000)')).rejects.toMatchObject(FULL);
+    const results = await Promise.all(
+      Array.from({ length: 8 }, (_, part) => clients[part % count].execute(sql, [part])),
+    );
+    expect(results.map(({ rowsAffected }) => rowsAffected)).toEqual(Array(8).fill(15));
+  }),
+);
+
 it('an idle member takes a snapshot once its postponed checkpoint fits', () =>
   onDisks([9, 9, 9], async (cluster) => {
     const [db, node] = [cluster.client(), cluster.nodes.get('n3')];

@@ -4,12 +4,15 @@ import { Timer } from '../../../platform/timer.ts';
 import { type Failure, ROW_CHANGE, type WireResult, type WireStatement } from '../protocol/protocol.ts';
 import { SqlError } from '../protocol/statements.ts';
 
-type Outcomes = readonly (WireResult | Failure)[];
+type Outcome = WireResult | Failure;
+type Outcomes = readonly Outcome[];
+/** The outcome of a statement that was sent again is still pending. */
+type GroupOutcomes = readonly (Outcome | Promise<Outcome>)[];
 
 interface Group {
   readonly statements: WireStatement[];
   bytes: number;
-  readonly outcomes: Promise<Outcomes>;
+  readonly outcomes: Promise<GroupOutcomes>;
 }
 
 /** A group is sent once it has about this size, and a larger statement is sent alone. */
@@ -50,9 +53,8 @@ export class WriteGroups {
     const at = this.#next.statements.push(statement) - 1;
     return this.#next.outcomes.then(
       (outcomes) => {
-        const outcome = outcomes[at] as Outcomes[number];
-        if ('code' in outcome) throw new SqlError(outcome);
-        return outcome;
+        const outcome = outcomes[at] as GroupOutcomes[number];
+        return outcome instanceof Promise ? outcome.then(resultOf) : resultOf(outcome);
       },
       (error: unknown) =>
         error instanceof ProposalDropped && error.reason === 'too-large' ? null : Promise.reject(error),
@@ -76,11 +78,11 @@ export class WriteGroups {
   #open(): Group {
     this.flush();
     const statements: WireStatement[] = [];
-    const outcomes = new Promise<Outcomes>((resolve) => {
+    const outcomes = new Promise<GroupOutcomes>((resolve) => {
       const isOpen = (): boolean => this.#next?.statements === statements;
       const send = (): void => {
         if (isOpen()) this.#next = null;
-        resolve(this.#send(statements));
+        resolve(this.#sendGroup(statements));
       };
       this.#clock.endOfTurn(() => {
         if (!isOpen() || !this.#isBehindBacklog) return send();
@@ -89,6 +91,23 @@ export class WriteGroups {
       });
     });
     return { statements, bytes: 0, outcomes: this.track(outcomes) };
+  }
+
+  /**
+   * A group needs the disk space of all its statements at once, so a statement may be refused only for the space that earlier
+   * ones have taken. A refusal has no effect, so those statements go again as a new group. Each such group is smaller.
+   */
+  async #sendGroup(statements: readonly WireStatement[]): Promise<GroupOutcomes> {
+    const outcomes = await this.#send(statements);
+    if (!outcomes.some(lacksSpace)) return outcomes;
+    const firstSuccess = outcomes.findIndex((outcome) => !('code' in outcome));
+    const again = outcomes.flatMap((outcome, at) => (at > firstSuccess && lacksSpace(outcome) ? at : []));
+    if (firstSuccess < 0 || again.length === 0) return outcomes;
+    const later = this.track(this.#sendGroup(again.map((at) => statements[at] as WireStatement)));
+    const merged = [...outcomes] as GroupOutcomes[number][];
+    for (const [next, at] of again.entries())
+      merged[at] = later.then((all) => all[next] as GroupOutcomes[number]);
+    return merged;
   }
 
   /** The open group counts as pending too. */
@@ -100,6 +119,15 @@ export class WriteGroups {
     this.#pending -= 1;
     if (!this.#isBehindBacklog) this.flush();
   };
+}
+
+function resultOf(outcome: Outcome): WireResult {
+  if ('code' in outcome) throw new SqlError(outcome);
+  return outcome;
+}
+
+function lacksSpace(outcome: Outcome): boolean {
+  return 'code' in outcome && outcome.code === 'SQLITE_FULL';
 }
 
 /** Only plain changes of rows are grouped, and only if their result is small, because a large one could be lost. */

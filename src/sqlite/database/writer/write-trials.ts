@@ -69,10 +69,11 @@ export class WriteTrials {
       const pieces = firstUnitsOf(plan.pieces);
       const { passed, obstacle, usesSeed } = await this.#run(pieces);
       const next = pieces[passed] as Piece;
-      // Any other unit that is late can wait for a trial in which it is the first.
-      if (obstacle === 'late' && next.unit === pieces[0]?.unit)
-        plan.refuseRest(next, this.#report(tooLate()));
-      const isRefused = obstacle !== null && obstacle !== 'late';
+      // The earlier units may have taken the time or the space of a later one, so it waits for a trial in which it is the first.
+      const isFirst = next?.unit === pieces[0]?.unit;
+      if (obstacle === 'late' && isFirst) plan.refuseRest(next, this.#report(tooLate()));
+      const isRefused =
+        obstacle !== null && obstacle !== 'late' && (isFirst || obstacle.code !== 'SQLITE_FULL');
       if (isRefused) plan.refuse(next, this.#report(obstacle));
       // A replica that has stopped leading may be applying entries by now.
       const mayRepeat = passes < PASSES_MAX && this.#clock.now() < endsAt && stream.idleAt === index;
