@@ -81,6 +81,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'Math.min(2 * (timeoutMs ?? 500), BARRIER_TIMEOUT_MAX_MS)',
     'undefined',
   ],
+  'tight-disk-fills-late': [
+    'lab/features/progress/lasting-faults.js',
+    '!leavesTightDisk(one, leaderships[at - 1])',
+    'true',
+  ],
   'transfer-names-a-later-leader': 'transfer-names-a-later-leader',
 };
 

@@ -80,7 +80,7 @@ export class LastingFaults {
         await this.#sleep((ROUND_TIMEOUTS * this.#electionTimeoutMs) / calls.length);
         this.majority.sample();
         if (this.majority.sinceMs !== sinceMs) return false;
-        const elections = this.#electedSince(beganAtMs).map(({ replica, term, atMs }) => ({
+        const elections = this.#electedSince(beganAtMs, members).map(({ replica, term, atMs }) => ({
           what: `elected ${replica} in term ${term}`,
           atMs,
         }));
@@ -106,8 +106,18 @@ export class LastingFaults {
     return [this.#group.replicas, ...this.#hooks.flatMap((hooks) => hooks.groups?.() ?? [])];
   }
 
-  #electedSince(sinceMs: number): Leadership[] {
-    return this.#groups.flatMap(({ leaderships }) => leaderships.filter(({ atMs }) => atMs > sinceMs));
+  /**
+   * A leader whose disk fills loses its leadership (docs/reference/disk-space.md), and a tight disk can fill at any time. So
+   * an election that moves leadership from such a disk into the majority does not count. One that moves it back does.
+   */
+  #electedSince(sinceMs: number, members: readonly NodeId[]): Leadership[] {
+    const isTight = (id: NodeId): boolean =>
+      !members.includes(id) && this.#run.cluster.machine(id).device.isLimited;
+    const leavesTightDisk = ({ replica }: Leadership, before: Leadership | undefined): boolean =>
+      before !== undefined && isTight(before.replica) && members.includes(replica);
+    return this.#groups.flatMap(({ leaderships }) =>
+      leaderships.filter((one, at) => one.atMs > sinceMs && !leavesTightDisk(one, leaderships[at - 1])),
+    );
   }
 
   /**
