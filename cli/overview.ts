@@ -1,20 +1,21 @@
 /** The text of `kontiki --help`. It must fit on one screen, so `kontiki help --all` lists the other commands. */
 export const OVERVIEW = `Usage: kontiki <command> [options]
 
-Kontiki gives a Node.js service replicated SQL, locks, jobs and state machines.
-This program operates such a service, and tests code under faults.
+Kontiki is an embeddable Raft library for Node.js, with a fault-injection lab.
+This program creates and operates clusters, and tests code under faults.
 
-  kontiki init shop --template service    create a service
-  kontiki status --service                check the one in KONTIKI_ENDPOINTS
-  kontiki run partition-leader            cut off a simulated leader
+  kontiki init counters              replicate a state machine on three nodes
+  kontiki run partition-leader       run a scenario: cut off a simulated leader
+  kontiki fuzz --machine faults.mjs  test a property of your state machine
 
 Commands:
   init, certs      create a project, and its TLS certificates
+  demo, list       watch a cluster survive faults, and list built-in scenarios
+  run, fuzz        run a fault scenario, or search with random ones
   status, member   show the members and their problems, and add or remove one
-  sql, migrations  run SQL, and list or wait for migrations
-  kv, jobs         read and write keys, and list or run scheduled jobs
-  backup, restore  save a running service, and create a new one from that file
-  run, list        run a fault scenario, and list the built-in ones
+  backup, restore  save a running cluster, and create a new one from that file
+  sql, migrations  run SQL in the ready-made service, and list its migrations
+  kv, jobs         read and write its keys, and list or run its scheduled jobs
 
 Options:
   -V, --version    print the version

@@ -86,7 +86,7 @@ export function defineProgram(
   onExit: (code: ExitCode) => void,
 ): Command {
   const program = new Command('kontiki')
-    .description('Operates a Kontiki service or cluster, and tests code under faults.')
+    .description('Creates and operates Raft clusters of Kontiki, and tests code under faults.')
     .version(packageVersion(), '-V, --version', 'print the version')
     .helpOption('-h, --help', 'show this help')
     .configureHelp(fullHelp)

@@ -51,6 +51,8 @@ describe('the command line', () => {
     expect(out).toMatch(/^(.{0,80}\n){1,23}$/);
     const names = out.match(/(?<=^ {2})\w+, \w+/gm).flatMap((pair) => pair.split(', '));
     for (const name of names) expect((await kontiki('help', name)).code, name).toBe(0);
+    expect(names).toEqual(expect.arrayContaining(['demo', 'fuzz']));
+    expect(out).toContain('Raft library');
   });
 
   it('has an example in the help of every command', async () => {
