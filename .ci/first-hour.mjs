@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './doc-steps.mjs';
+import { codeBlocks, expectIn, fetchWithRetry, runShell, sectionOf, Terminals } from './doc-steps.mjs';
 import { tryOperations, tryStateMachines } from './guides.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -13,7 +13,7 @@ const checkout = join(work, 'kontiki');
 const first = join(work, 'first');
 const readme = join(checkout, 'README.md');
 
-function installAndRunFirstProgram() {
+function installAndRunPrograms() {
   runShell(`git clone --quiet ${root} kontiki`, work);
   const [install] = codeBlocks(readme, 'Install', 'sh');
   const steps = install.trimEnd().split('\n');
@@ -22,17 +22,31 @@ function installAndRunFirstProgram() {
   const startedAt = performance.now();
   const { stderr } = runShell(last, first);
   if (/warn/i.test(stderr)) throw new Error(`npm install printed a warning:\n${stderr}`);
-  const [program] = codeBlocks(readme, 'First program', 'js');
-  writeFileSync(join(first, 'first.mjs'), program);
-  const expectedOutput = /console\.log\(.*\); \/\/ (.*)/.exec(program)[1];
-  expectIn(runShell('node first.mjs', first).stdout, expectedOutput);
+  runPrograms('Replicate a state machine');
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   console.log(`${seconds} s from npm install to the first replicated value`);
+  expectIn(runPrograms('Run a fault scenario'), 'PASSED');
+  expectIn(runPrograms('Test a property'), 'pass 1');
+  runPrograms('Use the ready-made service');
+}
+
+/** Saves the files of a section of the README, runs the commands that it gives for them, and returns their output. */
+function runPrograms(section) {
+  const files = /[Ss]ave (?:this|it) as `(\S+)`(?:, and run `([^`]+)`)?:\n\n```\w+\n([\s\S]*?)```/g;
+  let output = '';
+  for (const [, name, command, code] of sectionOf(readme, section).matchAll(files)) {
+    writeFileSync(join(first, name), code);
+    if (command === undefined) continue;
+    output += runShell(command, first).stdout;
+    for (const [, line] of code.matchAll(/console\.log\(.*\); \/\/ (.*)/g)) expectIn(output, line);
+  }
+  if (output === '') throw new Error(`the README has no program under "${section}"`);
+  return output;
 }
 
 async function tryNextSteps() {
-  for (const command of codeBlocks(readme, 'Next steps', 'sh')[0].trimEnd().split('\n'))
-    runShell(command, first);
+  const [commands] = codeBlocks(join(checkout, 'docs/guide/quick-start.md'), 'Other ways to start', 'sh');
+  for (const command of commands.trimEnd().split('\n')) runShell(command, first);
   const project = join(first, 'counters');
   runShell('node --test', project);
   const terminals = new Terminals(project);
@@ -123,7 +137,7 @@ function installFromGit() {
 }
 
 try {
-  installAndRunFirstProgram();
+  installAndRunPrograms();
   const project = await tryNextSteps();
   cloneProject(project);
   await tryOperations(join(checkout, 'docs'), project);

@@ -54,8 +54,8 @@ it('the programs of the README and the guide compile under `strict`', () => {
   expect(typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false })).toBe('');
 });
 
-it("the README's first program is strict TypeScript as it stands", () => {
-  const [[, code] = ['', '']] = scriptsOf('README.md');
+it("the README's service is strict TypeScript as it stands", () => {
+  const [, code] = scriptsOf('README.md').at(-1) ?? ['', ''];
   expect(code).toContain('await start(');
   expect(typeErrors({ 'first.mts': code })).toBe('');
 });

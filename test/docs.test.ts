@@ -81,6 +81,18 @@ it.each(entryPoints)('the manual names every value that %s exports', async (entr
   expect(exported.filter((name) => !named.has(name))).toEqual([]);
 });
 
+it("the architecture's diagram shows every folder of src", () => {
+  const folders = files.flatMap((file) => file.match(/^src\/[^/]+(?=\/)/) ?? []);
+  expect(new Set(read('docs/architecture.md').match(/(?<=\+-- )\S+/g))).toEqual(new Set(folders));
+});
+
+it('the README has at most 150 lines, and its map names files that exist', () => {
+  expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(150);
+  const named = read('README.md').match(/(?<=`)(?:src|lab)\/[\w./-]+(?=`)/g) ?? [];
+  expect(named.length).toBeGreaterThan(10);
+  expect(named.filter((path) => !resolves(path))).toEqual([]);
+});
+
 it('examples/README.md lists every example', () => {
   const examples = new Set(files.flatMap((file) => file.match(/(?<=^examples\/)[^/]+(?=\/)/) ?? []));
   expect(new Set(read('examples/README.md').match(/(?<=^\| \[`)[^`]+/gm))).toEqual(examples);

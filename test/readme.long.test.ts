@@ -11,13 +11,15 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 
 it('the programs in the README do what they show', () => runPrograms('README.md'));
 
-it('the scenario in the README passes', async () => {
-  const blocks = blocksOf(await readFile(join(root, 'README.md'), 'utf8'));
-  const at = blocks.findIndex(({ name }) => name === 'failover.yaml');
-  const file = join(temporaryFolder(), 'failover.yaml');
-  await writeFile(file, blocks[at].code);
-  const command = [join(root, 'dist/cli/main.js'), 'run', file, '--seed', '1'];
-  expect((await promisify(execFile)(process.execPath, command)).stdout).toContain('PASSED  failover');
+it("the README's scenario passes with its state machine", async () => {
+  const text = await readFile(join(root, 'README.md'), 'utf8');
+  const cwd = temporaryFolder(join(root, 'dist'));
+  for (const { name, code } of blocksOf(text)) if (name !== undefined) await writeFile(join(cwd, name), code);
+  const [, args = ''] = /`npx kontiki (run [^`]+ --machine [^`]+)`/.exec(text) ?? [];
+  const command = [join(root, 'dist/cli/main.js'), ...args.split(' ')];
+  expect((await promisify(execFile)(process.execPath, command, { cwd })).stdout).toContain(
+    'PASSED  failover',
+  );
 });
 
 it('the code examples in doc comments run in sequence without errors', async () => {

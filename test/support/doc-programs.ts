@@ -65,12 +65,14 @@ function save(folder: string, { code, language, line, name }: Block): string {
   return file;
 }
 
-async function run(file: string, block: Block, folder: string, place: string): Promise<void> {
+async function run(file: string, block: Block, folder: string, page: string): Promise<void> {
+  const place = `${page}:${block.line}`;
   const env: NodeJS.ProcessEnv = { PORT: '0' };
   // A user's shell has none of the variables that configure Kontiki or the test runner.
   for (const [name, value] of Object.entries(process.env))
     if (!/^(KONTIKI|KUBERNETES|NODE)_|^PORT$|_COLOR$/.test(name)) env[name] = value;
-  if (!isBuiltin('node:sqlite')) {
+  // The README's programs must run with nothing but Kontiki.
+  if (!isBuiltin('node:sqlite') && page !== 'README.md') {
     writeFileSync(join(folder, 'sqlite-port.cjs'), RESOLVE_SQLITE_PORT);
     env.NODE_OPTIONS = `--require ${JSON.stringify(join(folder, 'sqlite-port.cjs'))}`;
   }
@@ -105,6 +107,6 @@ export async function runPrograms(page: string): Promise<void> {
   for (const { code } of blocks.filter(({ isSetup }) => isSetup)) setUp(code.trim(), folder);
   for (const block of blocks.filter((block) => block.name !== undefined || isProgram(block))) {
     const file = save(folder, block);
-    if (isProgram(block)) await run(file, block, folder, `${page}:${block.line}`);
+    if (isProgram(block)) await run(file, block, folder, page);
   }
 }
