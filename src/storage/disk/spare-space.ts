@@ -5,9 +5,12 @@ import { type Disk, nullWhenMissing } from '../../platform/disk.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 
 export const SPARE_SPACE = 'spare-space';
-/** LevelDB rewrites its write buffer when it opens, and merges tables in order to free their space. */
+/**
+ * The size of the file for each backend. LevelDB needs more, because it rewrites its write buffer when it opens, and
+ * merges tables in order to free their space.
+ */
 const BYTES = { files: 2 * 2 ** 20, level: 16 * 2 ** 20 } as const;
-/** The replica needs the rest to catch up. */
+/** The largest share of the free space that the file may take. The replica needs the rest to catch up. */
 const FREE_SHARE_MAX = 1 / 4;
 
 /** Creates the file, or completes it. */

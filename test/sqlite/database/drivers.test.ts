@@ -8,27 +8,25 @@ const CALL = 'INSERT INTO runs VALUES (slug(2))';
 const PLAIN = 'INSERT INTO runs VALUES (1)';
 
 it.each([
-  ['has lost a function', {}],
-  ['has changed its arguments', { slug: '(a, b) => a' }],
-  ['is new', {}],
-  ['has a slow clock', {}],
+  { member: 'has lost a function' },
+  { member: 'has changed its arguments', functions: { slug: '(a, b) => a' } },
+  { member: 'is new', isWiped: true },
+  { member: 'has a slow clock', hasSlowClock: true },
 ])(
-  'a member that %s stops at a call that it cannot apply, and resumes with the function',
-  (kind, functions) =>
+  'a member that $member stops at a call that it cannot apply, and resumes with the function',
+  ({ functions = {}, isWiped, hasSlowClock }) =>
     play(async (cluster) => {
       const complete = { driver: driverWith({ slug: '(a) => a' }) };
       cluster.options = complete;
       await cluster.deploy([FIRST]);
       await cluster.lead('n1');
-      await (kind === 'is new' ? cluster.wipe('n3') : cluster.nodes.get('n3').close());
+      await (isWiped ? cluster.wipe('n3') : cluster.nodes.get('n3').close());
       const db = cluster.client();
       const statements = [PLAIN, PLAIN, CALL];
-      await (kind === 'is new'
-        ? db.batch(statements)
-        : Promise.all(statements.map((sql) => db.execute(sql))));
+      await (isWiped ? db.batch(statements) : Promise.all(statements.map((sql) => db.execute(sql))));
       cluster.options = { driver: driverWith(functions) };
       for (const _restart of [1, 2]) {
-        if (kind === 'has a slow clock') vi.spyOn(cluster.thread.clock, 'wall').mockReturnValueOnce(0);
+        if (hasSlowClock) vi.spyOn(cluster.thread.clock, 'wall').mockReturnValueOnce(0);
         const error = await cluster.deploy([FIRST], ['n3']).catch((thrown) => thrown);
         expect(`${error?.message} ${error?.cause?.message}`).toMatch(/lacks an SQL function.*slug/);
       }
