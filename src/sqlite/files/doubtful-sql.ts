@@ -1,6 +1,13 @@
 // Finds SQL that would run, but probably not as its author means it. Reading it differently would change the hashes of
 // applied migrations, and would be a guess. So it is held back until the author has corrected or confirmed it.
-import { hasStatements, isWord, lineAt, piecesOf, statementsOf } from '../rules/sql-text.ts';
+import {
+  hasStatements,
+  isWord,
+  lineAt,
+  type ParsedStatement,
+  piecesOf,
+  statementsOf,
+} from '../rules/sql-text.ts';
 import { insideStatements } from './sql-file.ts';
 
 const CONFIRMATION = /^\uFEFF?[ \t]*-- kontiki: run (.+) as written[ \t]*(?:\r?\n|$)/gm;
@@ -48,11 +55,16 @@ function undoSectionIn(sql: string): string | null {
       headings.push({ at });
   }
   const inner = insideStatements(sql, headings);
+  const created = headings.length === 0 ? new Map<string, number>() : creationsIn(sql);
   const beginsSection = ({ at }: { readonly at: number }): boolean => {
     const [next] = statementsOf(sql.slice(at));
     // A comment above a ROLLBACK only describes that statement.
     if (next === undefined || isWord(next.tokens[0], 'rollback')) return false;
-    return !isSelfContained(sql.slice(at, at + next.start)) && hasStatements(sql.slice(0, at));
+    const comments = sql.slice(at, at + next.start);
+    if (deniesUndo(comments)) return false;
+    // An undo can be commented out only in part. Its rest then drops something that the step has made.
+    if (holdsUndo(comments)) return (created.get(droppedBy(next) ?? '') ?? at) < at;
+    return hasStatements(sql.slice(0, at));
   };
   const heading = headings.find((one) => !inner.has(one) && beginsSection(one));
   if (heading === undefined || onlyAdds(sql)) return null;
@@ -95,23 +107,49 @@ const NO_UNDO = new RegExp(
   'i',
 );
 
+function partsOf(comments: string, separator: RegExp): string[] {
+  return comments
+    .split(separator)
+    .map((text) => text.replace(/^[-/*\s]+|[*/\s]+$/g, ''))
+    .filter((text) => /\p{L}/u.test(text));
+}
+
+/** Returns whether the comments from a heading to the next statement say that there is no undo. The first part is the title. */
+function deniesUndo(comments: string): boolean {
+  return NO_UNDO.test(partsOf(comments, /\n|:| - |\(/)[1] ?? '');
+}
+
 /**
- * Returns whether the comments from a heading to the next statement hold the undo themselves, or say that there is none. The
- * statements that follow then still belong to the step. A wrong yes runs the undo, whereas a wrong no only asks for a confirmation.
+ * Returns whether those comments hold the undo themselves. The statements that follow then still belong to the step. A wrong
+ * yes runs the undo, whereas a wrong no only asks for a confirmation.
  */
-function isSelfContained(comments: string): boolean {
-  const bare = (text: string): string => text.replace(/^[-/*\s]+|[*/\s]+$/g, '');
-  const partsOf = (separator: RegExp): string[] =>
-    comments
-      .split(separator)
-      .map(bare)
-      .filter((text) => /\p{L}/u.test(text));
-  // The first part is the title.
-  if (NO_UNDO.test(partsOf(/\n|:| - |\(/)[1] ?? '')) return true;
-  if (/^\s*(DROP|DELETE|ALTER|UPDATE) |;$/.test(partsOf(/\n/)[0]?.split(/:| - /)[1] ?? '')) return true;
-  const text = partsOf(/\n|:| - /).join('\n');
+function holdsUndo(comments: string): boolean {
+  if (/^\s*(DROP|DELETE|ALTER|UPDATE) |;$/.test(partsOf(comments, /\n/)[0]?.split(/:| - /)[1] ?? ''))
+    return true;
+  const text = partsOf(comments, /\n|:| - /).join('\n');
   // Capitals or a semicolon distinguish a statement from a sentence such as "Drop table users".
   return [...text.matchAll(STATEMENT)].some(({ index }) => /^[A-Z]{2}|^.*;/.test(text.slice(index)));
+}
+
+/** Maps each table, index, view, trigger and column that the text creates or adds to the offset of its first such statement. */
+function creationsIn(sql: string): Map<string, number> {
+  const created = new Map<string, number>();
+  for (const { tokens, start } of statementsOf(sql)) {
+    const words = tokens.map(({ text }) => text);
+    const verbAt = words[0] === 'alter' ? words.indexOf('add') : words[0] === 'create' ? 0 : -1;
+    const name = verbAt < 0 ? undefined : words.slice(verbAt + 1).find((word) => !BEFORE_NAME.test(word));
+    if (name !== undefined && !created.has(name)) created.set(name, start);
+  }
+  return created;
+}
+
+const BEFORE_NAME = /^(unique|virtual|table|index|view|trigger|column|if|not|exists|main|\.)$/;
+
+function droppedBy({ tokens }: ParsedStatement): string | undefined {
+  const drops =
+    isWord(tokens[0], 'drop') ||
+    (isWord(tokens[0], 'alter') && tokens.some((token) => isWord(token, 'drop')));
+  return drops ? tokens.at(-1)?.text : undefined;
 }
 
 /** Of a statement and its opposite, at least one removes or changes something. */

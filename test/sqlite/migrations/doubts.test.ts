@@ -40,6 +40,11 @@ it.each([
     '-- Rollback\n-- Warning, this cannot be undone',
     '-- Rollback\n-- This cannot be undone!',
   ].map((heading) => ['3.sql', withUndo(heading), 'undo itself from line 2']),
+  ...[
+    'CREATE TABLE a (x); CREATE TABLE b (x);\n-- Rollback\n-- DROP TABLE b;\nDROP TABLE a;',
+    'CREATE TABLE IF NOT EXISTS "A" (x); CREATE INDEX b ON a (x);\n-- Down: DROP INDEX b;\nDROP TABLE IF EXISTS a',
+    'ALTER TABLE t ADD COLUMN a; ALTER TABLE t ADD b;\n-- Undo\n-- ALTER TABLE t DROP b;\nALTER TABLE t DROP a;',
+  ].map((text) => ['3.sql', text, 'undo itself from line 2']),
   ['3.sql', 'CREATE TABLE t (\n\u00a0\u00a0name TEXT)', '(U+00A0) in line 2'],
   ['3.sql', 'CREATE TABLE t (state DEFAULT ‘new’)', 'a typographic quote'],
   ...['2_b copy.sql', '2_b - Copy (2).sql', '2_b 2.sql', 'Copy of 2_b.sql'].map((name) => [
@@ -66,6 +71,9 @@ it.each([
   'CREATE TABLE a (b);\n-- Rollback:\n-- DROP TABLE a;\nALTER TABLE a ADD c REFERENCES d ON DELETE CASCADE',
   'CREATE TABLE edits (a);\n-- Undo\nCREATE TABLE undo_steps (a)',
   withUndo('-- rollback: DROP TABLE a'),
+  'CREATE TABLE b (x);\n-- Rollback: DROP TABLE b;\nDROP TABLE a; CREATE TABLE a (y)',
+  'CREATE TABLE b AS SELECT * FROM a;\n-- Rollback: DROP TABLE b;\nDROP TABLE a',
+  'CREATE TABLE scratch (x);\n-- Rollback: not possible\nDROP TABLE scratch',
   ...[
     '-- Rollback: not possible',
     '-- Rollback: none',
