@@ -166,6 +166,8 @@ it('`kontiki migrations --wait` waits for an SQL group that a deploy is adding',
   const [a, b] = await Promise.all([deploy('a'), deploy('b')]);
   await a.close();
   await deploy('a', { sql });
+  const misspelt = await commandsFor(endpoints)('migrations', '--wait', '--group', 'sqll');
+  expect(misspelt.code).not.toBe(0);
   const waited = commandsFor(endpoints)('migrations', '--wait', '--timeout', '1m');
   await Promise.race([waited, sleep(3000)]);
   await b.close();

@@ -65,7 +65,9 @@ export function clusterCommand(
       const { api = name.startsWith('hosts ') ? 'hosts' : 'client' } = options;
       const changes = !READING_COMMANDS.includes(name);
       const isForOneHost = name === 'hosts release' || (name === 'hosts drain' && !args.replicas);
-      const outlastsRestarts = name === 'migrations' && args.wait === true;
+      // A deploy can add only the group sql, so any other group that no member has is misspelt.
+      const outlastsRestarts =
+        name === 'migrations' && args.wait === true && (resolved.group ?? 'sql') === 'sql';
       const deployMs = outlastsRestarts ? DEPLOY_WAIT_MS : undefined;
       const waitMs = name.startsWith('member ') ? MEMBERSHIP_TIMEOUT_MS : deployMs;
       const target = await checkTarget(resolved, {
