@@ -3,6 +3,7 @@ import { defineConfig } from 'vitest/config';
 import { engineFlags } from './lab/short-runs.ts';
 import { builtModules } from './test/built-modules.ts';
 import { ClosingLineReporter } from './test/closing-line-reporter.ts';
+import { startingWith } from './test/sequencer.ts';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -19,6 +20,8 @@ const fuzzer = [
 ];
 /** Tests that measure the memory of their process, and so must not share it with other tests. */
 const alone = ['test/transport/hostile-frames.test.ts'];
+/** Short files that take long. Without timings of an earlier run, vitest would start them last, and end with idle workers. */
+const first = ['test/storage/conformance.test.ts', 'test/client/client.e2e.test.ts'];
 
 /**
  * The timeout is long enough that only a hung test reaches it, even on a busy machine. It scales with
@@ -46,6 +49,7 @@ export default defineConfig({
     reporters: ['default', new ClosingLineReporter()],
     // Use more workers than cores, because many tests spend their time waiting for real elections and disks.
     maxWorkers: 4,
+    sequence: { sequencer: startingWith(first) },
     // Many tests give `underFaults` little time, or a nondeterministic state machine, on purpose.
     execArgv: [
       ...engineFlags,
