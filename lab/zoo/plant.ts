@@ -1,6 +1,7 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Mutant } from './mutant.ts';
+import { quotationProblem } from './quotation.ts';
 
 /**
  * Copies the build to the directory `into`, and applies the mutant's edits to the copy. The original build is
@@ -20,12 +21,8 @@ export function plant({ name, file, edits }: Mutant, build: string, into: string
   const path = join(into, file);
   let code = readFileSync(path, 'utf8');
   for (const { find, plant } of edits) {
-    const count = code.split(find).length - 1;
-    if (count !== 1) {
-      throw new Error(
-        `mutant ${name} is out of date: the text to replace occurs ${count} times in ${file}, expected once`,
-      );
-    }
+    const problem = quotationProblem(find, code);
+    if (problem !== null) throw new Error(`mutant ${name} is out of date: in ${file}, its text ${problem}`);
     code = code.replace(find, () => plant);
   }
   writeFileSync(path, code);

@@ -1,46 +1,86 @@
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { parseSync } from 'rolldown/utils';
-import { expect, it } from 'vitest';
-import { insertionsOf, withProbes } from '../../lab/fuzz/probes.ts';
-import { probes } from '../../lab/fuzz/situations.ts';
+import { describe, expect, it } from 'vitest';
 import { mutants } from '../../lab/zoo/mutants.ts';
 import { plant } from '../../lab/zoo/plant.ts';
-import { revertedFixes } from '../../tools/fuzz-found/reverted-fixes.ts';
+import { staleQuotations } from '../../tools/quotations/stale-quotations.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
-const build = fileURLToPath(new URL('../../dist', import.meta.url));
+// These tests use a build of their own, so that a refactoring fails none. `npm run quotations` checks the real one.
 
-it.each([...new Set([...mutants, ...revertedFixes.values()])].filter((one) => one !== undefined))(
-  'the text that mutant $name replaces occurs exactly once in the build',
-  ({ file, edits }) => {
-    const code = readFileSync(join(build, file), 'utf8');
-    for (const { find } of edits) expect(code.split(find)).toHaveLength(2);
-  },
-);
+const file = 'src/vote.js';
+const code = `export function vote(state, request) {
+    const isCurrent = request.term >= state.term;
+    if (isCurrent && state.votedFor === null) {
+        state.votedFor = request.from;
+    }
+    return reply(state,
+        isCurrent);
+}
+`;
 
-it.each(probes)('the text of situation $situation marks one statement in the build', (probe) => {
-  const code = readFileSync(join(build, probe.file), 'utf8');
-  expect(insertionsOf(code, [probe])).toHaveLength(1);
-  expect(parseSync('probed.js', withProbes(code, [probe])).errors).toEqual([]);
+function smallBuild(): string {
+  const build = temporaryFolder();
+  for (const part of ['src', 'lab', 'cli']) mkdirSync(join(build, part));
+  writeFileSync(join(build, file), code);
+  return build;
+}
+
+const mutantOf = (find: string) => ({
+  name: 'second-vote',
+  description: '',
+  source: '',
+  file,
+  edits: [{ find, plant: 'true' }],
 });
+const probeAt = (at: string, when: string | null = null) => ({ situation: 'a vote', file, at, when });
 
 it('mutant names are unique', () => {
   expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
 });
 
 it('plant() patches only the copy, and throws if the mutant no longer matches the code', () => {
-  const into = temporaryFolder();
-  const [mutant] = mutants;
-  if (mutant === undefined) throw new Error('the zoo is empty');
-  const path = join(build, mutant.file);
-  const before = readFileSync(path, 'utf8');
-  plant(mutant, build, into);
-  expect(readFileSync(path, 'utf8')).toBe(before);
-  const [edit] = mutant.edits;
-  if (edit === undefined) throw new Error('the mutant has no edits');
-  expect(readFileSync(join(into, mutant.file), 'utf8')).toBe(before.replace(edit.find, () => edit.plant));
-  const edits = [{ find: 'no such code', plant: '' }];
-  expect(() => plant({ ...mutant, edits }, build, into)).toThrow(/is out of date: .* occurs 0 times/);
+  const [build, into, find] = [smallBuild(), temporaryFolder(), 'state.votedFor === null'];
+  plant(mutantOf(find), build, into);
+  expect(readFileSync(join(build, file), 'utf8')).toBe(code);
+  expect(readFileSync(join(into, file), 'utf8')).toBe(code.replace(find, 'true'));
+  expect(() => plant(mutantOf('core.votedFor === null'), build, into)).toThrow(
+    /second-vote is out of date: .* occurs 0 times.*closest is line 3/s,
+  );
+});
+
+describe('the check of quotations', () => {
+  it('accepts texts that occur once', () => {
+    expect(staleQuotations(smallBuild(), [mutantOf('=== null')], [probeAt('if (isCurrent')])).toEqual([]);
+  });
+
+  it.each([
+    [
+      'const isFresh = request.term',
+      'occurs 0 times\n  quoted: const isFresh = request.term\n  closest is line 2: const isCurrent = request.term >= state.term;',
+    ],
+    [
+      'null) {\n        state.votedFor = message.from;',
+      'occurs 0 times\n  quoted: state.votedFor = message.from;\n  closest is line 4: state.votedFor = request.from;',
+    ],
+    [
+      'state.votedFor',
+      'occurs 2 times\n  quoted: state.votedFor\n  line 3: if (isCurrent && state.votedFor === null) {\n  line 4: state.votedFor = request.from;',
+    ],
+  ])('names the mutant or situation, the file and the closest line for %j', (text, problem) => {
+    expect(staleQuotations(smallBuild(), [mutantOf(text)], [probeAt(text)])).toEqual([
+      `mutant second-vote: in src/vote.js, its text ${problem}`,
+      `situation "a vote": in src/vote.js, its text ${problem}`,
+    ]);
+  });
+
+  it('reports a missing file, a probe inside a statement, and a condition that does not parse', () => {
+    const moved = { ...mutantOf('vote'), file: 'src/moved.js' };
+    const probes = [probeAt('isCurrent);'), probeAt('return reply', 'state.')];
+    expect(staleQuotations(smallBuild(), [moved], probes)).toEqual([
+      'mutant second-vote: src/moved.js does not exist',
+      expect.stringMatching(/does not mark one statement\n {2}line 7: isCurrent\);$/),
+      expect.stringMatching(/syntax error.*\n {2}line 6: return reply/),
+    ]);
+  });
 });
