@@ -7,8 +7,11 @@ import { commandsFor, PATIENTLY, sql } from '../service/backup/support.ts';
 import { DIST, endpointsOf, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
+const CURRENT = join(DIST, '..');
+const GROUPS = ['default', 'sql'];
+
 it.each(['0.4.0', '0.5.0'] as const)(
-  'a service with SQL upgrades from %s under load, one member at a time, and loses no write',
+  'a service with SQL upgrades from %s under load, one member at a time, goes back, and loses no write',
   async (name) => {
     const release = (await builtRelease(name)) ?? expect.fail(noHistory);
     const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b', 'c')];
@@ -32,28 +35,43 @@ it.each(['0.4.0', '0.5.0'] as const)(
         .poll(() => Math.min(...[...members.values()].map(commits)), PATIENTLY)
         .toBeGreaterThan(20);
     };
-    await allCommit();
-    for (const [id, former] of members) {
-      former.send('stop');
-      expect(await once(former, 'exit')).toEqual([0, null]);
-      members.set(id, launch(id, join(DIST, '..')));
-      await allCommit();
-    }
     const kontiki = commandsFor(endpoints);
-    // A database that a later release creates has this format already.
-    if (name === '0.4.0') await kontiki.ok('upgrade', '--command-format', '3');
-    await allCommit();
+    const deploy = async (build: string) => {
+      for (const [id, former] of members) {
+        // The other release must read a snapshot of this one, and not only its log.
+        for (const group of GROUPS) await kontiki.ok('snapshot', '--member', id, '--group', group);
+        former.send('stop');
+        expect(await once(former, 'exit')).toEqual([0, null]);
+        members.set(id, launch(id, build));
+        await allCommit();
+      }
+    };
+    const expectNoLoss = async (phase: string) => {
+      const expected = [...acknowledged];
+      const client = await started({ endpoints, sql, role: 'client' });
+      const rows = (await client.sql.execute('SELECT text FROM notes')).rows.map(({ text }) => text);
+      const stored = new Set([...rows, ...(await client.kv.mirror('put ')).keys()]);
+      await client.close();
+      expect(expected.filter((name) => !stored.has(name))).toEqual([]);
+      expect(new Set(rows).size).toBe(rows.length);
+      for (const group of GROUPS) await kontiki.ok('check', '--group', group);
+      console.log(
+        `${phase}: ${expected.length} writes were acknowledged, and ${failures.length} failed`,
+        new Set(failures),
+      );
+    };
 
-    const expected = [...acknowledged];
-    const client = await started({ endpoints, sql, role: 'client' });
-    const rows = (await client.sql.execute('SELECT text FROM notes')).rows.map(({ text }) => text);
-    const stored = new Set([...rows, ...(await client.kv.mirror('put ')).keys()]);
-    expect(expected.filter((name) => !stored.has(name))).toEqual([]);
-    expect(new Set(rows).size).toBe(rows.length);
-    for (const group of ['default', 'sql']) await kontiki.ok('check', '--group', group);
-    console.log(
-      `${expected.length} writes were acknowledged, and ${failures.length} failed`,
-      new Set(failures),
-    );
+    await allCommit();
+    await deploy(CURRENT);
+    await expectNoLoss('after the upgrade');
+    await deploy(release);
+    await expectNoLoss(`back on ${name}`);
+    // Command format 3 rules out a return to 0.4.0. A database that a later release creates has it already.
+    if (name === '0.4.0') {
+      await deploy(CURRENT);
+      await kontiki.ok('upgrade', '--command-format', '3');
+      await allCommit();
+      await expectNoLoss('in command format 3');
+    }
   },
 );
