@@ -25,6 +25,8 @@ const refused = [
   ['src/sqlite/base/a.ts', "import '../rules/sql-text.ts';"],
   ['src/sqlite/replica/a.ts', "import '../base/driver.ts';"],
   ['src/sqlite/rules/a.ts', "import type {} from '../state/open-state.ts';"],
+  ['src/sqlite/rules/c.ts', "export type A = import('../state/open-state.ts').OpenState;"],
+  ['src/node/runtime/type.ts', "export type A = typeof import('../../sqlite/index.ts');"],
   ['src/sqlite/files/a.ts', "await import('../index.ts');"],
   ['src/sqlite/migrations/a.ts', "import '../adapter/state-machine.ts';"],
   ['src/sqlite/migrations/steps/a.ts', "import '../migrator.ts';"],
