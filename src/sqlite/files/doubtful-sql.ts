@@ -56,17 +56,18 @@ function undoSectionIn(sql: string): string | null {
   }
   const inner = insideStatements(sql, headings);
   const created = headings.length === 0 ? new Map<string, number>() : creationsIn(sql);
-  const beginsSection = ({ at }: { readonly at: number }): boolean => {
+  const beginsSection = ({ at }: { readonly at: number }, end?: number): boolean => {
     const [next] = statementsOf(sql.slice(at));
     // A comment above a ROLLBACK only describes that statement.
     if (next === undefined || isWord(next.tokens[0], 'rollback')) return false;
     const comments = sql.slice(at, at + next.start);
     if (deniesUndo(comments)) return false;
     // An undo can be commented out only in part. Its rest then drops something that the step has made.
-    if (holdsUndo(comments)) return (created.get(droppedBy(next) ?? '') ?? at) < at;
+    if (holdsUndo(comments))
+      return leadingDrops(sql.slice(at, end)).some((name) => (created.get(name) ?? at) < at);
     return hasStatements(sql.slice(0, at));
   };
-  const heading = headings.find((one) => !inner.has(one) && beginsSection(one));
+  const heading = headings.find((one, at) => !inner.has(one) && beginsSection(one, headings[at + 1]?.at));
   if (heading === undefined || onlyAdds(sql)) return null;
   return `seems to undo itself from line ${lineAt(sql, heading.at)} on, and that section would run too: delete it`;
 }
@@ -134,23 +135,37 @@ function holdsUndo(comments: string): boolean {
 /** Maps each table, index, view, trigger and column that the text creates or adds to the offset of its first such statement. */
 function creationsIn(sql: string): Map<string, number> {
   const created = new Map<string, number>();
-  for (const { tokens, start } of statementsOf(sql)) {
-    const words = tokens.map(({ text }) => text);
-    const verbAt = words[0] === 'alter' ? words.indexOf('add') : words[0] === 'create' ? 0 : -1;
-    const name = verbAt < 0 ? undefined : words.slice(verbAt + 1).find((word) => !BEFORE_NAME.test(word));
-    if (name !== undefined && !created.has(name)) created.set(name, start);
+  for (const statement of statementsOf(sql)) {
+    const name = objectOf(statement, 'create', 'add');
+    if (name !== null && !created.has(name)) created.set(name, statement.start);
   }
   return created;
 }
 
-const BEFORE_NAME = /^(unique|virtual|table|index|view|trigger|column|if|not|exists|main|\.)$/;
-
-function droppedBy({ tokens }: ParsedStatement): string | undefined {
-  const drops =
-    isWord(tokens[0], 'drop') ||
-    (isWord(tokens[0], 'alter') && tokens.some((token) => isWord(token, 'drop')));
-  return drops ? tokens.at(-1)?.text : undefined;
+/** Returns the objects that a text drops before its first statement that an undo would hardly have. */
+function leadingDrops(sql: string): string[] {
+  const dropped: string[] = [];
+  for (const statement of statementsOf(sql)) {
+    const name = objectOf(statement, 'drop', 'drop');
+    if (name !== null) dropped.push(name);
+    else if (!/^(delete|pragma|begin)$/.test(statement.tokens[0]?.text ?? '')) break;
+  }
+  return dropped;
 }
+
+/**
+ * Returns the name of the object in a statement that begins with `verb`, or in an `ALTER TABLE` that has `columnVerb`.
+ * A column's name includes its table, because a step that moves a column adds and drops the same name.
+ */
+function objectOf({ tokens }: ParsedStatement, verb: string, columnVerb: string): string | null {
+  const nameAfter = (at: number): string | null =>
+    tokens.slice(at + 1).find(({ text }) => !BEFORE_NAME.test(text))?.text ?? null;
+  if (isWord(tokens[0], verb)) return nameAfter(0);
+  const at = isWord(tokens[0], 'alter') ? tokens.findIndex((token) => isWord(token, columnVerb)) : -1;
+  return at < 0 ? null : `${nameAfter(0)}.${nameAfter(at)}`;
+}
+
+const BEFORE_NAME = /^(unique|virtual|table|index|view|trigger|column|if|not|exists|main|\.)$/;
 
 /** Of a statement and its opposite, at least one removes or changes something. */
 function onlyAdds(sql: string): boolean {

@@ -44,6 +44,9 @@ it.each([
     'CREATE TABLE a (x); CREATE TABLE b (x);\n-- Rollback\n-- DROP TABLE b;\nDROP TABLE a;',
     'CREATE TABLE IF NOT EXISTS "A" (x); CREATE INDEX b ON a (x);\n-- Down: DROP INDEX b;\nDROP TABLE IF EXISTS a',
     'ALTER TABLE t ADD COLUMN a; ALTER TABLE t ADD b;\n-- Undo\n-- ALTER TABLE t DROP b;\nALTER TABLE t DROP a;',
+    ...['DELETE FROM a', 'PRAGMA foreign_keys = OFF', 'DROP INDEX IF EXISTS old'].map(
+      (first) => `CREATE TABLE a (x); CREATE TABLE b (x);\n-- Undo\n-- DROP TABLE b;\n${first}; DROP TABLE a`,
+    ),
   ].map((text) => ['3.sql', text, 'undo itself from line 2']),
   ['3.sql', 'CREATE TABLE t (\n\u00a0\u00a0name TEXT)', '(U+00A0) in line 2'],
   ['3.sql', 'CREATE TABLE t (state DEFAULT ‘new’)', 'a typographic quote'],
@@ -73,6 +76,10 @@ it.each([
   withUndo('-- rollback: DROP TABLE a'),
   'CREATE TABLE b (x);\n-- Rollback: DROP TABLE b;\nDROP TABLE a; CREATE TABLE a (y)',
   'CREATE TABLE b AS SELECT * FROM a;\n-- Rollback: DROP TABLE b;\nDROP TABLE a',
+  'ALTER TABLE a ADD email;\n-- Rollback: ALTER TABLE a DROP email;\nALTER TABLE b DROP COLUMN email',
+  'ALTER TABLE a ADD address;\n-- Rollback: ALTER TABLE a DROP address;\nDROP TABLE address',
+  'CREATE TABLE address (x);\n-- Rollback: DROP TABLE address;\nALTER TABLE a DROP address',
+  'CREATE TABLE b AS SELECT * FROM a;\n-- Undo: DROP TABLE b;\nDELETE FROM a; INSERT INTO a SELECT * FROM b; DROP TABLE b',
   'CREATE TABLE scratch (x);\n-- Rollback: not possible\nDROP TABLE scratch',
   ...[
     '-- Rollback: not possible',
