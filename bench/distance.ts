@@ -5,18 +5,20 @@ import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
 import { kontiki } from './distance/kontiki.ts';
 import { findPostgres, Postgres } from './distance/postgres.ts';
-import { CALLERS, OPERATIONS, type Rate, type System } from './distance/workload.ts';
+import { CALLERS, type Operation, type Rate, type System } from './distance/workload.ts';
 import { callChild, killChild } from './support/ipc.ts';
 import { median } from './support/percentile.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
 import { row } from './support/table.ts';
 
 const thisBuild = fileURLToPath(new URL('../..', import.meta.url));
+const SHARED = { sharedCommits: true };
 
 /** Runs the `distance` benchmark. The systems take turns, and each figure is the median of the rounds. */
 export function benchDistance(
   scratch: string,
   roundTripMs: number,
+  operations: readonly Operation[],
   { other, short = false }: { readonly other?: string; readonly short?: boolean },
 ): Promise<void> {
   console.log(
@@ -32,7 +34,7 @@ export function benchDistance(
         await callChild(proxy, { kind: 'open', links, roundTripMs });
         await system.start(links);
       }
-      await compare(systems, short ? { rounds: 1, seconds: 1 } : { rounds: 3, seconds: 3 });
+      await compare(systems, operations, short ? { rounds: 1, seconds: 1 } : { rounds: 3, seconds: 3 });
     } finally {
       await Promise.all([...systems.values()].map((system) => system.close()));
       await killChild(proxy);
@@ -43,10 +45,13 @@ export function benchDistance(
 function systemsIn(directory: string, other: string | undefined): Map<string, System> {
   const systems = new Map([
     ['this', kontiki(thisBuild, join(directory, 'this'))],
-    ['shared', kontiki(thisBuild, join(directory, 'shared'), { sharedCommits: true })],
+    ['shared', kontiki(thisBuild, join(directory, 'shared'), SHARED)],
   ]);
   const programs = findPostgres();
-  if (other !== undefined) systems.set('other', kontiki(resolve(other), join(directory, 'other')));
+  if (other !== undefined) {
+    systems.set('other', kontiki(resolve(other), join(directory, 'other')));
+    systems.set('other shared', kontiki(resolve(other), join(directory, 'other-shared'), SHARED));
+  }
   if (programs === undefined) console.log('  Skipped Postgres: `apt-get install postgresql` provides it');
   else systems.set('Postgres', new Postgres(programs, join(directory, 'postgres')));
   return systems;
@@ -54,21 +59,21 @@ function systemsIn(directory: string, other: string | undefined): Map<string, Sy
 
 async function compare(
   systems: ReadonlyMap<string, System>,
+  operations: readonly Operation[],
   { rounds, seconds }: { rounds: number; seconds: number },
 ): Promise<void> {
   const sum = (rates: readonly Rate[], field: keyof Rate): number =>
     rates.reduce((total, rate) => total + rate[field], 0);
   row('', ...systems.keys());
-  for (const operation of OPERATIONS) {
+  for (const operation of operations) {
     const columns = [...systems.values()].map((system) => ({ system, runs: [] as Rate[][] }));
     // The first round is not counted, because V8 is still compiling the hot code.
     for (const { system } of columns) await system.measure(operation, seconds);
     for (let round = 0; round < rounds; round += 1)
       for (const { system, runs } of columns) runs.push(await system.measure(operation, seconds));
-    row(
-      operation,
-      ...columns.map(({ runs }) => median(runs.map((rates) => sum(rates, 'perSecond'))).toFixed(0)),
-    );
+    const rateOf = (runs: readonly Rate[][]): string =>
+      runs.flat().length === 0 ? '' : median(runs.map((rates) => sum(rates, 'perSecond'))).toFixed(0);
+    row(operation, ...columns.map(({ runs }) => rateOf(runs)));
     const failed = columns.map(({ runs }) => sum(runs.flat(), 'failed'));
     if (failed.some((count) => count > 0)) row('  failed calls', ...failed.map(String));
   }

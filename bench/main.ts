@@ -8,6 +8,7 @@ import { benchBuilds } from './builds.ts';
 import { benchBusyApp } from './busy-app.ts';
 import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
 import { benchDiskState } from './disk-state.ts';
+import { OPERATIONS, type Operation } from './distance/workload.ts';
 import { benchDistance } from './distance.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
@@ -53,7 +54,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   sql: (rounds = 3) => benchSql(scratch, rounds),
   distance: async (roundTripMs) => {
     for (const each of roundTripMs === undefined ? [2, 20] : [roundTripMs])
-      await benchDistance(scratch, each, flags);
+      await benchDistance(scratch, each, loads, flags);
   },
   reads: (roundTripMs = 20) => benchReads(scratch, roundTripMs, flags),
   'silent-leader': (freezes = 30) => benchSilentLeader(scratch, freezes),
@@ -69,6 +70,7 @@ const program = new Command('npm run bench --')
   .argument('[section[=size]...]', `${Object.keys(sections).join(', ')} (default: all)`)
   .option('--part <names>', `the parts of coordination: ${COORDINATION_PARTS.join(', ')}`, addTo)
   .option('--case <names>', `the cases of limits: ${LIMIT_CASE_NAMES.join(', ')}`, addTo)
+  .option('--load <names>', `the loads of distance: ${OPERATIONS.join(', ')}`, addTo)
   .option('--heap', 'first allocate two million objects in each process, as an application would')
   .option('--short', 'run coordination, distance, peers and reads briefly, for rough figures')
   .option(
@@ -83,6 +85,7 @@ const program = new Command('npm run bench --')
 const flags = program.opts<{
   part?: string[];
   case?: string[];
+  load?: Operation[];
   heap?: boolean;
   short?: boolean;
   other?: string;
@@ -92,6 +95,7 @@ const flags = program.opts<{
 if (flags.heap) process.env[HEAP_VARIABLE] = '2000000';
 const parts = flags.part ?? COORDINATION_PARTS;
 const cases = flags.case ?? LIMIT_CASE_NAMES;
+const loads = flags.load ?? OPERATIONS;
 const requested = new Map(program.args.map((argument) => parseSection(argument)));
 const unknown = [...requested.keys()].filter((name) => !Object.hasOwn(sections, name));
 if (unknown.length > 0) {
@@ -102,6 +106,9 @@ if (unknown.length > 0) {
   process.exitCode = 2;
 } else if (cases.some((name) => !LIMIT_CASE_NAMES.includes(name))) {
   console.error(`--case: expected one of ${LIMIT_CASE_NAMES.join(', ')}`);
+  process.exitCode = 2;
+} else if (loads.some((name) => !OPERATIONS.includes(name))) {
+  console.error(`--load: expected one of ${OPERATIONS.join(', ')}`);
   process.exitCode = 2;
 } else if (flags.publish && flags.heap) {
   console.error('--publish: the published tables are those without an application heap; leave out --heap');

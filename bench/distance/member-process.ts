@@ -8,9 +8,12 @@ import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { serveParent } from '../support/ipc.ts';
 import {
   CALLERS,
+  GUARDED_SET,
   INCREMENT,
   INSERT,
   MIX,
+  NAMED_INSERT,
+  NUMBERED_INSERT,
   type Operation,
   type Rate,
   SELECT,
@@ -29,6 +32,10 @@ let sql: SqlClient;
 
 const operations: Record<Operation, () => Promise<unknown>> = {
   insert: () => sql.execute(INSERT, [anyUser(), TEXT]),
+  named: () =>
+    randomInt(2) === 0
+      ? sql.execute(NUMBERED_INSERT, [anyUser(), TEXT])
+      : sql.execute(NAMED_INSERT, { author: anyUser(), text: TEXT }),
   update: () => sql.execute(INCREMENT, [anyUser()]),
   async transaction() {
     const tx = await sql.transaction();
@@ -39,6 +46,21 @@ const operations: Record<Operation, () => Promise<unknown>> = {
       await tx.commit();
     } finally {
       tx.close();
+    }
+  },
+  async guarded() {
+    const query = { sql: SELECT, args: [`u${anyUser()}`], consistency: 'local' } as const;
+    for (;;) {
+      const [user] = (await sql.execute(query)).rows;
+      const [id, visits] = [Number(user?.id), Number(user?.visits)];
+      try {
+        return await sql.batch([
+          [GUARDED_SET, [visits, visits + 1, id]],
+          [INSERT, [id, TEXT]],
+        ]);
+      } catch (error) {
+        if (Object(error).extendedCode !== 'SQLITE_CONSTRAINT_NOTNULL') throw error;
+      }
     }
   },
   writes: () => operations[randomInt(MIX) === 0 ? 'transaction' : 'insert'](),

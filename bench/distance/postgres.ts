@@ -79,7 +79,8 @@ export class Postgres implements System {
     await this.#run('psql', '-p', near, '-c', schemaWith('SERIAL'));
   }
 
-  measure(operation: Operation, seconds: number): Promise<Rate[]> {
+  async measure(operation: Operation, seconds: number): Promise<Rate[]> {
+    if (operation !== 'writes' && !Object.hasOwn(SCRIPTS, operation)) return [];
     const scripts =
       operation === 'writes' ? ['-f', `insert@${MIX - 1}`, '-f', 'transaction'] : ['-f', operation];
     return Promise.all(
