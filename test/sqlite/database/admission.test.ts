@@ -187,3 +187,45 @@ describe('behind a backlog, the writes of several turns', () => {
     }),
   );
 });
+
+describe('concurrent writes with named values', () => {
+  const NAMED = 'INSERT INTO runs VALUES (:step)';
+  const playWithSizes = (script) =>
+    play(async (cluster) => {
+      await cluster.deploy([FIRST]);
+      const sizes = [];
+      const propose = (command, options) => {
+        const result = cluster.leader.propose(command, options);
+        sizes.push(command[2].length);
+        return result;
+      };
+      await script(new SqlClient({ propose }, { platform: { clock: cluster.thread.clock } }), sizes, cluster);
+    });
+
+  it('share a command with those that have an array, unless they are large', () =>
+    playWithSizes(async (db, sizes, cluster) => {
+      const large = 'x'.repeat(40_000);
+      await Promise.all([
+        db.execute(NAMED, { step: 1 }),
+        db.execute(NAMED, { step: large }),
+        db.execute(NAMED, { step: 2 }),
+        db.execute('INSERT INTO runs VALUES ($1)', [3]),
+        db.execute('INSERT INTO runs VALUES (?)', [4]),
+      ]);
+      expect(sizes).toEqual([1, 1, 3]);
+      expect(await cluster.runs()).toEqual([1, large, 2, 3, 4]);
+    }));
+
+  it('fail alone if the codec refuses one of their names', () =>
+    playWithSizes(async (db, _, cluster) => {
+      const values = [{ step: 1 }, { step: 2 }, JSON.parse('{ "step": 3, "__proto__": 0 }'), { step: 4 }];
+      const outcomes = await Promise.allSettled(values.map((args) => db.execute(NAMED, args)));
+      expect(outcomes.map(({ reason }) => reason?.name)).toEqual([
+        undefined,
+        undefined,
+        'ValueRefused',
+        undefined,
+      ]);
+      expect(await cluster.runs()).toEqual([1, 2, 4]);
+    }));
+});

@@ -1,4 +1,5 @@
 import { deepStrictEqual as expectEqual, rejects } from 'node:assert';
+import { ValueRefused } from '../../../../src/common/errors.ts';
 import type { Service } from '../../../../src/service/service.ts';
 import { type InArgs, type SqlClient, SqlError } from '../../../../src/sqlite/index.ts';
 
@@ -27,6 +28,22 @@ export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
       await firstRow(sql, 'SELECT ?, :b, value, :b FROM registers WHERE key = ?3', [8, 9, key]),
       [8, 9, 4, 9],
     );
+  },
+  async 'concurrent writes with named values'({ sql }, key) {
+    const named = 'INSERT INTO registers VALUES (:key, :value) RETURNING value';
+    const add = (value: number, more = {}): Promise<unknown[]> =>
+      firstRow(sql, named, { value, key: `${key}/${value}`, ...more });
+    const numbered = 'INSERT INTO registers VALUES ($1, $2) RETURNING value';
+    const rows = await Promise.all([add(1), add(2), firstRow(sql, numbered, [key, 3])]);
+    expectEqual(rows.flat(), [1, 2, 3]);
+    // The codec refuses this name, which must not fail the writes that would share its command.
+    const calls = [add(4), add(5), add(6, Object.fromEntries([['__proto__', 0]]))];
+    const isRefused = (call: Promise<unknown>): Promise<boolean> =>
+      call.then(
+        () => false,
+        (error: unknown) => error instanceof ValueRefused || Promise.reject(error),
+      );
+    expectEqual(await Promise.all(calls.map(isRefused)), [false, false, true]);
   },
   async 'a script'({ sql }, key) {
     await expectFailure(sql.executeMultiple(`${insert(key)};\n${insert(key)}`), /UNIQUE.*line 2/s);

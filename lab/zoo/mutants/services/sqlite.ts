@@ -98,6 +98,14 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'sql-refused-name-fails-its-group',
+    description: 'A write with a name that the codec refuses fails the writes that would share its command.',
+    source: 'docs/reference/sqlite.md: small concurrent writes succeed or fail separately',
+    testOnly: true,
+    file: 'src/sqlite/database/client/write-groups.js',
+    edits: [{ find: 'error instanceof ValueRefused', plant: 'false' }],
+  },
+  {
     name: 'sql-linearizable-read-goes-direct',
     description: 'A linearizable query goes straight to a query process, as a local one may.',
     source: 'Raft dissertation, section 6.4',

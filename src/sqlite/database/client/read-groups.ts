@@ -1,6 +1,7 @@
 import { ReadFailed } from '../../../common/errors.ts';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
 import type { Answer, EachAnswer, WireStatement } from '../protocol/protocol.ts';
+import { sizeOfValues } from '../protocol/statements.ts';
 import type { ClusterLink } from './cluster-link.ts';
 import type { DirectReads } from './direct-reads.ts';
 
@@ -37,7 +38,7 @@ export class ReadGroups {
   }
 
   async read(statement: WireStatement, consistency: ReadConsistency | undefined): Promise<Answer> {
-    if (this.#quickTexts.has(statement[0]) && isShort(statement)) {
+    if (this.#quickTexts.has(statement[0]) && sizeOfValues(statement) <= STATEMENT_BYTES_MAX) {
       // A lone caller waits for nothing.
       if (this.#inFlight === 0 && !this.#wasLastShared)
         return (await this.#send([statement], consistency, true))[0] as Answer;
@@ -105,13 +106,6 @@ export class ReadGroups {
     for (const [position, [sql]] of statements.entries())
       if (isQuick(position) && sql.length <= STATEMENT_BYTES_MAX) quickTexts.add(sql);
   }
-}
-
-function isShort([, values]: WireStatement): boolean {
-  let bytes = 0;
-  for (const value of Object.values(values ?? []))
-    bytes += 8 + (((Array.isArray(value) ? value[0] : value) as string)?.length ?? 0);
-  return bytes <= STATEMENT_BYTES_MAX;
 }
 
 /** A cluster that cannot be read fails the whole group. After any other error, each caller finds out alone. */

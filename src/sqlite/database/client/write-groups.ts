@@ -1,8 +1,8 @@
-import { ProposalDropped } from '../../../common/errors.ts';
+import { ProposalDropped, ValueRefused } from '../../../common/errors.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { type Failure, ROW_CHANGE, type WireResult, type WireStatement } from '../protocol/protocol.ts';
-import { SqlError } from '../protocol/statements.ts';
+import { SqlError, sizeOfValues } from '../protocol/statements.ts';
 
 type Outcome = WireResult | Failure;
 type Outcomes = readonly Outcome[];
@@ -56,8 +56,7 @@ export class WriteGroups {
         const outcome = outcomes[at] as GroupOutcomes[number];
         return outcome instanceof Promise ? outcome.then(resultOf) : resultOf(outcome);
       },
-      (error: unknown) =>
-        error instanceof ProposalDropped && error.reason === 'too-large' ? null : Promise.reject(error),
+      (error: unknown) => (mayPassAlone(error) ? null : Promise.reject(error)),
     );
   }
 
@@ -130,9 +129,15 @@ function lacksSpace(outcome: Outcome): boolean {
   return 'code' in outcome && outcome.code === 'SQLITE_FULL';
 }
 
+/** Whether a group was refused before it was sent, for a reason that need not concern each of its statements. */
+function mayPassAlone(error: unknown): boolean {
+  return error instanceof ValueRefused || (error instanceof ProposalDropped && error.reason === 'too-large');
+}
+
 /** Only plain changes of rows are grouped, and only if their result is small, because a large one could be lost. */
-function bytesInGroup([sql, values]: WireStatement): number {
-  if (!Array.isArray(values) || !ROW_CHANGE.test(sql)) return GROUP_BYTES;
+function bytesInGroup(statement: WireStatement): number {
+  const [sql, values] = statement;
+  if (values === null || !ROW_CHANGE.test(sql)) return GROUP_BYTES;
   if (/\breturning\b/i.test(sql) && /^(update|delete)|\bselect\b/i.test(sql)) return GROUP_BYTES;
-  return values.reduce((bytes: number, value) => bytes + 8 + (value?.length ?? 0), sql.length);
+  return sql.length + sizeOfValues(statement);
 }

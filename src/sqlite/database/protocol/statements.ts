@@ -136,6 +136,15 @@ export function encodeStatement(
   return [sql.trimStart(), values];
 }
 
+/** Estimates the encoded size of a statement's values, with their names. Each character counts as one byte. */
+export function sizeOfValues([, values]: WireStatement): number {
+  let bytes = 0;
+  for (const name of Array.isArray(values) ? [] : Object.keys(values ?? {})) bytes += name.length;
+  for (const value of Object.values(values ?? {}))
+    bytes += 8 + (((Array.isArray(value) ? value[0] : value) as string)?.length ?? 0);
+  return bytes;
+}
+
 function encodeValue(value: unknown): WireValue {
   if (value instanceof Date) return encodeValue(value.valueOf());
   // Bytes are copied, because a statement can be sent after its caller has reused them.
