@@ -61,6 +61,8 @@ export class OpenState {
   readonly #rules: SecondRules;
   readonly #control: Readonly<Record<Control, DriverStatement>>;
   #queries: { readonly reader: DriverConnection; readonly runner: SqlRunner } | null = null;
+  /** Runs the queries of speculations on the writer's connection. It is created for the first one. */
+  #speculativeQueries: SqlRunner | null = null;
   #version: number;
   #isInTransaction = false;
   #isInCommand = false;
@@ -299,7 +301,12 @@ export class OpenState {
       },
       read: (body, stamp = latest) =>
         within(stamp, () => {
-          const runner = queryRunner(writer, (error) => this.#fail(error), end);
+          this.#speculativeQueries ??= queryRunner(
+            writer,
+            (error) => this.#fail(error),
+            () => this.endSpeculation(),
+          );
+          const runner = this.#speculativeQueries;
           return body(connectionOf(() => runner));
         }),
       finish: () =>
@@ -425,6 +432,7 @@ export class OpenState {
     if (!this.#isSchemaChanged) return;
     this.#first.clearCache();
     this.#second.clearCache();
+    this.#speculativeQueries?.clearCache();
     this.#rules.forgetSchema();
   }
 

@@ -79,6 +79,30 @@ it('each statement of a successor has its own random values, and a commit stores
     expect(await cluster.runs()).toEqual(written);
   }));
 
+it('a repeated query has the columns of the current schema, after a change and after its rollback', () =>
+  play(async (caller) => {
+    const seen = [];
+    const look = async (tx: SqlTransaction) =>
+      seen.push(String((await tx.execute('SELECT * FROM runs')).columns));
+    const alter = async (tx: SqlTransaction) => {
+      for (const sql of [
+        'SAVEPOINT s',
+        'ALTER TABLE runs ADD a',
+        'ROLLBACK TO s',
+        'ALTER TABLE runs ADD b',
+      ]) {
+        await tx.execute(sql);
+        await look(tx);
+      }
+      await tx.rollback();
+    };
+    const write = (tx: SqlTransaction) => tx.execute(COUNT).then(() => look(tx));
+    await caller.run(alter, write);
+    await caller.db.execute('ALTER TABLE runs RENAME step TO c');
+    await caller.run(write);
+    expect(seen).toEqual(['step', 'step,a', 'step', 'step,b', 'step', 'c']);
+  }));
+
 const FULL = { message: 'no room', code: 'SQLITE_FULL', rawCode: 13 };
 it.each([
   ['is dropped', () => Promise.reject(new Overloaded('pending-requests', '')), 'Overloaded'],
