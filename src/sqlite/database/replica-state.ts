@@ -32,6 +32,7 @@ import { WalSpace } from './space/wal-space.ts';
 import { ConfirmedFunctions } from './writer/confirmed-functions.ts';
 import { EntryStream } from './writer/entry-stream.ts';
 import { serveWriter } from './writer/serve-writer.ts';
+import { predictWork } from './writer/upcoming-work.ts';
 import { WriteTrials } from './writer/write-trials.ts';
 import { type TrialSettings, Writer, type WriterStatus } from './writer/writer.ts';
 import { type Method, type ParametersOf, WriterDied, WriterLink } from './writer/writer-link.ts';
@@ -42,7 +43,6 @@ export interface DatabasePlatform extends SqlitePlatform {
   readonly spawn?: Spawn;
 }
 
-const UPCOMING_BYTES_MAX = 128 * 1024;
 /** A closing node kills a writer that takes longer than this. That loses nothing, but leaves a WAL to recover. */
 const CLOSE_GRACE_MS = 1000;
 const MIGRATION_ATTEMPTS_MAX = 3;
@@ -154,7 +154,7 @@ export class ReplicaState {
     });
     this.stream = new EntryStream(this.link, clock, {
       wal: this.wal,
-      upcoming: () => this.#upcoming(),
+      upcoming: (countMax) => predictWork(this.host?.upcoming() ?? [], this.lock, this.format, countMax),
       isServingTransaction: () => this.lock.stampOf(this.servedTicket) !== undefined,
       onSchemaChanged: () => this.trials.small.clear(),
       onCheckpointBlocked: () => this.#forceCheckpoint(),
@@ -392,19 +392,6 @@ export class ReplicaState {
     this.trials.small.clear();
     if (this.#phase === 'damaged') this.#phase = 'open';
     if (this.#phase === 'open' && this.host !== null) this.#watch.start();
-  }
-
-  /** While the queue of the lock is empty, every write runs, and none changes the queue. */
-  #upcoming(): (Work & { readonly bytes: number })[] {
-    const upcoming: (Work & { readonly bytes: number })[] = [];
-    let total = 0;
-    for (const { command: value, meta, bytes } of (this.lock.isEmpty && this.host?.upcoming()) || []) {
-      const command = decodeCommand(value, this.format);
-      total += bytes;
-      if (command?.kind !== 'run' || command.sql.kind === 'commit' || total > UPCOMING_BYTES_MAX) break;
-      if (upcoming.push({ sql: command.sql, meta, bytes }) >= this.stream.upcomingMax) break;
-    }
-    return upcoming;
   }
 }
 

@@ -1,6 +1,7 @@
 import { OutcomeUnknown, Overloaded } from 'kontiki';
 import { SqlClient, type SqlClientOptions, type SqlCommand, type SqlTransaction } from 'kontiki/sqlite';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { followWriters, workDoneBy } from '../../../lab/features/service/parts/writer-calls.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
 import { valuesOf } from './sql-cluster.ts';
 
@@ -200,6 +201,56 @@ it.each([false, true])('transactions keep their rate under overload (sharedCommi
     { sharedCommits, busyTimeoutMs: 2000 },
   ),
 );
+
+describe('small commits run ahead', () => {
+  const DRAW = 'INSERT INTO runs VALUES (random() % 1000000)';
+  /** Plays on a cluster, and lists how many commands each call of a writer has run. */
+  const playAhead = (script) =>
+    Deployments.play(async (cluster) => {
+      const lengths = [];
+      followWriters(cluster.thread, () => ({
+        onResult: (call, result) => call[1] === 'run' && lengths.push(workDoneBy(call, result).length),
+      }));
+      await cluster.deploy([SCHEMA]);
+      await cluster.lead('n1');
+      await script(cluster, lengths);
+    });
+
+  it('in one call of each writer', () =>
+    playAhead(async (cluster, lengths) => {
+      await new Caller(cluster).run(...Array(6).fill(DRAW));
+      expect(await cluster.runs()).toHaveLength(6);
+      expect(lengths).toEqual([6, 6, 6]);
+    }));
+
+  it.each(['grants the lock early', 'blocks the queue'])('and are undone if a skipped command %s', (effect) =>
+    playAhead(async (cluster, lengths) => {
+      const { leader } = cluster;
+      const closed = await leader.session();
+      await closed.close();
+      const gone = await leader.session({ resume: closed.token });
+      const skip = (command) => expect(gone.propose(command)).rejects.toThrow('session');
+      const insert = [DRAW, []];
+      // This member applies all of the following entries in one batch, and the others one by one.
+      await cluster.nodes.get('n3').close();
+      await leader.propose(['write', null, [insert]]);
+      if (effect === 'blocks the queue') await skip(['lock', true]);
+      const [first] = await leader.propose(['lock', true]);
+      const [second] = await leader.propose(['lock', true]);
+      await cluster.sleep(100);
+      if (effect === 'grants the lock early') await skip(['unlock', first]);
+      await leader.propose(['unlock', first]);
+      // The ticket that only the copy of the lock has expires meanwhile.
+      for (const _ of [1, 2, 3]) await cluster.sleep(700).then(() => leader.propose(['renew', second]));
+      expect(await leader.propose(['commit', second, [[insert, false]]])).toEqual([]);
+      await cluster.sleep(1000);
+      lengths.length = 0;
+      await cluster.deploy([SCHEMA], ['n3']);
+      expect(await cluster.runs()).toHaveLength(2);
+      expect(lengths).toEqual([2, 1]);
+    }),
+  );
+});
 
 it('a database takes format 3 only on request, and only after its journal', () =>
   Deployments.play(async (cluster) => {

@@ -11,6 +11,7 @@ import { probesPart } from './probes.ts';
 import { progressPart } from './progress/part.ts';
 import { readPremisesPart } from './read-premises.ts';
 import { sharedCommitsPart } from './shared-commits/part.ts';
+import { runAheadPart } from './shared-commits/run-ahead.ts';
 import { smallDisks } from './small-disks.ts';
 import { smallHeapPart } from './small-heap.ts';
 import { sqlArgumentsPart } from './sql-arguments.ts';
@@ -39,4 +40,5 @@ export const serviceParts: readonly ServicePart[] = [
   // The load's generator replaces whole scenarios, so it must follow those above.
   loadPart,
   progressPart,
+  runAheadPart,
 ];

@@ -45,7 +45,7 @@ class TrialPremises implements ServiceDriver {
   readonly #trials = new Map<string, Trial>();
   readonly #triedStatements = new Set<string>();
   readonly #run = new Map<Index, Work>();
-  /** A writer can run ahead into a command that its session then finds to be a duplicate. */
+  /** A writer can run ahead into a command that its session then skips, or that the write lock holds back. */
   readonly #executed = new Set<Index>();
   #sessionless: Index | undefined;
   #isOver = false;
@@ -79,7 +79,8 @@ class TrialPremises implements ServiceDriver {
     const { entry, result } = observation;
     // Every client of SQL uses a session, so only a leader can have made a command without one.
     if (entry.kind === 'command') this.#sessionless ??= entry.index;
-    if (Object(result).kind === 'executed') this.#executed.add(entry.index);
+    const { kind, answer } = Object(result);
+    if (kind === 'executed' && answer.value !== null) this.#executed.add(entry.index);
   }
 
   /** A restored service uses the same indexes again. */

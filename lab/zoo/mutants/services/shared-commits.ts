@@ -130,4 +130,31 @@ export const sharedCommitMutants: readonly Mutant[] = [
     file: 'src/sqlite/database/client/shared-commits.js',
     edits: [{ find: ' && clock.now() < endsAt', plant: '' }],
   },
+  {
+    ...common,
+    name: 'shared-commit-runs-ahead-with-another-grant',
+    description:
+      'A replica keeps the outcome of a commit that has run ahead with the stamp of a skipped command.',
+    file: 'src/sqlite/database/writer/upcoming-work.js',
+    edits: [{ find: '{ meta, granted })', plant: '{ meta }, granted = predicted.granted)' }],
+  },
+  {
+    ...common,
+    name: 'shared-commit-runs-ahead-on-the-real-lock',
+    description: 'The prediction of upcoming work moves the real write lock.',
+    file: 'src/sqlite/database/writer/upcoming-work.js',
+    edits: [{ find: 'lock.copy()', plant: 'lock' }],
+  },
+  {
+    ...common,
+    name: 'shared-commit-runs-ahead-of-a-failed-one',
+    description: 'A replica keeps the changes of work that has run ahead, although its entry has run no SQL.',
+    file: 'src/sqlite/database/writer/entry-stream.js',
+    edits: [
+      {
+        find: '=== position.index)\n            this.#rewind();',
+        plant: '=== position.index) this.#ahead.shift();',
+      },
+    ],
+  },
 ];

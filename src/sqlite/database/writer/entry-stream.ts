@@ -6,12 +6,13 @@ import type { Work } from '../commands/commands.ts';
 import type { WalSpace } from '../space/wal-space.ts';
 import { unpackError } from './messages.ts';
 import type { Outcome } from './run-work.ts';
+import { isSameWork, type UpcomingWork } from './upcoming-work.ts';
 import type { Method, ParametersOf, WriterLink } from './writer-link.ts';
 
 export interface StreamOwner {
   readonly wal: Pick<WalSpace, 'isFull' | 'untilRoom' | 'onMeasured'>;
   /** The work of the commands that probably follow the current one. */
-  upcoming(): (Work & { readonly bytes: number })[];
+  upcoming(countMax: number): UpcomingWork[];
   /** Whether the writer holds the speculation of a transaction, which a commit would roll back. */
   isServingTransaction(): boolean;
   onSchemaChanged(): void;
@@ -26,14 +27,14 @@ const UPCOMING_MAX = 256;
  * Passes the applied entries to the writer, with as few round trips as possible.
  *
  * - Entries without SQL, such as the renewals of the write lock, only accumulate here.
- * - A command takes the upcoming ones along, and their outcomes wait here. If the node then does anything but apply
- *   exactly these, the writer rewinds, so a wrong guess costs only time.
+ * - A command takes the upcoming ones along, and their outcomes wait here. If the next SQL that the node applies
+ *   is not exactly that work, or its entry passes without any, the writer rewinds. So a wrong guess costs only time.
  * - The writer commits after a delay, or when the state is to be read. A caller may get its result before that, because
  *   the entry is in the Raft log. A commit always falls between two entries.
  */
 export class EntryStream {
   /** How many upcoming commands to send. It adapts to how many the writer takes, so that few are sent twice. */
-  upcomingMax = 8;
+  #upcomingMax = 8;
   readonly #link: WriterLink;
   readonly #owner: StreamOwner;
   readonly #timer: Timer;
@@ -74,8 +75,8 @@ export class EntryStream {
   /** Returns the results of a command. @throws CommandRefused, synchronously or as a rejection. */
   run(work: Work): unknown {
     const [next] = this.#ahead;
-    const { index, stamp } = work.meta;
-    if (next?.work.meta.index === index && next.work.meta.stamp?.seed === stamp?.seed) {
+    const { index } = work.meta;
+    if (next !== undefined && isSameWork(next.work, work)) {
       this.#isInEntry = true;
       this.#ahead.shift();
       this.#link.record(index, 'run', [work, []], true);
@@ -83,14 +84,14 @@ export class EntryStream {
     }
     if (this.#mustWait) return this.#untilRoom().then(() => this.run(work));
     this.#beginEntry();
-    const upcoming = this.#owner.upcoming();
+    const upcoming = this.#owner.upcoming(this.#upcomingMax);
     return this.#link
       .call('run', [work, upcoming], { index, repeatWith: [work, []] })
       .then(({ outcomes, isSchemaChanged, isLarge }) => {
         // Its trial has found room for one large write, and not for two in one transaction.
         this.#isCommitDue ||= isLarge;
         if (isSchemaChanged) this.#owner.onSchemaChanged();
-        if (upcoming.length > 0) this.upcomingMax = Math.min(4 * outcomes.length - 3, UPCOMING_MAX);
+        if (upcoming.length > 0) this.#upcomingMax = Math.min(4 * outcomes.length - 3, UPCOMING_MAX);
         this.#ahead = outcomes.slice(1).map((outcome, at) => ({ work: upcoming[at] as Work, outcome }));
         return resultsOf(outcomes[0] as Outcome);
       });

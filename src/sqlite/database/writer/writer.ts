@@ -27,6 +27,7 @@ import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
 import { type Grant, ServedTransaction } from './served-transaction.ts';
 import { isSmall, returnsStoredValues, SMALL_SQL_LENGTH_MAX, SmallWrites } from './small-writes.ts';
+import type { UpcomingWork } from './upcoming-work.ts';
 
 export interface WriterSettings {
   readonly driver: string;
@@ -157,7 +158,7 @@ export class Writer {
   /** Runs a command. If it is small, the upcoming ones run too for as long as they are, and their outcomes follow. */
   run(
     work: Work,
-    upcoming: readonly (Work & { readonly bytes: number })[],
+    upcoming: readonly UpcomingWork[],
   ): { outcomes: Outcome[]; isSchemaChanged: boolean; isLarge: boolean } {
     const { state } = this.#engine;
     const { schemaChanges } = state;

@@ -7,6 +7,7 @@ import { flag } from '../../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from '../contract.ts';
 import { Chain } from './chain.ts';
 import { SharedCommitRules } from './checker.ts';
+import { resendingCluster } from './resending-cluster.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 
 /** `workload.service.shared-commits`: the option `sharedCommits`, and bursts of transactions that make use of it. */
@@ -66,7 +67,7 @@ function drive({ run, wall, instances, step, until, newSqlClient }: ServiceRun):
       const { app, worker, host } = running.threads;
       const node = host?.nodes.get('sql');
       if (node === undefined || random.chance(300)) return void call(running.service.sql, app.clock, running);
-      const link = new ClusterLink(node as never, worker.clock, 3000);
+      const link = new ClusterLink(resendingCluster(node as never, random), worker.clock, 3000);
       const cluster = new WatchedCluster(link, random, report);
       const db = newSqlClient(cluster, {
         sharedCommits: true,

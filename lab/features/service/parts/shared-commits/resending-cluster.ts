@@ -1,0 +1,44 @@
+import type { RaftNode } from '../../../../../src/node/raft-node.ts';
+import type { ClientSession } from '../../../../../src/node/requests/sessions/client-session.ts';
+import type { SqlCluster } from '../../../../../src/sqlite/database/client/cluster-link.ts';
+import type { SqlCommand } from '../../../../../src/sqlite/database/protocol/protocol.ts';
+import type { SimulatedRandom } from '../../../../world/simulated/engine/random.ts';
+
+type Session = ClientSession<SqlCommand, unknown>;
+
+/**
+ * Returns a node whose sessions also append copies of the commands of the write lock, which every replica must skip. Faults
+ * leave such copies too, but rarely between two commits. A copy follows its original as a retry, or precedes it in a
+ * session that is gone.
+ */
+export function resendingCluster(
+  node: RaftNode<SqlCommand, unknown, unknown, unknown>,
+  random: SimulatedRandom,
+): SqlCluster {
+  let gone: Session | undefined;
+  return {
+    propose: (command, options) => node.propose(command, options),
+    read: (query, options) => node.read(query, options),
+    async session(limits) {
+      if (gone === undefined) {
+        const closed = await node.session(limits);
+        await closed.close(limits);
+        gone = await node.session({ ...limits, resume: closed.token });
+      }
+      const session = await node.session(limits);
+      const propose = session.propose.bind(session);
+      session.propose = (command, options) => {
+        const [kind] = command;
+        if (kind === 'unlock' && random.chance(700)) {
+          gone?.propose(command, options).catch(() => {});
+          gone?.giveUp(gone.lastSequence);
+        }
+        const result = propose(command, options);
+        if (/^(lock|renew|unlock)$/.test(kind) && random.chance(150))
+          session.retry(command, { ...options, sequence: session.lastSequence }).catch(() => {});
+        return result;
+      };
+      return session;
+    },
+  };
+}

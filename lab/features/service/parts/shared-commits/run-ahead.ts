@@ -1,0 +1,108 @@
+import { sleep } from '../../../../../src/platform/timer.ts';
+import type { Work } from '../../../../../src/sqlite/database/commands/commands.ts';
+import { pick } from '../../../../generators/families.ts';
+import { Tally } from '../../tally.ts';
+import type { Running, ServiceDriver, ServicePart, ServiceRun } from '../contract.ts';
+import { followWriters, type WriterFollower, workDoneBy } from '../writer-calls.ts';
+import { resendingCluster } from './resending-cluster.ts';
+
+/** The other users of the table `tally` stay far from this number. */
+const FIRST_NUMBER = 500_000_000;
+
+/** Makes bursts of transactions that are small enough to run ahead, and checks the premise of `predictWork`. */
+export const runAheadPart: ServicePart = {
+  name: 'commits that run ahead',
+  situations: {
+    'src/sqlite/database/writer/entry-stream.js': {
+      'the outcome of a commit has run ahead': ['this.#ahead.shift();', "work.sql.kind === 'commit'"],
+      'a commit has run ahead with the stamp of another grant': [
+        'const upcoming = ',
+        'next?.work.meta.index === index',
+      ],
+    },
+  },
+  simulate: (context) => (context.hasSql && context.spec['shared-commits'] ? drive(context) : undefined),
+};
+
+function drive({ run, instances, step, until, newSqlClient }: ServiceRun): ServiceDriver {
+  const checker = {
+    name: 'commits-agree',
+    property:
+      'Every writer stores a transaction with the same time and seed, whether or not it has run ahead.',
+    hasExamined: false,
+  };
+  const random = run.simulation.random.stream('small transactions');
+  const bursts = run.bursts('small transactions');
+  const tally = new Tally(FIRST_NUMBER);
+  /** Maps the seed of a commit's entry to the stamp of its transaction. */
+  const grants = new Map<string | undefined, string>();
+  const callers = new Set<Running>();
+  let isStopped = false;
+  const onStored = ({ meta, granted }: Work): void => {
+    const grant = `${granted?.time} ${granted?.seed}`;
+    checker.hasExamined = true;
+    if ((grants.get(meta.stamp?.seed) ?? grant) !== grant)
+      run.report(
+        checker.name,
+        `two writers have stored the commit in entry ${meta.index} with different stamps`,
+      );
+    grants.set(meta.stamp?.seed, grant);
+  };
+  const call = async (running: Running, node: never): Promise<void> => {
+    const { worker } = running.threads;
+    const cluster = resendingCluster(node, random);
+    const options = { timeoutMs: 3000, busyTimeoutMs: 2500, platform: worker };
+    const clients = [false, true].map((sharedCommits) =>
+      newSqlClient(cluster, { ...options, sharedCommits }),
+    );
+    callers.add(running);
+    while (!isStopped && !running.signal.aborted) {
+      const db = pick(random, clients);
+      const ends = Array.from({ length: bursts.take() ?? random.integer(3, 7) }, () => random.chance(350));
+      await Promise.all(
+        ends.map((rollsBack) => tally.addInTransaction(db, rollsBack ? 'rollback' : 'commit')),
+      );
+      await sleep(worker.clock, random.integer(1, 3000), running.signal);
+    }
+    for (const db of clients) db.close();
+    callers.delete(running);
+  };
+  return {
+    checkers: [checker],
+    options(options, { worker }) {
+      followWriters(worker, () => followCommits(onStored));
+      return options;
+    },
+    onReady(running) {
+      const node = running.threads.host?.nodes.get('sql');
+      if (node !== undefined) void running.threads.worker.run(() => call(running, node as never));
+    },
+    stopLoad() {
+      isStopped = true;
+    },
+    heal: () =>
+      step('end its small transactions', () =>
+        until(() => ![...callers].some(({ threads }) => threads.app.alive)),
+      ),
+    check: () =>
+      step('count its small transactions', async () => {
+        const { service, threads } = instances().flatMap(({ running }) => running ?? [])[0] as Running;
+        run.report('sql-serializable', await threads.app.run(() => tally.check(service.sql)));
+      }),
+  };
+}
+
+/** Reports each commit that a writer has run, once the writer is told to store it. */
+function followCommits(onStored: (work: Work) => void): WriterFollower {
+  let unstored: Work[] = [];
+  return {
+    onCall([, method]) {
+      if (method === 'commit') for (const work of unstored) onStored(work);
+      if (method === 'commit' || method === 'abandon') unstored = [];
+    },
+    onResult(call, result) {
+      if (call[1] === 'run')
+        unstored.push(...workDoneBy(call, result).filter(({ sql }) => sql.kind === 'commit'));
+    },
+  };
+}
