@@ -26,7 +26,7 @@ const NEEDS: [mutant: RegExp, scenario: RegExp][] = [
   [/^sql-(wal-takes|idle-wal|rebuild|spare|quota)/, /upkeep:/],
   [/skips-its-sync/, /power: true/],
   [/caller-left|^hung-writer/, /rate-recovers:/],
-  [/^shared-commit/, /shared-commits:/],
+  [/^(shared-commit|direct-step)/, /shared-commits:/],
 ];
 
 it.each([...serviceMutants, ...sqlDatabaseMutants])('service scenarios detect $name', async ({ name }) => {

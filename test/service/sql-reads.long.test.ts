@@ -48,3 +48,31 @@ it('local queries see their own writes and new columns, although many bypass the
   };
   if (process.platform === 'linux') await expect.poll(bypasses, { timeout: 60_000 }).toBe(true);
 });
+
+it('the statements of shared transactions bypass the replica, and an endless one fails alone', async () => {
+  const service = await started({
+    sql: { driver, migrations, writeTimeoutMs: 1000, client: { sharedCommits: true, busyTimeoutMs: 60_000 } },
+  });
+  const { sql } = service;
+  const append = async (limit = 1) => {
+    const tx = await sql.transaction();
+    try {
+      for (const each of [1, 1, limit]) await tx.execute(`INSERT INTO t (v) ${COUNT_TO}`, [each]);
+      await tx.commit();
+    } finally {
+      tx.close();
+    }
+  };
+  const served = async () =>
+    (await service.metrics.nodes()).find(({ group }) => group === 'sql').metrics().raft_reads_total;
+  const bypasses = async () => {
+    const before = await served();
+    await Promise.all(Array.from({ length: 10 }, () => append()));
+    return (await served()) < before + 20;
+  };
+  if (process.platform === 'linux') await expect.poll(bypasses, { timeout: 60_000 }).toBe(true);
+  await sql.execute('DELETE FROM t');
+  const outcomes = await Promise.allSettled([append(), append(1e15), append()]);
+  expect(outcomes.map(({ reason }) => reason?.code)).toEqual([undefined, 'SQLITE_INTERRUPT', undefined]);
+  expect((await sql.execute('SELECT count(*) AS n FROM t')).rows[0].n).toBe(6);
+});

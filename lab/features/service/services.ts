@@ -3,6 +3,7 @@ import type { Observation } from '../../../src/node/base/observation.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../src/service/options.ts';
+import { DirectSqlClient } from '../../../src/sqlite/database/client/client.ts';
 import { SqlClient, type SqlClientOptions } from '../../../src/sqlite/index.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import { effective, type FaultHandle, skipped, type Targets } from '../../faults/active-fault.ts';
@@ -89,7 +90,8 @@ export class Services implements Extension {
       instances: () => this.#instances,
       groups: () => this.#groups.map(({ view }) => view),
       viewOf: (group) => this.#group(group)?.view,
-      newSqlClient: (cluster, options) => this.#announce(new SqlClient(cluster, options), options),
+      newSqlClient: (cluster, options, access) =>
+        this.#announce(new DirectSqlClient(cluster, options, access), options),
       wall,
       step: (what, work) => this.#step(what, work),
       until: (condition, withinMs) => this.#until(condition, withinMs),

@@ -23,6 +23,7 @@ export class Tally {
       const transaction = await db.transaction();
       try {
         await transaction.execute(INSERT, [number]);
+        await transaction.execute('SELECT max(rowid) FROM tally');
         await transaction[end]();
       } finally {
         transaction.close();

@@ -13,6 +13,7 @@ import { nodeClock } from '../../platform/system/node-clock.ts';
 import type { SqliteStateMachine } from '../adapter/state-machine.ts';
 import { DatabasePlugin } from '../replica/database-plugin.ts';
 import type { WriterHooks } from '../replica/writer-hooks.ts';
+import { isStep } from './commands/commands.ts';
 import { databaseOptions, type SqlDatabaseOptions } from './commands/options.ts';
 import { warnOfLimitations } from './limitations.ts';
 import type { SqlCommand, SqlQuery } from './protocol/protocol.ts';
@@ -87,7 +88,7 @@ function hooksOf(state: ReplicaState): StateMachineHooks {
     digestIsConcurrent: true,
     querySignal: true,
     // Only the statements of a transaction can keep a replica from applying its entries.
-    longQueries: (query) => query?.[0] === 'step' || query?.[0] === 'step-turn',
+    longQueries: (query) => isStep(query) || query?.[0] === 'direct-outcome',
     persistence: {
       open: () => state.open(),
       stage: (commit) => stream.endEntry(commit, state.lock.takeChange()),

@@ -1,9 +1,10 @@
 import type { QueryContext } from '../../node/base/state-machine.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { decodeQuery, type Query, type TransactionStep } from './commands/commands.ts';
-import type { Answer, EachAnswer } from './protocol/protocol.ts';
-import { refusalAfter, textOf } from './protocol/refusals.ts';
+import type { Answer, EachAnswer, Failure } from './protocol/protocol.ts';
+import { textOf } from './protocol/refusals.ts';
 import { isQuery } from './protocol/statements.ts';
+import type { StepAnswer } from './protocol/steps.ts';
 import type { Read } from './queries/messages.ts';
 import type { ReplicaState } from './replica-state.ts';
 import { WriterDied } from './writer/writer-link.ts';
@@ -23,7 +24,11 @@ export class Queries {
     if (query === null) throw new TypeError('the query is not one of sqlDatabase: use a SqlClient');
     switch (query.kind) {
       case 'direct':
-        return this.#state.pool.acceptDirect();
+        return query.isToWriter ? this.#state.permits.accept() : this.#state.pool.acceptDirect();
+      case 'direct-outcome':
+        return this.#state.permits
+          .failureAt(query.address)
+          .then((failure) => failure && answerToStopped(failure, query.isWrite));
       case 'wait':
         return this.#wait(query, context?.signal);
       case 'each':
@@ -88,27 +93,24 @@ export class Queries {
   }
 
   /** The writer gets the statement before any later entry, so it runs on the state in which the ticket has the lock. */
-  async #step(step: TransactionStep): Promise<Answer | 'unknown' | null> {
+  async #step(step: TransactionStep): Promise<StepAnswer> {
     const state = this.#state;
     const [stamp, { lastCommit }] = [state.lock.stampOf(step.ticket), state.lock];
     if (stamp === undefined || lastCommit === 'failed') return null;
-    const limits = state.limitsFor(step.timeoutMs);
+    const [grant, limits] = [{ stamp, lastCommit }, state.limitsFor(step.timeoutMs)];
     state.servedTicket = step.ticket;
     state.stream.settleData();
+    const answer = state.link.ask('step', step, grant, limits);
+    if (step.wantsPermit) state.permits.grant({ ticket: step.ticket, grant, limits });
     try {
-      return await state.link.ask('step', step, { stamp, lastCommit }, limits);
+      return await answer;
     } catch (error) {
       if (!(error instanceof WriterDied)) throw error;
       // The client then sends all its writes again, but only once.
       if (error.exit.exceeded === undefined || !error.wasRunning)
         return step.writes === null ? 'unknown' : null;
-      const failure = refusalAfter(error.exit, 'statement', limits);
-      state.host?.emit('write-refused', {
-        message: `a statement of a transaction was stopped: ${failure.message}`,
-      });
-      if (step.statement === null || isQuery(step.statement[0])) return failure;
-      // A `Failure` would not end the transaction, whose commit would then run this write after all.
-      throw new Error(textOf(failure));
+      const isWrite = step.statement !== null && !isQuery(step.statement[0]);
+      return answerToStopped(state.onStepStopped(error.exit, limits), isWrite);
     }
   }
 
@@ -124,4 +126,10 @@ export class Queries {
       check();
     });
   }
+}
+
+/** A `Failure` would not end the transaction of a write, whose commit would then run that write after all. */
+function answerToStopped(failure: Failure, isWrite: boolean): Failure {
+  if (isWrite) throw new Error(textOf(failure));
+  return failure;
 }

@@ -4,7 +4,7 @@ import type { StateCommit, StoredState } from '../../node/base/persistence.ts';
 import type { ApplyMeta, RestoreMeta } from '../../node/base/state-machine.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
 import { type Pin, pinDirectory } from '../../platform/files/pinned-directories.ts';
-import { type Spawn, spawnInThread } from '../../platform/processes.ts';
+import { type ChildExit, type Spawn, spawnInThread } from '../../platform/processes.ts';
 import { nodeClock } from '../../platform/system/node-clock.ts';
 import { spawnProcess } from '../../platform/system/node-processes.ts';
 import { Timer } from '../../platform/timer.ts';
@@ -21,7 +21,7 @@ import { queryLimits, type SqlDatabaseOptions, writeLimits } from './commands/op
 import { WriteLock } from './commands/write-lock.ts';
 import { DatabaseWatch } from './database-watch.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
-import type { CommandFormat, Ticket } from './protocol/protocol.ts';
+import type { CommandFormat, Failure, Ticket } from './protocol/protocol.ts';
 import { refusalAfter } from './protocol/refusals.ts';
 import { QueryPool } from './queries/query-pool.ts';
 import { NoRoom } from './space/no-room.ts';
@@ -30,6 +30,7 @@ import { SpaceWait } from './space/space-wait.ts';
 import { type WriteLimits, withRoom } from './space/trial-space.ts';
 import { WalSpace } from './space/wal-space.ts';
 import { ConfirmedFunctions } from './writer/confirmed-functions.ts';
+import { DirectPermits } from './writer/direct-permits.ts';
 import { EntryStream } from './writer/entry-stream.ts';
 import { serveWriter } from './writer/serve-writer.ts';
 import { predictWork } from './writer/upcoming-work.ts';
@@ -56,6 +57,7 @@ export class ReplicaState {
   readonly stream: EntryStream;
   readonly pool: QueryPool;
   readonly trials: WriteTrials;
+  readonly permits: DirectPermits;
   readonly space: SpaceWait;
   readonly wal: WalSpace;
   readonly functions: ConfirmedFunctions;
@@ -108,6 +110,7 @@ export class ReplicaState {
       disk,
       connect,
       limited: (_, work) => work(),
+      acceptDirect: async () => null,
       stop() {},
     }).status(false);
     this.functions = new ConfirmedFunctions(disk, directory);
@@ -160,6 +163,7 @@ export class ReplicaState {
       onCheckpointBlocked: () => this.#forceCheckpoint(),
     });
     this.trials = new WriteTrials(this, clock);
+    this.permits = new DirectPermits(this.link, (exit, limits) => this.onStepStopped(exit, limits));
   }
 
   get format(): CommandFormat {
@@ -236,6 +240,15 @@ export class ReplicaState {
       if (!isAccident || attempt === MIGRATION_ATTEMPTS_MAX) throw error;
       return this.tryMigration(trial, attempt + 1);
     }
+  }
+
+  /** Reports a statement of a transaction that has ended the writer by exceeding its limits, and returns its failure. */
+  onStepStopped(exit: ChildExit, limits: WriteLimits): Failure {
+    const failure = refusalAfter(exit, 'statement', limits);
+    this.host?.emit('write-refused', {
+      message: `a statement of a transaction was stopped: ${failure.message}`,
+    });
+    return failure;
   }
 
   /** See `SpaceHooks.measure`. */
@@ -356,6 +369,7 @@ export class ReplicaState {
 
   /** A follower would learn only from the next heartbeat that its caller has the lock, and all writes would wait for that. */
   #onHandedOver(): void {
+    this.permits.revoke();
     const next = this.lock.firstTicket;
     if (next === undefined) return;
     // Plain writes get the lock together, and each of them may be waiting on another replica.

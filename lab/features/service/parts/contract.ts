@@ -3,6 +3,7 @@ import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../../src/service/options.ts';
 import type { SqlCluster } from '../../../../src/sqlite/database/client/cluster-link.ts';
+import type { DirectAccess } from '../../../../src/sqlite/database/client/direct-reads.ts';
 import type { SqlClient, SqlClientOptions } from '../../../../src/sqlite/index.ts';
 import type { Checker } from '../../../checkers/checker.ts';
 import type { FaultHandle, Targets } from '../../../faults/active-fault.ts';
@@ -46,7 +47,7 @@ export interface ServiceRun {
   groups(): readonly GroupView[];
   viewOf(group: ServiceGroup): GroupView | undefined;
   /** Creates an SQL client of a workload, whose calls the parts may follow. */
-  newSqlClient(cluster: SqlCluster, options: SqlClientOptions): SqlClient;
+  newSqlClient(cluster: SqlCluster, options: SqlClientOptions, access?: DirectAccess): SqlClient;
   /** Returns the true date. */
   wall(): number;
   /** Runs the simulation until `work` has ended, or reports that "the service did not `what`". Only after the faults. */

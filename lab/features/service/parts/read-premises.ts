@@ -33,9 +33,11 @@ export const readPremisesPart: ServicePart = {
         if (group === 'sql' && kind === 'read-requested') requestedAtUs.set(member, run.simulation.nowUs);
       },
       options(options, threads) {
-        watchChildren(threads.worker, ({ taps }) =>
+        watchChildren(threads.worker, ({ taps }) => {
+          let isQueryProcess = false;
           taps.push({
             toChild(request: PoolRequest) {
+              isQueryProcess ||= request[0] === 'start';
               const member = threads.host?.nodes.get('sql')?.id;
               for (const calledAtUs of member === undefined ? [] : probesIn(request))
                 check(
@@ -45,11 +47,11 @@ export const readPremisesPart: ServicePart = {
             },
             direct: ([, indexMin]: DirectRequest, [answers, , index]: DirectReply) =>
               check(
-                answers.length === 0 || index >= indexMin,
+                !isQueryProcess || answers.length === 0 || index >= indexMin,
                 `a direct read saw entry ${index}, after its client had seen entry ${indexMin}`,
               ),
-          }),
-        );
+          });
+        });
         return options;
       },
       start() {

@@ -10,6 +10,8 @@ const INSERT = 'INSERT INTO registers VALUES (?, ?)';
 const insert = (key: string): string => `INSERT INTO registers VALUES ('${key}', 1)`;
 const increment = (key: string): string =>
   `INSERT INTO registers VALUES ('${key}', 1) ON CONFLICT (key) DO UPDATE SET value = value + 1`;
+/** The codec refuses this name. */
+const REFUSED_NAME = Object.fromEntries([['__proto__', 0]]);
 
 /** If an exercise takes the write lock, its name must end with "transaction". */
 export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
@@ -36,13 +38,8 @@ export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
     const numbered = 'INSERT INTO registers VALUES ($1, $2) RETURNING value';
     const rows = await Promise.all([add(1), add(2), firstRow(sql, numbered, [key, 3])]);
     expectEqual(rows.flat(), [1, 2, 3]);
-    // The codec refuses this name, which must not fail the writes that would share its command.
-    const calls = [add(4), add(5), add(6, Object.fromEntries([['__proto__', 0]]))];
-    const isRefused = (call: Promise<unknown>): Promise<boolean> =>
-      call.then(
-        () => false,
-        (error: unknown) => error instanceof ValueRefused || Promise.reject(error),
-      );
+    // A refused name must not fail the writes that would share its command.
+    const calls = [add(4), add(5), add(6, REFUSED_NAME)];
     expectEqual(await Promise.all(calls.map(isRefused)), [false, false, true]);
   },
   async 'a script'({ sql }, key) {
@@ -75,6 +72,16 @@ export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
     }
     await expectFailure(transaction.execute(increment(key)), /TRANSACTION_CLOSED/);
     await expectValue(sql, key, 3);
+  },
+  async 'a refused name in a transaction'({ sql }, key) {
+    const transaction = await sql.transaction();
+    try {
+      await transaction.execute(insert(key));
+      const refused = transaction.execute('DELETE FROM registers WHERE key = :key', { ...REFUSED_NAME, key });
+      expectEqual(await isRefused(refused), true, 'a statement ran that could not be committed');
+    } finally {
+      transaction.close();
+    }
   },
   async 'a read-only transaction'({ sql }, key) {
     await sql.execute(insert(key));
@@ -165,6 +172,13 @@ export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
 
 async function firstRow(db: Pick<SqlClient, 'execute'>, sql: string, args: InArgs): Promise<unknown[]> {
   return Array.from((await db.execute({ sql, args })).rows[0] ?? []);
+}
+
+function isRefused(call: Promise<unknown>): Promise<boolean> {
+  return call.then(
+    () => false,
+    (error: unknown) => error instanceof ValueRefused || Promise.reject(error),
+  );
 }
 
 async function expectValue(db: Pick<SqlClient, 'execute'>, key: string, value: unknown): Promise<void> {

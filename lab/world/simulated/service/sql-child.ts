@@ -13,8 +13,10 @@ import type { SimulatedThread } from './thread.ts';
 export interface ChildTap {
   toChild(message: never): void;
   toParent?(message: never): void;
-  /** Called when the child has served a direct connection. */
-  direct?(request: never, reply: never): void;
+  /** Called when the child reads a message of its parent. */
+  read?(message: never): void;
+  /** Called when the child has served a direct connection, before its reply is sent. */
+  direct?(request: never, reply: never, sentAtMs: number): void;
 }
 
 /** A real process reports this often that it uses the processor. */
@@ -106,6 +108,7 @@ export class SimulatedChild implements Child {
     this.#unreadSinceUs ??= this.#own.simulation.nowUs;
     this.#toChild.push(() => {
       this.#unreadSinceUs = null;
+      for (const tap of this.taps) tap.read?.(clone);
       this.#listener(clone);
     });
   }
@@ -144,14 +147,27 @@ export class SimulatedChild implements Child {
     const name = `direct pipe ${++this.#connections}`;
     const [toChild, toThread] = [new Pipe(own, own, name), new Pipe(thread, own, name)];
     const close = (): void => toThread.push(owner.onClosed);
-    const serve = (message: never): void => {
+    const serve = (message: never, sentAtMs: number): void => {
       const reply = cloneOf(this.#replyDirectly(message));
-      for (const tap of this.taps) tap.direct?.(message, reply);
-      if (own.alive) toThread.push(() => owner.onMessage(reply));
+      for (const tap of this.taps) tap.direct?.(message, reply, sentAtMs);
+      this.#blockForCost(thread, () => own.alive && toThread.push(() => owner.onMessage(reply)));
     };
     if (own.alive) own.onKill(close);
     else close();
-    return { send: (message) => toChild.push(serve.bind(null, cloneOf(message))), close };
+    return { send: (message) => toChild.push(serve.bind(null, cloneOf(message), thread.clock.now())), close };
+  }
+
+  /** The process reads nothing while it works on a direct request. */
+  #blockForCost(thread: SimulatedThread, then: () => unknown): void {
+    const [costMs, limitMs] = [this.#costMs, this.#limitMs];
+    this.#costMs = 0;
+    if (costMs === 0) return void then();
+    const resume = this.#own.holdPaused();
+    thread.schedule(Math.ceil(1000 * Math.min(costMs, limitMs)), 'child works', 'timer', () => {
+      if (costMs > limitMs) return this.kill('timeMs');
+      resume();
+      then();
+    });
   }
 
   kill(exceeded?: ChildExit['exceeded']): void {

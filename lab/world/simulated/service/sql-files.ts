@@ -32,8 +32,8 @@ import type { SimulatedThread } from './thread.ts';
 export class SqlFiles {
   /** The latest process that writes the database. Faults kill it, or make its trials fail. */
   writer: SimulatedChild | null = null;
-  /** The query processes, by their addresses. */
-  readonly #readers = new Map<string, SimulatedChild>();
+  /** The child processes, by their addresses. */
+  readonly #children = new Map<string, SimulatedChild>();
   /** See `WalPlatform.checkpointBytes`. */
   checkpointBytes: number | undefined;
   /** See `Disk.checkIntervalMs`. Drivers differ in when they delete a WAL, so a run that sets it is not reproducible. */
@@ -126,10 +126,9 @@ export class SqlFiles {
         access.release();
         if (module === WRITER_MODULE) shared.volume.unlockStaged();
       });
-      if (module !== WRITER_MODULE) {
-        this.#readers.set(own.name, child);
-        serveQueries(child.parent, () => access.connect, queryClock(own));
-      } else {
+      this.#children.set(own.name, child);
+      if (module !== WRITER_MODULE) serveQueries(child.parent, () => access.connect, queryClock(own));
+      else {
         this.writer = child;
         serveWriter(child.parent, () => access.connect, {
           clock: own.clock,
@@ -149,7 +148,7 @@ export class SqlFiles {
   }
 
   dialFrom(thread: SimulatedThread): DialChild {
-    return (address, owner) => (this.#readers.get(address) as SimulatedChild).connect(thread, owner);
+    return (address, owner) => (this.#children.get(address) as SimulatedChild).connect(thread, owner);
   }
 
   /** Leaves the files as the kill of their process found them. */

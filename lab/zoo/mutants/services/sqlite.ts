@@ -1,5 +1,6 @@
 import type { Mutant } from '../../mutant.ts';
 import { admissionMutants } from '../runtime/admission.ts';
+import { directStepMutants } from './direct-steps.ts';
 import { sharedCommitMutants } from './shared-commits.ts';
 import { sqlDiskMutants } from './sql-disks.ts';
 
@@ -56,6 +57,7 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
   ...sqlDiskMutants,
   ...admissionMutants,
   ...sharedCommitMutants,
+  ...directStepMutants,
   {
     name: 'sql-commit-skips-its-conflict-check',
     description: 'A transaction that has lost the write lock is committed anyway.',

@@ -27,6 +27,7 @@ import {
 import { migrationSteps } from './client-migrations.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
 import { type DirectAccess, DirectReads } from './direct-reads.ts';
+import { DirectSteps } from './direct-steps.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 import { LockHold } from './lock-hold.ts';
 import { type CommandWith, PlainWrites } from './plain-writes.ts';
@@ -89,6 +90,7 @@ export class SqlClient {
   readonly #groups: WriteGroups;
   readonly #reads: ReadGroups;
   readonly #direct: DirectReads | null;
+  readonly #steps: DirectSteps | null;
   readonly #transactions = new Set<Transaction>();
 
   /** @param cluster - Any member's `RaftNode`, or the result of `connect`. The client does not close it. */
@@ -105,6 +107,7 @@ export class SqlClient {
     this.#reads = new ReadGroups(this.#link, this.#direct);
     this.#writes = new PlainWrites(this.#link, options.busyTimeoutMs ?? BUSY_TIMEOUT_MS);
     this.#shared = options.sharedCommits ? new SharedCommits(this.#link, this.#writes) : null;
+    this.#steps = options.sharedCommits && access ? new DirectSteps(this.#link, access.dial) : null;
     this.#groups = new WriteGroups(this.#link.clock, (statements) =>
       this.#writes.propose((ticket) => ['each', ticket, statements]),
     );
@@ -188,7 +191,8 @@ export class SqlClient {
         ? new LockHold(this.#link, await this.#link.lock(true, deadline), this.#writes)
         : await this.#shared.wait(deadline);
     const onEnded = (): void => void this.#transactions.delete(transaction);
-    const transaction = new Transaction(this.#link, hold, { intMode, idleTimeoutMs, isReadOnly, onEnded });
+    const settings = { intMode, idleTimeoutMs, isReadOnly, direct: this.#steps, onEnded };
+    const transaction = new Transaction(this.#link, hold, settings);
     this.#transactions.add(transaction);
     if (this.closed) transaction.close();
     return transaction;
@@ -203,6 +207,7 @@ export class SqlClient {
     this.#groups.flush();
     for (const transaction of this.#transactions) transaction.close();
     this.#direct?.close();
+    this.#steps?.close();
     this.#link.close();
   }
 

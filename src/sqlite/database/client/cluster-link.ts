@@ -1,5 +1,5 @@
 import { CommandRefused, ProposalDropped, ReadFailed, SessionExpired } from '../../../common/errors.ts';
-import type { ReadOptions } from '../../../common/requests/read-options.ts';
+import { knownToBeLong, type ReadOptions } from '../../../common/requests/read-options.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
 import type { ClientSession } from '../../../node/requests/sessions/client-session.ts';
 import type { Clock } from '../../../platform/clock.ts';
@@ -41,6 +41,7 @@ export interface HeldTicket {
 
 const COMMIT_WAIT_MS = 250;
 const RENEW_MS = LEASE_MS / 4;
+const LONG = { consistency: 'local', [knownToBeLong]: true } as const;
 
 /** Sends the commands and queries of a `SqlClient`. Each command is applied once, however often it is sent. */
 export class ClusterLink {
@@ -92,6 +93,11 @@ export class ClusterLink {
   read<Result>(query: SqlQuery, options: ReadOptions): Promise<Result> {
     const { timeoutMs } = this.#options;
     return this.#cluster.read(withTimeout(query, timeoutMs), { timeoutMs, ...options }) as Promise<Result>;
+  }
+
+  /** Makes a local read that waits for the writer, and so is not resent for being slow. */
+  readLong<Result>(query: SqlQuery): Promise<Result> {
+    return this.read(query, LONG);
   }
 
   /**

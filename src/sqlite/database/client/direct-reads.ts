@@ -1,11 +1,12 @@
-import type { DialChild, DirectConnection } from '../../../platform/processes.ts';
+import type { DialChild } from '../../../platform/processes.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { EachAnswer, WireStatement } from '../protocol/protocol.ts';
 import type { DirectReply, DirectRequest } from '../queries/messages.ts';
 import type { ClusterLink } from './cluster-link.ts';
+import { DirectLine } from './direct-line.ts';
 
-/** The means by which the client of a replica in the same process reaches its query processes. */
+/** The means by which the client of a replica in the same process reaches its child processes. */
 export interface DirectAccess {
   readonly dial: DialChild;
   /** The client's record of the highest index that its calls have seen. */
@@ -16,7 +17,6 @@ export interface DirectAccess {
 const BYPASS_MS = 50;
 /** A connection that has not replied for this long is closed, because its process is running something slow. */
 const STALL_MS = 50;
-const REDIAL_MS = 1000;
 
 /**
  * Sends quick `local` queries from the application's thread straight to a query process, which takes a third of the time
@@ -33,18 +33,20 @@ export class DirectReads {
   readonly #link: ClusterLink;
   readonly #access: DirectAccess;
   readonly #stallTimer: Timer;
-  #connection: DirectConnection | null = null;
+  readonly #line: DirectLine;
   /** The callers that wait for a reply, in the order of their requests. */
   readonly #waiting: ((answer: EachAnswer | null) => void)[] = [];
   #bypassesUntil = Number.NEGATIVE_INFINITY;
-  #dialsFrom = Number.NEGATIVE_INFINITY;
-  /** Counts the calls of `close`, so that the callbacks of an earlier connection do nothing. */
-  #generation = 0;
 
   constructor(link: ClusterLink, access: DirectAccess) {
     this.#link = link;
     this.#access = access;
     this.#stallTimer = new Timer(link.clock);
+    this.#line = new DirectLine(link, access.dial, {
+      query: ['direct'],
+      onMessage: (reply: DirectReply) => this.#onReply(reply),
+      onClosed: () => this.#onClosed(),
+    });
   }
 
   /** Called when the replica has answered a read that was sent at this time. */
@@ -54,13 +56,8 @@ export class DirectReads {
 
   /** Gives null if the statements must take the ordinary way. */
   read(statements: readonly WireStatement[]): Promise<EachAnswer | null> | null {
-    const now = this.#link.clock.now();
-    const connection = this.#connection;
-    if (now >= this.#bypassesUntil) return null;
-    if (connection === null) {
-      if (now >= this.#dialsFrom) void this.#dial();
-      return null;
-    }
+    const connection = this.#link.clock.now() < this.#bypassesUntil ? this.#line.use() : null;
+    if (connection === null) return null;
     const reads = statements.map((statement) => [statement]);
     connection.send([reads, this.#access.progress.seenIndex] satisfies DirectRequest);
     return new Promise((resolve) => {
@@ -70,28 +67,12 @@ export class DirectReads {
   }
 
   close(): void {
-    this.#generation += 1;
-    this.#dialsFrom = this.#link.clock.now() + REDIAL_MS;
-    this.#stallTimer.stop();
-    this.#connection?.close();
-    this.#connection = null;
-    for (const resolve of this.#waiting.splice(0)) resolve(null);
+    this.#line.close();
   }
 
-  async #dial(): Promise<void> {
-    const generation = this.#generation;
-    const isCurrent = (): boolean => generation === this.#generation;
-    this.#dialsFrom = Number.POSITIVE_INFINITY;
-    // The read that caused this call meets the same error, and reports it.
-    const address = await this.#link
-      .read<string | null>(['direct'], { consistency: 'local' })
-      .catch(() => null);
-    if (!isCurrent()) return;
-    if (address === null) return this.close();
-    this.#connection = this.#access.dial(address, {
-      onMessage: (reply: DirectReply) => isCurrent() && this.#onReply(reply),
-      onClosed: () => isCurrent() && this.close(),
-    });
+  #onClosed(): void {
+    this.#stallTimer.stop();
+    for (const resolve of this.#waiting.splice(0)) resolve(null);
   }
 
   #onReply([answers, slow, index]: DirectReply): void {

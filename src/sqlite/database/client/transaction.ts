@@ -1,15 +1,7 @@
-import { knownToBeLong } from '../../../common/requests/read-options.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
-import type {
-  Answer,
-  SqlQuery,
-  TransactionWrite,
-  Turn,
-  WireResult,
-  WireStatement,
-} from '../protocol/protocol.ts';
+import type { Answer, TransactionWrite, Turn, WireResult, WireStatement } from '../protocol/protocol.ts';
 import { refusalIn } from '../protocol/refusals.ts';
 import {
   decodeResult,
@@ -22,7 +14,9 @@ import {
   roleOf,
   SqlError,
 } from '../protocol/statements.ts';
+import { type Step, type StepAnswer, stepQuery } from '../protocol/steps.ts';
 import { type ClusterLink, resultsOf } from './cluster-link.ts';
+import type { DirectSteps } from './direct-steps.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 import { conflict, isOutcomeKnown, type LockHold, type Verdict } from './lock-hold.ts';
 
@@ -48,11 +42,11 @@ export interface TransactionSettings {
   readonly intMode: IntMode;
   readonly idleTimeoutMs: number;
   readonly isReadOnly: boolean;
+  readonly direct: DirectSteps | null;
   onEnded(): void;
 }
 
 const LOCAL = { consistency: 'local' } as const;
-const STEP = { ...LOCAL, [knownToBeLong]: true } as const;
 
 /** A transaction keeps its writes, so that it can continue on another replica, and proposes them as one command. */
 export class Transaction implements SqlTransaction {
@@ -180,17 +174,18 @@ export class Transaction implements SqlTransaction {
       // If the transaction was rolled back meanwhile, the query may have seen a successor's commit.
       return this.#hold.turn === turn ? answer : null;
     }
-    const step = (sent: readonly TransactionWrite[] | null): SqlQuery =>
-      turn[0] === 0 && statement !== null
-        ? ['step', ticket, statement, writes.length, sent]
-        : ['step-turn', ticket, statement, writes.length, sent, turn];
-    const answer = await this.#link.read<Answer | null | 'unknown'>(step(null), STEP);
+    const step = { ticket, turn, statement, position: writes.length, writes: null };
+    const answer = await this.#step(step);
     if (answer !== 'unknown') return answer;
     // Another replica or a new writer gets the writes of the predecessors from the log.
     this.#hold.flush();
     await this.#confirmReads();
-    const again = await this.#link.read<Answer | null | 'unknown'>(step(writes), STEP);
+    const again = await this.#step({ ...step, writes });
     return again === 'unknown' ? null : again;
+  }
+
+  #step(step: Step): Promise<StepAnswer> {
+    return this.#settings.direct?.run(step) ?? this.#link.readLong(stepQuery(step));
   }
 
   /** Waits until the predecessors have committed. Until then, the rows that this transaction has read may never exist. */

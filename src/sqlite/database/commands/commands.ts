@@ -14,6 +14,7 @@ import {
   type Turn,
   type WireStatement,
 } from '../protocol/protocol.ts';
+import type { Step } from '../protocol/steps.ts';
 import { LATEST_FORMAT } from './command-format.ts';
 import type { WriteLock } from './write-lock.ts';
 
@@ -45,21 +46,16 @@ export interface Work {
   readonly granted?: Stamp;
 }
 
-/** A statement of a transaction that has made `position` writes. */
-export interface TransactionStep {
+export interface TransactionStep extends Step {
   readonly kind: 'step';
-  readonly ticket: Ticket;
-  readonly turn: Turn;
-  /** Null if the transaction is about to commit, and has a successor. */
-  readonly statement: WireStatement | null;
-  readonly position: number;
-  readonly writes: readonly TransactionWrite[] | null;
+  readonly wantsPermit: boolean;
   readonly timeoutMs: number | undefined;
 }
 
 export type Query =
   | TransactionStep
-  | { readonly kind: 'direct' }
+  | { readonly kind: 'direct'; readonly isToWriter: boolean }
+  | { readonly kind: 'direct-outcome'; readonly address: string; readonly isWrite: boolean }
   | { readonly kind: 'wait'; readonly ticket: Ticket; readonly wantsTime: boolean }
   | { readonly kind: 'each'; readonly statements: readonly WireStatement[] }
   | { readonly kind: 'read'; readonly ticket: Ticket | null; readonly statements: readonly WireStatement[] };
@@ -73,15 +69,32 @@ export function decodeCommand(value: unknown, format = LATEST_FORMAT): Command |
 }
 
 export function decodeQuery(value: unknown): Query | null {
-  const [kind, ticket, sql, position, writes, ...rest] = Array.isArray(value) ? value : [];
-  if (kind === 'direct') return { kind };
+  const [kind, ticket, sql, position] = Array.isArray(value) ? value : [];
+  if (kind === 'direct') return { kind, isToWriter: ticket === 'writer' };
+  if (kind === 'direct-outcome') return { kind, address: ticket, isWrite: sql === true };
   if (kind === 'wait') return { kind, ticket, wantsTime: sql === 'time' };
   if (kind === 'read' && isListOf(sql, isStatement))
     return position === 'each' ? { kind: 'each', statements: sql } : { kind, ticket, statements: sql };
-  if (kind !== 'step' && kind !== 'step-turn') return null;
+  return isStep(value) ? decodeStep(value as unknown[]) : null;
+}
+
+export function isStep(query: unknown): boolean {
+  const [kind] = Array.isArray(query) ? query : [];
+  return kind === 'step' || kind === 'step-turn' || kind === 'step-direct';
+}
+
+function decodeStep([
+  kind,
+  ticket,
+  sql,
+  position,
+  writes,
+  ...rest
+]: readonly unknown[]): TransactionStep | null {
   const [turn, timeoutMs] = kind === 'step' ? [FIRST_TURN, ...rest] : rest;
   if (!isTurn(turn) || !(sql === null || isStatement(sql)) || !isListOf(writes ?? [], isWrite)) return null;
-  return { kind: 'step', ticket, turn, statement: sql, position, writes, timeoutMs: durationOf(timeoutMs) };
+  const step = { ticket, turn, statement: sql, position, writes } as Step;
+  return { ...step, kind: 'step', wantsPermit: kind === 'step-direct', timeoutMs: durationOf(timeoutMs) };
 }
 
 /** Moves the lock past a command. Returns the command's work, or its result if it runs no SQL. */

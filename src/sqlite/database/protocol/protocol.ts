@@ -64,13 +64,18 @@ export type SqlQuery =
   | readonly ['read', null, readonly WireStatement[], 'each']
   /** Answers with the address of a query process for `DirectReads`, or with null. Only a member's own application sends it. */
   | readonly ['direct']
+  /** Likewise, with the address of the writer for `DirectSteps`. */
+  | readonly ['direct', 'writer']
+  /** Answers once the writer is free: with null, or as `step` would if a step from this address has ended the writer. */
+  | readonly [kind: 'direct-outcome', address: string, isWrite: boolean]
   /** Answers true once the ticket has the lock, and false if it has expired. */
   | readonly ['wait', Ticket]
   /** For a transaction in format 3. In place of true, it answers with the time at which the ticket got the lock. */
   | readonly ['wait', Ticket, 'time']
   /** Like `step`, after the writes of the predecessors. Without a statement, it makes the checks of a commit. */
   | readonly [
-      kind: 'step-turn',
+      /** With `step-direct`, the replica also lets the ticket's next steps go straight to the writer. */
+      kind: 'step-turn' | 'step-direct',
       ticket: Ticket,
       statement: WireStatement | null,
       position: number,

@@ -29,6 +29,7 @@ export function serveWriter(
   let writer: Writer;
   let failure: { readonly error: unknown } | null = null;
   let turn: Promise<unknown> = Promise.resolve();
+  let latest: Request | undefined;
   const reply = (...message: Reply): Promise<void> => parent.send(message);
   const explain = async (error: unknown, method: string): Promise<unknown> => {
     const isFirstFailure = failure === null && ESSENTIAL.has(method);
@@ -37,11 +38,14 @@ export function serveWriter(
     if (isFirstFailure) failure = { error: cause };
     return cause;
   };
-  const serve = async ([id, method, parameters, repeatedIndex]: Request): Promise<void> => {
+  const serve = async (request: Request): Promise<void> => {
+    const [id, method, parameters, repeatedIndex] = request;
     try {
       if (failure !== null && method !== 'close') throw failure.error;
       const isStored = repeatedIndex !== undefined && repeatedIndex <= writer.storedIndex();
-      const result = isStored ? undefined : await Reflect.get(writer, method).apply(writer, parameters);
+      const isOver = method === 'serveDirect' && request !== latest;
+      const result =
+        isStored || isOver ? undefined : await Reflect.get(writer, method).apply(writer, parameters);
       if (id !== 0) await reply('result', id, result);
     } catch (error) {
       await reply('error', id, packError(await explain(error, method)));
@@ -58,9 +62,15 @@ export function serveWriter(
           clock: platform.clock ?? nodeClock(),
           connect: load(settings.driver),
           limited: parent.limited,
+          acceptDirect: parent.acceptDirect,
           stop,
         });
-      } else turn = turn.then(() => (CONCURRENT.has(method) ? void serve(request) : serve(request)));
+        continue;
+      }
+      // No call waits for direct steps, other than for one that is running.
+      latest = request;
+      writer.endDirect();
+      turn = turn.then(() => (CONCURRENT.has(method) ? void serve(request) : serve(request)));
     }
   });
 }

@@ -1,11 +1,12 @@
 import type { Stamp } from '../../../node/base/state-machine.ts';
 import type { SqlConnection } from '../../base/connection.ts';
 import type { Speculation } from '../../state/open-state.ts';
-import { stampAt, stampOfTurn, type TransactionStep } from '../commands/commands.ts';
+import { stampAt, stampOfTurn } from '../commands/commands.ts';
 import type { Answer, Ticket, TransactionWrite, Turn, WireStatement } from '../protocol/protocol.ts';
 import { refusalOfSize, textOf } from '../protocol/refusals.ts';
 import { failureOf, runStatement } from '../protocol/run-statements.ts';
 import { isQuery } from '../protocol/statements.ts';
+import type { Step, StepAnswer } from '../protocol/steps.ts';
 import { type Engine, replay } from './run-work.ts';
 
 /** The state of the write lock in which a step runs. */
@@ -25,6 +26,7 @@ interface Served {
 export class ServedTransaction {
   readonly #engine: Engine;
   #ticket: Ticket | null = null;
+  #latestTurn = 0;
   #current: Served | null = null;
   /** The transactions under the ticket that have passed the checks of a commit, by their numbers. */
   readonly #finished = new Map<number, Served>();
@@ -38,8 +40,10 @@ export class ServedTransaction {
   }
 
   /** Continues the speculation, or builds it again if an entry, a trial, a snapshot or a digest has rolled it back. */
-  step(step: TransactionStep, grant: Grant): Answer | 'unknown' {
+  step(step: Step, grant: Grant): StepAnswer {
     const { ticket, turn, statement, position, writes } = step;
+    // A transaction can be closed while its step is on its way, and that must not disturb a successor that has overtaken it.
+    if (ticket === this.#ticket && turn[0] < this.#latestTurn) return null;
     if (writes !== null || position === 0) this.#begin(step, grant);
     const current = this.#current;
     // A statement that was resent finds itself among the writes, and so starts again too.
@@ -52,12 +56,13 @@ export class ServedTransaction {
       : this.#run(speculation, current, statement);
   }
 
-  #begin({ ticket, turn, writes }: TransactionStep, grant: Grant): void {
+  #begin({ ticket, turn, writes }: Step, grant: Grant): void {
     const hasAbandonedWrites = (this.#current?.writes.length ?? 0) > 0;
     if (ticket !== this.#ticket) this.#finished.clear();
     if (ticket !== this.#ticket || turn[1] !== this.#predecessor || hasAbandonedWrites || writes !== null)
       this.#speculation = null;
     this.#ticket = ticket;
+    this.#latestTurn = turn[0];
     this.#predecessor = turn[1];
     this.#current = { turn, stamp: stampOfTurn(grant.stamp, turn), writes: [...(writes ?? [])] };
   }

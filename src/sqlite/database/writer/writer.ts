@@ -14,15 +14,17 @@ import { listOf } from '../../migrations/steps/folder.ts';
 import { labelOf, type StepList } from '../../migrations/steps/steps.ts';
 import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
 import { FORMATS } from '../../state/library-state.ts';
-import { keepsLock, statementsIn, type TransactionStep, type Work } from '../commands/commands.ts';
-import type { Answer, Failure } from '../protocol/protocol.ts';
+import { keepsLock, statementsIn, type Work } from '../commands/commands.ts';
+import type { Failure } from '../protocol/protocol.ts';
 import { refusal, refusalOfMissingFunction, refusalOfSize, sizeOf } from '../protocol/refusals.ts';
 import { failureOf } from '../protocol/run-statements.ts';
+import type { Step, StepAnswer } from '../protocol/steps.ts';
 import { NoRoom } from '../space/no-room.ts';
 import { OwnSpace, type SpaceSettings, type WriterUsage } from '../space/own-space.ts';
 import { TrialSpace, type WriteLimits } from '../space/trial-space.ts';
 import type { SnapshotProgress } from '../space/wal-space.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
+import { DirectGate, type Permit } from './direct-gate.ts';
 import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
 import { type Grant, ServedTransaction } from './served-transaction.ts';
@@ -44,6 +46,7 @@ export interface WriterPlatform extends SqlitePlatform {
   readonly clock: Clock;
   readonly connect: Connect;
   readonly limited: Parent['limited'];
+  readonly acceptDirect: Parent['acceptDirect'];
   stop(error: unknown): void;
 }
 
@@ -85,6 +88,7 @@ export class Writer {
   readonly #platform: WriterPlatform;
   readonly #steps: StepList | null;
   readonly #transaction: ServedTransaction;
+  readonly #gate: DirectGate;
   readonly #space: OwnSpace;
   readonly #trialSpace: TrialSpace;
   readonly #snapshots = new Map<number, AsyncIterator<Uint8Array>>();
@@ -121,6 +125,7 @@ export class Writer {
     this.#space = new OwnSpace(this.#engine, { ...platform, disk: platform.disk ?? nodeDisk() }, space);
     this.#trialSpace = new TrialSpace(this.#engine, this.#space);
     this.#transaction = new ServedTransaction(this.#engine);
+    this.#gate = new DirectGate(platform.clock, (...parameters) => this.step(...parameters));
   }
 
   open(isRestart: boolean): Promise<StoredState | null> {
@@ -297,13 +302,26 @@ export class Writer {
     };
   }
 
-  step(step: TransactionStep, granted: Grant, limits: WriteLimits): Answer | 'unknown' {
+  step(step: Step, granted: Grant, limits: WriteLimits): StepAnswer {
     const texts = step.statement === null ? [] : [step.statement[0]];
     return this.#platform.limited(limits, () =>
       this.#trialSpace.within(limits.room, { kind: 'statement', texts }, () =>
         this.#transaction.step(step, granted),
       ),
     );
+  }
+
+  acceptDirect(): Promise<string | null> {
+    return this.#platform.acceptDirect(this.#gate.reply);
+  }
+
+  /** Runs the steps that bypass the replica, until the replica makes another call. See `DirectGate`. */
+  serveDirect(permit: Permit): Promise<void> {
+    return this.#gate.open(permit);
+  }
+
+  endDirect(): void {
+    this.#gate.close();
   }
 
   // ---- the database as a whole

@@ -23,6 +23,7 @@ const KINDS = [
   'commit',
   'commit',
   'rollback',
+  'closed',
   'read',
   'duplicate',
   'orphan',
@@ -102,6 +103,8 @@ export class Chain {
     if (this.#random.chance(80)) await sleep(clock, this.#random.integer(0, 250));
     if (kind === 'read' || (kind === 'duplicate' && seen === null)) return transaction.commit();
     if (hasTemporaries) await transaction.execute('CREATE TEMP TABLE scratch (value)');
+    // The successor then begins while this statement is on its way.
+    if (kind === 'closed') clock.endOfTurn(() => transaction.close());
     const { rows } = await transaction.execute(APPEND, [
       kind === 'duplicate' ? seen : name,
       seen,

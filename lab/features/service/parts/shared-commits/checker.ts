@@ -3,7 +3,7 @@ import type { Checker } from '../../../../checkers/checker.ts';
 export interface ChainCall {
   readonly name: string;
   /** A `duplicate` and an `orphan` are `ok` if they violate a constraint: at once, or at their commit. */
-  readonly kind: 'commit' | 'rollback' | 'read' | 'duplicate' | 'orphan' | 'plain' | 'query';
+  readonly kind: 'commit' | 'rollback' | 'closed' | 'read' | 'duplicate' | 'orphan' | 'plain' | 'query';
   readonly beganMs: number;
   outcome: 'ok' | 'failed' | 'unknown';
   /** The name of the last row that the call has read. */

@@ -5,10 +5,15 @@ import type { SqlClient } from '../../../../../src/sqlite/index.ts';
 import { hasFault } from '../../../../scenario/fault-traits.ts';
 import { flag } from '../../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from '../contract.ts';
+import { followWriters } from '../writer-calls.ts';
 import { Chain } from './chain.ts';
 import { SharedCommitRules } from './checker.ts';
+import { WatchedWriter } from './direct-steps.ts';
 import { resendingCluster } from './resending-cluster.ts';
 import { WatchedCluster } from './watched-cluster.ts';
+
+/** Each mishap of a direct step can keep all writes out for a second. */
+const MISHAPS_MAX = 4;
 
 /** `workload.service.shared-commits`: the option `sharedCommits`, and bursts of transactions that make use of it. */
 export const sharedCommitsPart: ServicePart = {
@@ -29,6 +34,19 @@ export const sharedCommitsPart: ServicePart = {
     },
     'src/sqlite/database/writer/served-transaction.js': {
       'a speculation is rebuilt on uncommitted predecessors': 'chain.unshift(earlier);',
+      'a step arrives after one of a later transaction':
+        'if (ticket === this.#ticket && turn[0] < this.#latestTurn)',
+    },
+    'src/sqlite/database/writer/direct-gate.js': {
+      'a step bypasses the replica': "return ['answered', this.#run(",
+      'the writer declines a direct step': 'if (permit === undefined ||',
+    },
+    'src/sqlite/database/writer/direct-permits.js': {
+      'a direct step exceeds its limit': 'if (error instanceof WriterDied && error.wasRunning',
+    },
+    'src/sqlite/database/client/direct-steps.js': {
+      'a direct step is slow': ['const { isCutOff, isWrite } = pending;', '!pending.isCutOff'],
+      'a direct step loses its connection': 'pending.isCutOff = true;',
     },
   },
   generate(random, document) {
@@ -48,7 +66,33 @@ function drive({ run, wall, instances, step, until, newSqlClient }: ServiceRun):
   const report = (problem: string | null): void => run.report(checker.name, problem);
   const bursts = run.bursts('shared commits');
   const callers = new Set<Running>();
-  let isStopped = false;
+  const direct = {
+    name: 'direct-steps',
+    property:
+      'A statement bypasses the replica only while the replica would accept it, runs once, and fails if it exceeds a limit.',
+    hasExamined: false,
+  };
+  const writers = new WeakMap<Running['threads'], WatchedWriter>();
+  let [isStopped, mishaps] = [false, 0];
+  const drawsMishap = (): boolean => {
+    direct.hasExamined = true;
+    return !isStopped && hasFault(run.scenario, 'writer') && random.chance(100) && ++mishaps <= MISHAPS_MAX;
+  };
+  const watchWriters = (threads: Running['threads']): void => {
+    const { worker } = threads;
+    const context = {
+      worker,
+      random,
+      drawsMishap,
+      report: (problem: string) => run.report(direct.name, problem),
+    };
+    followWriters(worker, (child) => {
+      const writer = new WatchedWriter(child, writers.get(threads), context);
+      writers.set(threads, writer);
+      child.taps.push(writer);
+      return {};
+    });
+  };
   const call = async (db: SqlClient, clock: Clock, running: Running): Promise<void> => {
     callers.add(running);
     while (!isStopped && !running.signal.aborted) {
@@ -58,24 +102,31 @@ function drive({ run, wall, instances, step, until, newSqlClient }: ServiceRun):
     callers.delete(running);
   };
   return {
-    checkers: [checker],
-    options: (options) => ({
-      ...options,
-      sql: options.sql && { ...options.sql, client: { ...options.sql.client, sharedCommits: true } },
-    }),
+    checkers: [checker, direct],
+    options({ sql, ...options }, threads) {
+      watchWriters(threads);
+      return { ...options, sql: sql && { ...sql, client: { ...sql.client, sharedCommits: true } } };
+    },
     onReady(running) {
       const { app, worker, host } = running.threads;
       const node = host?.nodes.get('sql');
       if (node === undefined || random.chance(300)) return void call(running.service.sql, app.clock, running);
       const link = new ClusterLink(resendingCluster(node as never, random), worker.clock, 3000);
-      const cluster = new WatchedCluster(link, random, report);
-      const db = newSqlClient(cluster, {
-        sharedCommits: true,
-        timeoutMs: 3000,
-        busyTimeoutMs: 2500,
-        platform: worker,
+      const cluster = new WatchedCluster(link, random, report, (ticket) =>
+        writers.get(running.threads)?.onUnlocked(ticket),
+      );
+      // `WatchedCluster` does not see direct steps, so some clients go without them.
+      const files = random.chance(500) ? instances().find(({ id }) => id === node.id)?.sqlFiles : undefined;
+      const db = newSqlClient(
+        cluster,
+        { sharedCommits: true, timeoutMs: 3000, busyTimeoutMs: 2500, platform: worker },
+        files && { dial: files.dialFrom(worker), progress: { seenIndex: 0 } },
+      );
+      void worker.run(async () => {
+        await call(db, worker.clock, running);
+        db.close();
+        link.close();
       });
-      void worker.run(() => call(db, worker.clock, running).then(() => link.close()));
     },
     stopLoad() {
       isStopped = true;

@@ -52,8 +52,10 @@ function drive({ run, instances, step, until, newSqlClient }: ServiceRun): Servi
     const { worker } = running.threads;
     const cluster = resendingCluster(node, random);
     const options = { timeoutMs: 3000, busyTimeoutMs: 2500, platform: worker };
+    const files = instances().find(({ id }) => id === running.service.id)?.sqlFiles;
+    const access = files && { dial: files.dialFrom(worker), progress: { seenIndex: 0 } };
     const clients = [false, true].map((sharedCommits) =>
-      newSqlClient(cluster, { ...options, sharedCommits }),
+      newSqlClient(cluster, { ...options, sharedCommits }, access),
     );
     callers.add(running);
     while (!isStopped && !running.signal.aborted) {
@@ -62,7 +64,7 @@ function drive({ run, instances, step, until, newSqlClient }: ServiceRun): Servi
       await Promise.all(
         ends.map((rollsBack) => tally.addInTransaction(db, rollsBack ? 'rollback' : 'commit')),
       );
-      await sleep(worker.clock, random.integer(1, 3000), running.signal);
+      await sleep(worker.clock, random.integer(1, 1000), running.signal);
     }
     for (const db of clients) db.close();
     callers.delete(running);

@@ -32,26 +32,34 @@ export class WatchedCluster implements SqlCluster {
   readonly #clock: Clock;
   readonly #random: SimulatedRandom;
   readonly #report: (problem: string) => void;
+  readonly #onUnlocked: (ticket: Ticket) => void;
   readonly #holds = new Map<Ticket, Hold>();
   #lastPredecessor = '';
 
-  constructor(link: ClusterLink, random: SimulatedRandom, report: (problem: string) => void) {
+  constructor(
+    link: ClusterLink,
+    random: SimulatedRandom,
+    report: (problem: string) => void,
+    onUnlocked: (ticket: Ticket) => void,
+  ) {
     this.#link = link;
     this.#clock = link.clock;
     this.#random = random;
     this.#report = report;
+    this.#onUnlocked = onUnlocked;
   }
 
-  propose(command: SqlCommand): Promise<unknown> {
-    return command[0] === 'commit' || command[0] === 'commit-turn'
-      ? this.#commit(command)
-      : this.#link.propose(command);
+  async propose(command: SqlCommand): Promise<unknown> {
+    if (command[0] === 'commit' || command[0] === 'commit-turn') return this.#commit(command);
+    const result = await this.#link.propose(command);
+    if (command[0] === 'unlock') this.#clock.endOfTurn(() => this.#onUnlocked(command[1]));
+    return result;
   }
 
   read(query: SqlQuery, options: ReadOptions = {}): Promise<unknown> {
     if (query[0] === 'read' && query[1] !== null) this.#onBegun(query[1], null);
-    if (query[0] === 'step-turn' && query[2]?.[0] === OPENING && query[4] === null)
-      this.#onBegun(query[1], query[5][1]);
+    const isTurn = query[0] === 'step-turn' || query[0] === 'step-direct';
+    if (isTurn && query[2]?.[0] === OPENING && query[4] === null) this.#onBegun(query[1], query[5][1]);
     return this.#link.read(query, options);
   }
 

@@ -1,0 +1,142 @@
+import type { DirectConnection } from '../../../../../src/platform/processes.ts';
+import type { Ticket } from '../../../../../src/sqlite/database/protocol/protocol.ts';
+import { isQuery } from '../../../../../src/sqlite/database/protocol/statements.ts';
+import type { DirectStepReply, Step, StepAnswer } from '../../../../../src/sqlite/database/protocol/steps.ts';
+import type { Permit } from '../../../../../src/sqlite/database/writer/direct-gate.ts';
+import type { Reply, Request } from '../../../../../src/sqlite/database/writer/messages.ts';
+import { pick } from '../../../../generators/families.ts';
+import type { SimulatedRandom } from '../../../../world/simulated/engine/random.ts';
+import type { ChildTap, SimulatedChild } from '../../../../world/simulated/service/sql-child.ts';
+import type { SimulatedThread } from '../../../../world/simulated/service/thread.ts';
+
+export interface DirectStepContext {
+  /** The replica's thread. */
+  readonly worker: SimulatedThread;
+  readonly random: SimulatedRandom;
+  /** Called for each step that has run. Returns whether a mishap befalls it. */
+  drawsMishap(): boolean;
+  report(problem: string): void;
+}
+
+/** The documented time for which steps may bypass the replica (docs/reference/sqlite.md), and a margin for rounding. */
+const BYPASS_MS = 51;
+const MISHAPS = ['slow', 'endless', 'killed'] as const;
+
+const keyOf = ({ ticket, turn, position, statement }: Step): string =>
+  `${ticket} ${turn[0]} ${position} ${statement?.[0]}`;
+
+/**
+ * Follows one writer, and checks the premises of `DirectGate`, `DirectPermits` and `DirectSteps`. It also makes direct steps
+ * slow, endless, fatal or late, because the faults of a scenario rarely hit one.
+ */
+export class WatchedWriter implements ChildTap {
+  readonly #child: SimulatedChild;
+  readonly #previous: WatchedWriter | undefined;
+  readonly #context: DirectStepContext;
+  readonly #unanswered = new Map<number, Request>();
+  /** The writes and checks that have run directly. */
+  readonly #done = new Set<string>();
+  #lastSent: Request | undefined;
+  #lastRead: Request | undefined;
+  #lastReplyAtMs = 0;
+  #latest: Step | undefined;
+  /** The direct step that was the last thing that the writer did. */
+  #lastDirect: Step | undefined;
+  #earlier: Step | undefined;
+  #lateLine: DirectConnection | undefined;
+
+  constructor(child: SimulatedChild, previous: WatchedWriter | undefined, context: DirectStepContext) {
+    this.#child = child;
+    this.#previous = previous;
+    this.#context = context;
+  }
+
+  /** The direct step that has ended this writer by exceeding a limit. */
+  get stopped(): Step | undefined {
+    return this.#child.hasExceeded ? this.#lastDirect : undefined;
+  }
+
+  toChild(requests: readonly Request[]): void {
+    for (const request of requests) {
+      this.#lastSent = request;
+      this.#unanswered.set(request[0], request);
+      if (request[1] === 'step') this.#onOrdinary(request[2][0] as Step);
+    }
+  }
+
+  read(requests: readonly Request[]): void {
+    this.#lastRead = requests.at(-1);
+  }
+
+  toParent([kind, id, answer]: Reply): void {
+    const [, method, [step] = []] = this.#unanswered.get(id) ?? [];
+    this.#unanswered.delete(id);
+    this.#lastReplyAtMs = this.#context.worker.clock.now();
+    this.#lastDirect = undefined;
+    if (method !== 'step' || kind !== 'result') return;
+    this.#onAnswered(step as Step, answer as StepAnswer);
+    // Other calls can then arrive before the writer has begun the step's permit.
+    const { random } = this.#context;
+    if (Object(step).wantsPermit && random.chance(150)) this.#child.spend(random.integer(1, 40));
+  }
+
+  direct([step]: readonly [Step], reply: DirectStepReply, sentAtMs: number): void {
+    const { report } = this.#context;
+    if (reply[0] === 'declined') return;
+    if (!this.#permits(this.#lastRead, step.ticket))
+      report('a direct step ran without a permit for its ticket');
+    if (sentAtMs > this.#lastReplyAtMs + BYPASS_MS)
+      report('a direct step ran long after the replica had accepted one');
+    this.#lastDirect = step;
+    if (reply[0] === 'refused' || !this.#onAnswered(step, reply[1])) return;
+    if (step.statement === null || !isQuery(step.statement[0])) this.#done.add(keyOf(step));
+    this.#disturb();
+  }
+
+  /** Called when the replica has applied a command that gives up this ticket. */
+  onUnlocked(ticket: Ticket): void {
+    if (this.#child.isAlive && this.#permits(this.#lastSent, ticket))
+      this.#context.report('a ticket has lost the lock, but kept its permit for direct steps');
+  }
+
+  #permits(call: Request | undefined, ticket: Ticket): boolean {
+    const [id = 0, method, [permit] = []] = call ?? [];
+    return method === 'serveDirect' && this.#unanswered.has(id) && (permit as Permit).ticket === ticket;
+  }
+
+  #onOrdinary(step: Step): void {
+    const { report } = this.#context;
+    if (step.writes === null && this.#done.has(keyOf(step)))
+      report('a direct step that had run was sent again');
+    const stopped = this.#previous?.stopped;
+    if (stopped !== undefined && step.writes !== null && keyOf(stopped) === keyOf(step))
+      report('a direct step that had exceeded its limit was sent again');
+  }
+
+  /** Returns whether the step has run. */
+  #onAnswered(step: Step, answer: StepAnswer): boolean {
+    if (answer === null || answer === 'unknown') return false;
+    if (step.ticket === this.#latest?.ticket && step.turn[0] < this.#latest.turn[0])
+      this.#context.report('a step ran after one of a later transaction');
+    if (step.ticket !== this.#latest?.ticket || step.turn[0] !== this.#latest.turn[0])
+      this.#earlier = this.#latest;
+    this.#latest = step;
+    return true;
+  }
+
+  #disturb(): void {
+    const { worker, random, drawsMishap } = this.#context;
+    const earlier = this.#earlier;
+    // This imitates the first step of a transaction that was closed while that step was on its way.
+    if (earlier !== undefined && random.chance(50)) {
+      this.#lateLine ??= this.#child.connect(worker, { onMessage() {}, onClosed() {} });
+      this.#lateLine.send([
+        { ...earlier, statement: ['SELECT 1', []], position: 0, writes: null } satisfies Step,
+      ]);
+    }
+    if (!drawsMishap()) return;
+    const mishap = pick(random, MISHAPS);
+    if (mishap === 'killed') this.#child.kill();
+    else this.#child.spend(mishap === 'slow' ? random.integer(20, 300) : Number.POSITIVE_INFINITY);
+  }
+}
