@@ -51,8 +51,9 @@ class Caller {
   }
 }
 
-const play = (script: (caller: Caller, cluster: Deployments) => Promise<unknown>) =>
+const play = (script: (caller: Caller, cluster: Deployments) => Promise<unknown>, diskBytes?: number) =>
   Deployments.play(async (cluster) => {
+    for (const id of diskBytes === undefined ? [] : cluster.ids) cluster.limitDisk(id, diskBytes);
     await cluster.deploy([FIRST]);
     const caller = new Caller(cluster);
     // The first step opens the connection.
@@ -151,6 +152,32 @@ it('a write whose result is too large ends its transaction', () =>
       ['refused'],
       [],
     ]);
+  }));
+
+it('a write beyond the disk budget fails, and its neighbours commit', () =>
+  play(
+    async (caller, cluster) => {
+      const outcomes = await caller.run(COUNT, 'INSERT INTO runs VALUES (zeroblob(6e6))', COUNT);
+      expect(outcomes).toEqual(['ok', 'SQLITE_FULL', 'ok']);
+      expect([caller.direct, await cluster.runs()]).toEqual([
+        ['answered', 'refused'],
+        [0, 1],
+      ]);
+    },
+    9 * 1024 * 1024,
+  ));
+
+it('on a leader without a majority, a transaction that has only read an uncommitted row fails', () =>
+  play(async (caller, cluster) => {
+    const seen = [];
+    const write = async (tx: SqlTransaction) => {
+      await tx.execute(COUNT);
+      const { leader } = cluster;
+      for (const node of cluster.nodes.values()) if (node !== leader) void node.close();
+    };
+    const look = async (tx: SqlTransaction) => seen.push(await valuesOf(tx, 'SELECT count(*) FROM runs'));
+    expect(await caller.run(write, look)).toEqual(['OutcomeUnknown', 'OutcomeUnknown']);
+    expect([seen, caller.direct]).toEqual([[[[1]]], ['answered', 'answered']]);
   }));
 
 it('a step times out if the writer hangs', () =>

@@ -6,6 +6,7 @@ import type {
   DialChild,
   DirectConnection,
   Parent,
+  WorkLimits,
 } from '../../../../src/platform/processes.ts';
 import type { SimulatedThread } from './thread.ts';
 
@@ -34,6 +35,8 @@ export class SimulatedChild implements Child {
   /** If set, the next limited work exceeds this limit. Real time cannot decide that, because a run must repeat. */
   exceedsNext: ChildExit['exceeded'];
   hasExceeded = false;
+  /** The limits under which the latest limited work has run. */
+  latestLimits: WorkLimits | undefined;
   readonly taps: ChildTap[] = [];
   readonly #own: SimulatedThread;
   readonly #owner: ChildOwner;
@@ -77,6 +80,7 @@ export class SimulatedChild implements Child {
         return own.name;
       },
       limited: (limits, work) => {
+        this.latestLimits = limits;
         const result = work();
         this.#limitMs = limits.timeMs;
         // A migration has no limit on memory, and its limit on time is the operator's.

@@ -48,6 +48,13 @@ export const directStepMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'direct-step-escapes-the-disk-budget',
+    description: 'A direct step runs with the limits on time and memory, but without the disk budget.',
+    file: 'src/sqlite/database/writer/direct-gate.js',
+    edits: [{ find: 'permit.limits', plant: '{ ...permit.limits, room: undefined }' }],
+  },
+  {
+    ...common,
     name: 'direct-step-of-an-earlier-turn-runs',
     description: 'The writer runs the late step of a closed transaction, after one of its successor.',
     file: 'src/sqlite/database/writer/served-transaction.js',

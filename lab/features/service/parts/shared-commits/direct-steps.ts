@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { DirectConnection } from '../../../../../src/platform/processes.ts';
 import type { Ticket } from '../../../../../src/sqlite/database/protocol/protocol.ts';
 import { isQuery } from '../../../../../src/sqlite/database/protocol/statements.ts';
@@ -39,6 +40,8 @@ export class WatchedWriter implements ChildTap {
   #lastSent: Request | undefined;
   #lastRead: Request | undefined;
   #lastReplyAtMs = 0;
+  /** The limits and the disk budget of the ordinary step that the writer has read last. */
+  #acceptedLimits: unknown;
   #latest: Step | undefined;
   /** The direct step that was the last thing that the writer did. */
   #lastDirect: Step | undefined;
@@ -66,6 +69,8 @@ export class WatchedWriter implements ChildTap {
 
   read(requests: readonly Request[]): void {
     this.#lastRead = requests.at(-1);
+    for (const [, method, parameters] of requests)
+      if (method === 'step') this.#acceptedLimits = parameters[2];
   }
 
   toParent([kind, id, answer]: Reply): void {
@@ -87,6 +92,8 @@ export class WatchedWriter implements ChildTap {
       report('a direct step ran without a permit for its ticket');
     if (sentAtMs > this.#lastReplyAtMs + BYPASS_MS)
       report('a direct step ran long after the replica had accepted one');
+    if (!isDeepStrictEqual(this.#child.latestLimits, this.#acceptedLimits))
+      report('a direct step ran under other limits than the step that the replica had accepted');
     this.#lastDirect = step;
     if (reply[0] === 'refused' || !this.#onAnswered(step, reply[1])) return;
     if (step.statement === null || !isQuery(step.statement[0])) this.#done.add(keyOf(step));
