@@ -131,7 +131,7 @@ export class SimulatedDisk {
    */
   crash(options: { readonly power: boolean }): void {
     this.#requireDead();
-    if (options.power) this.#tree.losePower(this.#device.random);
+    if (options.power) this.#tree.losePower(this.#device.random, this.#device.freeBytes);
   }
 
   /**

@@ -214,14 +214,29 @@ export class FileTree {
   /**
    * Simulates a power loss: each unsynced directory change is kept or undone, and so are each file's unsynced
    * writes.
+   *
+   * A file system commits its journal before it reuses the blocks of a deleted file. So if the deleted files no longer
+   * fit into `freeBytes`, all directory changes are kept. Otherwise the files would exceed the size of their disk.
    */
-  losePower(random: SimulatedRandom): void {
+  losePower(random: SimulatedRandom, freeBytes: number): void {
     const fates = sampleFates(this.#unsynced.length, random);
+    const isCommitted = Number.isFinite(freeBytes) && this.#deletedBytes > freeBytes;
     this.#unsynced.forEach((change, i) => {
-      if (fates[i] === 'kept') applySteps(change, 'durable');
+      if (isCommitted || fates[i] === 'kept') applySteps(change, 'durable');
     });
     this.#unsynced = [];
     this.#root.losePower(random);
+  }
+
+  /** The size of the deleted or replaced files that a power loss could bring back. */
+  get #deletedBytes(): number {
+    const created = this.#unsynced.flatMap(({ steps }) => steps.map(({ node }) => node));
+    const files = new Set([
+      ...this.#root.files('durable'),
+      ...created.filter((node) => node instanceof FileContent),
+    ]);
+    for (const file of this.#root.files('names')) files.delete(file);
+    return [...files].reduce((sum, { size }) => sum + size, 0);
   }
 
   #change(steps: readonly NameStep[]): void {
@@ -260,6 +275,11 @@ export class Folder {
     let bytes = 0;
     for (const node of this.names.values()) bytes += node.size;
     return bytes;
+  }
+
+  /** Returns the files under this directory, in one of its two views. */
+  files(view: 'names' | 'durable'): FileContent[] {
+    return [...this[view].values()].flatMap((node) => (node instanceof Folder ? node.files(view) : node));
   }
 
   losePower(random: SimulatedRandom): void {

@@ -318,6 +318,22 @@ describe('a simulated directory after a power loss', () => {
     expect(await namesLeft(removeDurably)).toEqual(['']);
   });
 
+  it.each([
+    [3, ['']],
+    [4, ['', 'f=1234']],
+  ])(
+    'contains a removed file of 4 bytes again only if that fits the %i free bytes',
+    async (freeBytes, left) => {
+      const script = async (machine: Machine): Promise<void> => {
+        await create(machine, '/d/f', '1234');
+        await machine.disk.syncDirectory('/d');
+        await machine.disk.remove('/d/f');
+        machine.device.fill(freeBytes);
+      };
+      expect(await namesLeft(script)).toEqual(left);
+    },
+  );
+
   it('may keep a later unsynced change to its entries and lose an earlier one', async () => {
     const script = async (machine: Machine): Promise<void> => {
       await create(machine, '/d/a', '1');
