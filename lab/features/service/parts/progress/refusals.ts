@@ -113,8 +113,7 @@ export class ServiceRefusals {
     if (reason !== 'disk-nearly-full')
       return this.#ledger.whyNotOverloaded({ ...call, caller: this, bytes: null }, reason);
     // The call may have gone through a member whose own disk is nearly full (docs/reference/disk-space.md).
-    const isAmple = (id: NodeId): boolean => this.#roomyMembers(NO_DEMAND, call.beganAtMs).includes(id);
-    return this.#context.run.cluster.members.every(isAmple)
+    return this.#haveAllRoom(NO_DEMAND, call.beganAtMs)
       ? this.#whySpaceSufficed(call, group, NO_DEMAND, null)
       : null;
   }
@@ -126,6 +125,9 @@ export class ServiceRefusals {
     // A fault can keep an old measurement in use for any time, so this counts the largest database of the whole run.
     if (run.cluster.members.every((id) => this.#disks.hasRoom(id, demand, 0)))
       return 'every disk has always had four times the size of the database with this write, plus the log';
+    // The statements of a transaction run on the caller's member, and must fit there too (docs/reference/disk-space.md#the-rule).
+    if (/^transaction\.(execute|batch)/.test(call.name) && !this.#haveAllRoom(demand, call.beganAtMs))
+      return null;
     const term = viewOf('sql')?.leaderships.at(-1)?.term ?? 0;
     if (demand.rewrites || demand.growthBytes > SMALL_BYTES)
       return this.#whySpaceSufficed(call, 'sql', demand, null);
@@ -152,6 +154,11 @@ export class ServiceRefusals {
       leadership: viewOf(group)?.leaderships.at(-1),
       leaderIsFullSinceMs: fullSinceMs,
     });
+  }
+
+  #haveAllRoom(demand: Demand, atMs: number): boolean {
+    const roomy = this.#roomyMembers(demand, atMs);
+    return this.#context.run.cluster.members.every((id) => roomy.includes(id));
   }
 
   /** Returns the healthy members whose disks have had room since the last measurement before `atMs`. */
