@@ -66,7 +66,7 @@ export class WriteGroups {
     return write.finally(this.#onSettled);
   }
 
-  /** Sends the writes of earlier turns. Call it before any other command, which must not overtake them. */
+  /** Sends the writes of earlier turns. Call it before any other command, so that they are sent first. */
   readonly flush = (): void => {
     const send = this.#sendLingering;
     this.#sendLingering = null;
