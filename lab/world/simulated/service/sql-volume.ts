@@ -91,6 +91,11 @@ export class SqlVolume {
 
   /** Undoes what the closing of a killed process's connections writes and syncs. */
   preserveDuring(close: () => void): void {
+    // The power can fail before the product has created the directory.
+    if (!fs.existsSync(this.directory)) {
+      close();
+      return;
+    }
     const [image, durable] = [`${this.directory}-image`, new Map(this.#durable)];
     fs.cpSync(this.directory, image, { recursive: true, filter: (path) => !path.endsWith('-shm') });
     close();

@@ -1,5 +1,6 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { connectSqlite } from '../../../../bench/support/sqlite-driver.ts';
 import { onDisk } from '../../../../lab/world/simulated/service/driver-on-disk.ts';
 import { SqlVolume } from '../../../../lab/world/simulated/service/sql-volume.ts';
@@ -19,6 +20,14 @@ it('the connection of a process that is killed during a scan blocks no checkpoin
   expect(isBlocked()).toBe(true);
   reader.close();
   expect(isBlocked()).toBe(false);
+});
+
+it('a power cut before the directory exists closes the connections, and leaves no directory', () => {
+  const volume = new SqlVolume(join(temporaryFolder(), 'current'));
+  const close = vi.fn();
+  volume.preserveDuring(close);
+  expect(close).toHaveBeenCalledOnce();
+  expect(existsSync(volume.directory)).toBe(false);
 });
 
 it.each([400, 1200])(
