@@ -52,7 +52,7 @@ export const features: readonly Feature[] = [
   telemetryFeature,
   placementFeature,
   overloadFeature,
-  // It precedes the service, whose last check closes the members.
+  // The check of priorities needs running members, so it precedes `serviceFeature`, whose last check closes them.
   priorityFeature,
   serviceFeature,
   slicesFeature,

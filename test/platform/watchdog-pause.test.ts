@@ -3,7 +3,10 @@ import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 
-/** Waits until it is told that its watchdog runs. It then stops its own process in the middle of limited work. */
+/**
+ * The child process. It waits for input, which the test sends once the watchdog is running, and then pauses itself with
+ * SIGSTOP during work that has a time limit.
+ */
 const PROGRAM = `
   const parent = (await import(process.argv[1])).nodeParent();
   const wait = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -16,7 +19,7 @@ const PROGRAM = `
   });
   process.exit(0);`;
 
-// watchdog-space.test.ts has the work that does exceed its time.
+// watchdog-space.test.ts tests the opposite case, in which work really exceeds its time limit.
 it.skipIf(process.platform === 'win32')(
   'the watchdog does not count a pause against the time limit',
   async () => {

@@ -100,9 +100,9 @@ async function deploy(migration) {
   );
 }
 
-/** What happens on some of the days, besides the daily work. */
+/** The special events, by the number of their day. Each runs after that day's backup, inserts and burst. */
 const EVENTS = {
-  // The peak fits, but three copies with the free pages do not.
+  // The rebuild's peak fits on the disks, but three copies of the file with its free pages do not, so each member must vacuum.
   async 4() {
     begin('the rebuild of the largest table');
     await deploy(rebuild('events', 'body'));
