@@ -11,7 +11,7 @@ const insert = (key: string): string => `INSERT INTO registers VALUES ('${key}',
 const increment = (key: string): string =>
   `INSERT INTO registers VALUES ('${key}', 1) ON CONFLICT (key) DO UPDATE SET value = value + 1`;
 /** The codec refuses this name. */
-const REFUSED_NAME = Object.fromEntries([['__proto__', 0]]);
+export const REFUSED_NAME: Readonly<Record<string, number>> = Object.fromEntries([['__proto__', 0]]);
 
 /** If an exercise takes the write lock, its name must end with "transaction". */
 export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
@@ -174,7 +174,7 @@ async function firstRow(db: Pick<SqlClient, 'execute'>, sql: string, args: InArg
   return Array.from((await db.execute({ sql, args })).rows[0] ?? []);
 }
 
-function isRefused(call: Promise<unknown>): Promise<boolean> {
+export function isRefused(call: Promise<unknown>): Promise<boolean> {
   return call.then(
     () => false,
     (error: unknown) => error instanceof ValueRefused || Promise.reject(error),

@@ -81,4 +81,33 @@ export const directStepMutants: readonly Mutant[] = [
     file: 'src/sqlite/database/client/direct-steps.js',
     edits: [{ find: 'statement === null || isPlain(statement)', plant: 'true' }],
   },
+  {
+    ...common,
+    name: 'direct-step-carries-earlier-writes',
+    description:
+      "A transaction's earlier writes go straight to the writer, without the codec or a limit on size.",
+    file: 'src/sqlite/database/client/direct-steps.js',
+    edits: [{ find: ' && writes === null', plant: '' }],
+  },
+  {
+    ...common,
+    name: 'direct-step-is-refused-and-continues',
+    description: 'A transaction continues after the writer has refused one of its direct steps.',
+    file: 'src/sqlite/database/client/direct-steps.js',
+    edits: [{ find: 'throw new SqlError(reply[1]);', plant: 'return reply[1];' }],
+  },
+  {
+    ...common,
+    name: 'direct-step-takes-a-write-for-a-query',
+    description: 'A transaction continues after a direct write has been stopped at its limit.',
+    file: 'src/sqlite/database/client/direct-steps.js',
+    edits: [{ find: '!isQuery(step.statement[0])', plant: 'false' }],
+  },
+  {
+    ...common,
+    name: 'direct-step-takes-a-query-for-a-write',
+    description: 'A direct query that is stopped at its limit ends its transaction.',
+    file: 'src/sqlite/database/client/direct-steps.js',
+    edits: [{ find: '!isQuery(step.statement[0])', plant: 'true' }],
+  },
 ];

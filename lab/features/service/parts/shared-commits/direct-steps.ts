@@ -9,6 +9,7 @@ import { pick } from '../../../../generators/families.ts';
 import type { SimulatedRandom } from '../../../../world/simulated/engine/random.ts';
 import type { ChildTap, SimulatedChild } from '../../../../world/simulated/service/sql-child.ts';
 import type { SimulatedThread } from '../../../../world/simulated/service/thread.ts';
+import { MARKS } from './probes.ts';
 
 export interface DirectStepContext {
   /** The replica's thread. */
@@ -16,11 +17,14 @@ export interface DirectStepContext {
   readonly random: SimulatedRandom;
   /** Called for each step that has run. Returns whether a mishap befalls it. */
   drawsMishap(): boolean;
+  mayStopWriter(): boolean;
   report(problem: string): void;
 }
 
 /** The documented time for which steps may bypass the replica (docs/reference/sqlite.md), and a margin for rounding. */
 const BYPASS_MS = 51;
+/** A client asks the replica about a step that takes this long. */
+const SLOW_MS = 100;
 const MISHAPS = ['slow', 'endless', 'killed'] as const;
 
 const keyOf = ({ ticket, turn, position, statement }: Step): string =>
@@ -94,10 +98,11 @@ export class WatchedWriter implements ChildTap {
       report('a direct step ran long after the replica had accepted one');
     if (!isDeepStrictEqual(this.#child.latestLimits, this.#acceptedLimits))
       report('a direct step ran under other limits than the step that the replica had accepted');
+    if (step.writes?.length) report('a direct step carried earlier writes, which bypassed the codec');
     this.#lastDirect = step;
     if (reply[0] === 'refused' || !this.#onAnswered(step, reply[1])) return;
     if (step.statement === null || !isQuery(step.statement[0])) this.#done.add(keyOf(step));
-    this.#disturb();
+    if (!this.#followMark(step)) this.#disturb();
   }
 
   /** Called when the replica has applied a command that gives up this ticket. */
@@ -131,16 +136,28 @@ export class WatchedWriter implements ChildTap {
     return true;
   }
 
-  #disturb(): void {
-    const { worker, random, drawsMishap } = this.#context;
-    const earlier = this.#earlier;
-    // This imitates the first step of a transaction that was closed while that step was on its way.
-    if (earlier !== undefined && random.chance(50)) {
-      this.#lateLine ??= this.#child.connect(worker, { onMessage() {}, onClosed() {} });
-      this.#lateLine.send([
-        { ...earlier, statement: ['SELECT 1', []], position: 0, writes: null } satisfies Step,
-      ]);
+  /** Returns whether the step is a marked one of `Probes`. */
+  #followMark(step: Step): boolean {
+    const mark = Object.values(MARKS).find((one) => step.statement?.[0].endsWith(one));
+    if (mark === MARKS.slow) this.#child.spend(SLOW_MS);
+    if (mark === MARKS.endless && this.#context.mayStopWriter()) this.#child.spend(Number.POSITIVE_INFINITY);
+    if (mark === MARKS.late) {
+      if (this.#earlier !== undefined) this.#sendLate(this.#earlier);
+      // The writer then starts this transaction again, so that its client has to send all its writes.
+      this.#sendLate(step);
     }
+    return mark !== undefined;
+  }
+
+  /** Imitates a first step of this step's transaction that was on its way for a long time. */
+  #sendLate(step: Step): void {
+    this.#lateLine ??= this.#child.connect(this.#context.worker, { onMessage() {}, onClosed() {} });
+    this.#lateLine.send([{ ...step, statement: ['SELECT 1', []], position: 0, writes: null } satisfies Step]);
+  }
+
+  #disturb(): void {
+    const { random, drawsMishap } = this.#context;
+    if (this.#earlier !== undefined && random.chance(50)) this.#sendLate(this.#earlier);
     if (!drawsMishap()) return;
     const mishap = pick(random, MISHAPS);
     if (mishap === 'killed') this.#child.kill();

@@ -1,14 +1,17 @@
 import type { Clock } from '../../../../../src/platform/clock.ts';
+import { messageOf } from '../../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import { ClusterLink } from '../../../../../src/sqlite/database/client/cluster-link.ts';
 import type { SqlClient } from '../../../../../src/sqlite/index.ts';
 import { hasFault } from '../../../../scenario/fault-traits.ts';
 import { flag } from '../../../../scenario/settings.ts';
+import { isExplained } from '../../bank.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from '../contract.ts';
 import { followWriters } from '../writer-calls.ts';
 import { Chain } from './chain.ts';
 import { SharedCommitRules } from './checker.ts';
 import { WatchedWriter } from './direct-steps.ts';
+import { allowsStalls, Probes } from './probes.ts';
 import { resendingCluster } from './resending-cluster.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 
@@ -60,12 +63,12 @@ export const sharedCommitsPart: ServicePart = {
   simulate: (context) => (context.hasSql && context.spec['shared-commits'] ? drive(context) : undefined),
 };
 
-function drive({ run, wall, instances, step, until, newSqlClient }: ServiceRun): ServiceDriver {
+function drive({ run, spec, wall, instances, step, until, newSqlClient }: ServiceRun): ServiceDriver {
   const random = run.simulation.random.stream('shared commits');
   const [chain, checker] = [new Chain(random, wall), new SharedCommitRules()];
   const report = (problem: string | null): void => run.report(checker.name, problem);
   const bursts = run.bursts('shared commits');
-  const callers = new Set<Running>();
+  const callers = new Set<Pick<Running, 'threads'>>();
   const direct = {
     name: 'direct-steps',
     property:
@@ -74,18 +77,16 @@ function drive({ run, wall, instances, step, until, newSqlClient }: ServiceRun):
   };
   const writers = new WeakMap<Running['threads'], WatchedWriter>();
   let [isStopped, mishaps] = [false, 0];
+  const reportDirect = (problem: string): void => run.report(direct.name, problem);
+  const mayStopWriter = (): boolean => !isStopped && hasFault(run.scenario, 'writer');
+  const probes = new Probes(run.simulation.random.stream('probes of steps'), mayStopWriter(), reportDirect);
   const drawsMishap = (): boolean => {
     direct.hasExamined = true;
-    return !isStopped && hasFault(run.scenario, 'writer') && random.chance(100) && ++mishaps <= MISHAPS_MAX;
+    return mayStopWriter() && random.chance(100) && ++mishaps <= MISHAPS_MAX;
   };
   const watchWriters = (threads: Running['threads']): void => {
     const { worker } = threads;
-    const context = {
-      worker,
-      random,
-      drawsMishap,
-      report: (problem: string) => run.report(direct.name, problem),
-    };
+    const context = { worker, random, drawsMishap, mayStopWriter, report: reportDirect };
     followWriters(worker, (child) => {
       const writer = new WatchedWriter(child, writers.get(threads), context);
       writers.set(threads, writer);
@@ -93,14 +94,25 @@ function drive({ run, wall, instances, step, until, newSqlClient }: ServiceRun):
       return {};
     });
   };
-  const call = async (db: SqlClient, clock: Clock, running: Running): Promise<void> => {
-    callers.add(running);
-    while (!isStopped && !running.signal.aborted) {
-      await chain.burst(db, clock, bursts.take());
-      await sleep(clock, random.integer(1, 1200), running.signal);
+  const repeat = async (
+    clock: Clock,
+    { threads, signal }: Running,
+    work: () => Promise<void>,
+  ): Promise<void> => {
+    const caller = { threads };
+    callers.add(caller);
+    while (!isStopped && !signal.aborted) {
+      await work();
+      await sleep(clock, random.integer(1, 1200), signal);
     }
-    callers.delete(running);
+    callers.delete(caller);
   };
+  const call = (db: SqlClient, clock: Clock, running: Running): Promise<void> =>
+    repeat(clock, running, () => chain.burst(db, clock, bursts.take()));
+  const probe = ({ service, threads, signal }: Running): Promise<void> =>
+    probes.runNext(service.sql, threads.app.clock).catch((error: unknown) => {
+      if (!signal.aborted && !isExplained(error)) reportDirect(`a probe has failed: ${messageOf(error)}`);
+    });
   return {
     checkers: [checker, direct],
     options({ sql, ...options }, threads) {
@@ -110,6 +122,7 @@ function drive({ run, wall, instances, step, until, newSqlClient }: ServiceRun):
     onReady(running) {
       const { app, worker, host } = running.threads;
       const node = host?.nodes.get('sql');
+      if (node !== undefined && allowsStalls(spec)) void repeat(app.clock, running, () => probe(running));
       if (node === undefined || random.chance(300)) return void call(running.service.sql, app.clock, running);
       const link = new ClusterLink(resendingCluster(node as never, random), worker.clock, 3000);
       const cluster = new WatchedCluster(link, random, report, (ticket) =>
