@@ -44,7 +44,7 @@ workload:
       - misuse
 expect:
   recovery-within: 34s
-duration: 7s
+duration: 26s
 timeline:
   - at: 300ms
     for: 6700ms
