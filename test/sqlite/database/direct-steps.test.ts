@@ -1,4 +1,8 @@
+import { sql } from 'drizzle-orm';
+import { drizzle } from 'drizzle-orm/libsql/web';
 import type { SqlTransaction } from 'kontiki/sqlite';
+import { CompiledQuery, Kysely } from 'kysely';
+import { LibsqlDialect } from 'kysely-libsql';
 import { expect, it } from 'vitest';
 import { DirectSqlClient } from '../../../src/sqlite/database/client/client.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
@@ -70,6 +74,33 @@ it('only the first step of a hold goes through the replica', () =>
     expect([caller.ordinary, caller.direct]).toEqual([[COUNT], Array(6).fill('answered')]);
     expect(await cluster.runs()).toEqual([0, 1, 2, 3]);
   }));
+
+it.each([
+  [
+    'Drizzle',
+    (client, work) => drizzle({ client }).transaction((tx) => work((text) => tx.run(sql.raw(text)))),
+  ],
+  [
+    'Kysely',
+    (client, work) =>
+      new Kysely({ dialect: new LibsqlDialect({ client }) })
+        .transaction()
+        .execute((tx) => work((text) => tx.executeQuery(CompiledQuery.raw(text)))),
+  ],
+])('the transactions of %s take direct steps, and one that throws writes nothing', (_, transaction) =>
+  play(async (caller, cluster) => {
+    const countTwice = (isThrowing: boolean) =>
+      transaction(caller.db, async (run) => {
+        await run(COUNT);
+        await run(COUNT);
+        if (isThrowing) throw new Error('the application gave up');
+      });
+    const outcomes = await Promise.allSettled([false, true, false].map(countTwice));
+    expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
+    expect([caller.ordinary, caller.direct]).toEqual([[COUNT], Array(6).fill('answered')]);
+    expect(await cluster.runs()).toEqual([0, 1, 2, 3]);
+  }),
+);
 
 it.each([
   ['after a pause', 60, 'x'],

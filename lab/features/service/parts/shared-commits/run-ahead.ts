@@ -145,7 +145,7 @@ function drive({ run, spec, instances, step, until, newSqlClient }: ServiceRun):
   };
 }
 
-/** Reports each commit that a writer has run, once the writer is told to store it. */
+/** Reports each commit that a writer has run, once the replica asks the writer to store it. */
 function followCommits(onStored: (work: Work) => void): WriterFollower {
   let unstored: Work[] = [];
   return {
