@@ -1,8 +1,14 @@
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { PassThrough, Readable } from 'node:stream';
+import { PassThrough, pipeline, Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, it } from 'vitest';
+import { RaftHost } from 'kontiki';
+import { memoryStorage } from 'kontiki/storage';
+import { tcpTransport } from 'kontiki/transport';
+import { expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
@@ -174,6 +180,32 @@ it('`kontiki migrations --wait` waits for an SQL group that a deploy is adding',
   await deploy('b', { sql });
   expect(await waited).toMatchObject({ code: 0, out: expect.stringMatching(/^1 .* applied/m) });
 }, 180_000);
+
+it('`kontiki backup` does not save only one group of a member that was still opening its groups', async () => {
+  const { service } = await standalone();
+  const [early, relayed] = await freePorts(2);
+  const opening = await RaftHost.open({
+    id: 'local',
+    serveAdmin: { insecure: true },
+    storage: memoryStorage(),
+    transport: tcpTransport({ listen: `127.0.0.1:${early}` }),
+    groups: () => ({ stateMachine: { apply() {} } }),
+  });
+  onTestFinished(() => opening.close());
+  // The first connection reaches a host without groups, and all later ones reach the service.
+  const ports = [early];
+  const relay = createServer((socket) => {
+    const port = ports.shift() ?? Number(service.address.split(':')[1]);
+    pipeline(socket, connect(port, '127.0.0.1'), socket, () => {});
+  });
+  onTestFinished(() => void relay.close());
+  await once(relay.listen(relayed, '127.0.0.1'), 'listening');
+  const file = join(temporaryFolder(), 'all.backup');
+  const kontiki = commandsFor([`local=127.0.0.1:${relayed}`]);
+  expect(await kontiki('backup', file)).toMatchObject({ code: 3, err: expect.stringContaining('default') });
+  expect(existsSync(file)).toBe(false);
+  expect(await kontiki.ok('backup', file)).toContain('sql');
+});
 
 it('a member waits for its predecessor, up to a limit or an abort', async () => {
   const directory = temporaryFolder();
