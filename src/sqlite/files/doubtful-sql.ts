@@ -76,7 +76,9 @@ function undoSectionIn(sql: string): string | null {
 function isUndoHeading(piece: string): boolean {
   if (!/^(--|\/\*)/.test(piece)) return false;
   const line = /\p{L}.*/u.exec(piece.slice(0, 500))?.[0].replace(/\(.*\)|\S*\d\S*/g, '') ?? '';
-  const [title = ''] = line.split(/:| - /);
+  const [title = '', remark = ''] = line.split(/:| - /);
+  // Such a line holds the whole undo, so whatever follows belongs to the step, even the drop of a scratch table.
+  if (/^\s*(DROP|DELETE|ALTER|UPDATE) |;\s*$/.test(remark)) return false;
   return [line, title].some((text) => UNDO_HEADING.test(text.match(/\p{L}+/gu)?.join(' ') ?? ''));
 }
 
@@ -125,8 +127,6 @@ function deniesUndo(comments: string): boolean {
  * yes runs the undo, whereas a wrong no only asks for a confirmation.
  */
 function holdsUndo(comments: string): boolean {
-  if (/^\s*(DROP|DELETE|ALTER|UPDATE) |;$/.test(partsOf(comments, /\n/)[0]?.split(/:| - /)[1] ?? ''))
-    return true;
   const text = partsOf(comments, /\n|:| - /).join('\n');
   // Capitals or a semicolon distinguish a statement from a sentence such as "Drop table users".
   return [...text.matchAll(STATEMENT)].some(({ index }) => /^[A-Z]{2}|^.*;/.test(text.slice(index)));
