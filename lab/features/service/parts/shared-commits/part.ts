@@ -3,6 +3,7 @@ import { messageOf } from '../../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import { ClusterLink } from '../../../../../src/sqlite/database/client/cluster-link.ts';
 import type { SqlClient } from '../../../../../src/sqlite/index.ts';
+import { pick } from '../../../../generators/families.ts';
 import { hasFault } from '../../../../scenario/fault-traits.ts';
 import { flag } from '../../../../scenario/settings.ts';
 import { isExplained } from '../../bank.ts';
@@ -17,6 +18,7 @@ import { WatchedCluster } from './watched-cluster.ts';
 
 /** Each mishap of a direct step can keep all writes out for a second. */
 const MISHAPS_MAX = 4;
+const LAST_BURSTS = { count: 16, calls: 8, withinMs: 20_000 };
 
 /** `workload.service.shared-commits`: the option `sharedCommits`, and bursts of transactions that make use of it. */
 export const sharedCommitsPart: ServicePart = {
@@ -113,6 +115,39 @@ function drive({ run, spec, wall, instances, step, until, newSqlClient }: Servic
     probes.runNext(service.sql, threads.app.clock).catch((error: unknown) => {
       if (!signal.aborted && !isExplained(error)) reportDirect(`a probe has failed: ${messageOf(error)}`);
     });
+  const withWatchedClient = (running: Running, work: (db: SqlClient) => Promise<void>): Promise<void> => {
+    const { worker, host } = running.threads;
+    const link = new ClusterLink(
+      resendingCluster(host?.nodes.get('sql') as never, random),
+      worker.clock,
+      3000,
+    );
+    const cluster = new WatchedCluster(link, random, report, (ticket) =>
+      writers.get(running.threads)?.onUnlocked(ticket),
+    );
+    // `WatchedCluster` does not see direct steps, so some clients go without them.
+    const files = random.chance(500)
+      ? instances().find(({ id }) => id === running.service.id)?.sqlFiles
+      : undefined;
+    const db = newSqlClient(
+      cluster,
+      { sharedCommits: true, timeoutMs: 3000, busyTimeoutMs: 2500, platform: worker },
+      files && { dial: files.dialFrom(worker), progress: { seenIndex: 0 } },
+    );
+    return worker.run(async () => {
+      await work(db);
+      db.close();
+      link.close();
+    });
+  };
+  /** Runs bursts that have the write lock to themselves. Among the other workloads, few commits get a successor. */
+  const runLastBursts = (member: Running): Promise<void> =>
+    withWatchedClient(member, async (db) => {
+      const { clock } = member.threads.worker;
+      const endsAt = clock.now() + LAST_BURSTS.withinMs;
+      for (let left = LAST_BURSTS.count; left > 0 && clock.now() < endsAt; left -= 1)
+        await chain.burst(db, clock, LAST_BURSTS.calls);
+    });
   return {
     checkers: [checker, direct],
     options({ sql, ...options }, threads) {
@@ -124,22 +159,7 @@ function drive({ run, spec, wall, instances, step, until, newSqlClient }: Servic
       const node = host?.nodes.get('sql');
       if (node !== undefined && allowsStalls(spec)) void repeat(app.clock, running, () => probe(running));
       if (node === undefined || random.chance(300)) return void call(running.service.sql, app.clock, running);
-      const link = new ClusterLink(resendingCluster(node as never, random), worker.clock, 3000);
-      const cluster = new WatchedCluster(link, random, report, (ticket) =>
-        writers.get(running.threads)?.onUnlocked(ticket),
-      );
-      // `WatchedCluster` does not see direct steps, so some clients go without them.
-      const files = random.chance(500) ? instances().find(({ id }) => id === node.id)?.sqlFiles : undefined;
-      const db = newSqlClient(
-        cluster,
-        { sharedCommits: true, timeoutMs: 3000, busyTimeoutMs: 2500, platform: worker },
-        files && { dial: files.dialFrom(worker), progress: { seenIndex: 0 } },
-      );
-      void worker.run(async () => {
-        await call(db, worker.clock, running);
-        db.close();
-        link.close();
-      });
+      void withWatchedClient(running, (db) => call(db, worker.clock, running));
     },
     stopLoad() {
       isStopped = true;
@@ -149,11 +169,15 @@ function drive({ run, spec, wall, instances, step, until, newSqlClient }: Servic
         until(() => ![...callers].some(({ threads }) => threads.app.alive)),
       );
     },
-    check: () =>
-      step('read the chain of its shared commits', async () => {
-        const { service, threads } = instances().flatMap(({ running }) => running ?? [])[0] as Running;
+    async check() {
+      const running = instances().flatMap((instance) => instance.running ?? []);
+      const members = running.filter(({ threads }) => threads.host?.nodes.has('sql'));
+      await step('serve bursts of shared commits', () => runLastBursts(pick(random, members)));
+      await step('read the chain of its shared commits', async () => {
+        const { service, threads } = running[0] as Running;
         const rows = await threads.app.run(() => chain.readRows(service.sql));
         report(checker.check(chain.calls, rows, !hasFault(run.scenario, 'clock')));
-      }),
+      });
+    },
   };
 }
