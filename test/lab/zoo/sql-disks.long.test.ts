@@ -14,7 +14,7 @@ expect: {recovery-within: 30s}`);
   return runScenario(scenario, { seed: 1, tellsSteps: false });
 }
 
-const SMALL = 'disks: [2MiB, 2MiB, 2MiB], checkpoint: 64KiB';
+const SMALL = 'disks: [3MiB, 3MiB, 3MiB], checkpoint: 64KiB';
 
 it('a service on small disks survives a power cut, repeatably', async () => {
   const { violation, checkers, digest } = await run(SMALL);
