@@ -2,6 +2,9 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Checker } from '../../checkers/checker.ts';
 import { DOUBTFUL, SEED } from './schema.ts';
 
+/** Each start of a member can cause an activation for the command format, one for renamed files, and one for new steps. */
+const ACTIVATIONS_PER_START = 3;
+
 /**
  * Checks the rows that the migrations themselves write, without reading Kontiki's journal.
  *
@@ -16,6 +19,9 @@ export class MigrationsOnce implements Checker {
   readonly #members: () => readonly NodeId[];
   /** The members that have been started with each migration. */
   readonly #holders = new Map<number, Set<NodeId>>();
+  /** The log indexes of the activations that a writer has applied. */
+  readonly #activations = new Set<number>();
+  #starts = 0;
 
   /** @param members - Returns those that have been members all the time. */
   constructor(members: () => readonly NodeId[]) {
@@ -23,8 +29,17 @@ export class MigrationsOnce implements Checker {
   }
 
   onStart(member: NodeId, migrations: readonly number[]): void {
+    this.#starts += 1;
     for (const number of migrations)
       this.#holders.set(number, (this.#holders.get(number) ?? new Set<NodeId>()).add(member));
+  }
+
+  /** Detects activations without end, which follow if an activation leaves the journal different from the members' files. */
+  onActivation(index: number): string | null {
+    const { size } = this.#activations.add(index);
+    return size > this.#starts * ACTIVATIONS_PER_START
+      ? `the migrations were activated ${size} times after only ${this.#starts} starts of members`
+      : null;
   }
 
   /** Returns what is wrong with the rows of `migration_runs`, which must include those of `due`. */

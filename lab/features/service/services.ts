@@ -1,4 +1,5 @@
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';
+import type { StepActivation } from '../../../src/node/base/migrations.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
@@ -26,6 +27,7 @@ import { MigrationsOnce } from './migrations-once.ts';
 import { ObservedGroup } from './observed-group.ts';
 import type { ServiceDriver, ServiceRun } from './parts/contract.ts';
 import { serviceParts } from './parts/list.ts';
+import { followWriters } from './parts/writer-calls.ts';
 import { Restores } from './restores.ts';
 import { INITIAL_FILES, migrationsOf } from './schema.ts';
 import { findSqlDriver } from './sql-driver.ts';
@@ -109,6 +111,7 @@ export class Services implements Extension {
     this.#deployment = new Deployment(context, {
       load: ({ id, release }, boot) => {
         this.#migrations.onStart(id, release.migrations);
+        this.#followActivations(boot);
         const options = this.#optionsOf(release, boot);
         return { options, app: (running) => this.#startWorkloads(running, options) };
       },
@@ -377,6 +380,16 @@ export class Services implements Extension {
   /** The bank's transactions can hold the write lock for seconds, during which no rate is served. */
   get #hasBank(): boolean {
     return this.#driver !== null && !this.#run.scenario.expect.rateRecovers;
+  }
+
+  #followActivations({ threads }: Boot): void {
+    followWriters(threads.worker, () => ({
+      onCall: ([, method, [activation]]) => {
+        if (method !== 'activate') return;
+        const { index } = activation as StepActivation;
+        this.#run.report(this.#migrations.name, this.#migrations.onActivation(index));
+      },
+    }));
   }
 
   #optionsOf(release: ServiceRelease, { threads }: Boot): SimulatedServiceOptions {
