@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The power fails just after the SQL writers were killed. The lab once kept the index of the WAL, and reported a damaged database.
-# Seed 980443329 has that timing.
+# Seed 1 has that timing.
 name: power-cut-after-a-killed-writer
 cluster:
   replicas: 3
@@ -67,7 +67,7 @@ timeline:
     writer:
       on: all
       do: kill
-  - at: 4654ms
+  - at: 4638ms
     for: 5ms
     crash:
       on: all
