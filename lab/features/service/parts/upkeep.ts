@@ -124,6 +124,8 @@ class Upkeep implements ServiceDriver {
     this.stopLoad();
     await step('end its upkeep', () => until(() => this.#player?.threads.app.alive !== true));
     await ready('after its readers and quotas');
+    await this.#growBehindReader();
+    await ready('after it has grown behind a long reader');
     await this.#must('rebuild a table whose peak fits', async (db) => {
       await this.#resize(db, 0);
       await db.execute('VACUUM');
@@ -180,6 +182,32 @@ class Upkeep implements ServiceDriver {
     const rows = pick(random, [10, 30, 100]);
     for (let left = REWRITTEN_ROWS; left > 0 && !this.#isStopped; left -= rows)
       await db.execute(REWRITE, [rows]);
+  }
+
+  /**
+   * Fills a disk with a WAL whose checkpoint has to enlarge the database. The episodes rarely do that, because faults
+   * interrupt them, and because their table has usually been as large before.
+   */
+  async #growBehindReader(): Promise<void> {
+    await this.#must('empty its table', async (db) => {
+      await this.#resize(db, 0);
+      await db.execute('VACUUM');
+      await this.#snapshotAll();
+    });
+    const fill = async (db: SqlClient): Promise<void> => {
+      await this.#resize(db, this.#diskBytes / 6);
+      for (let left = REWRITTEN_ROWS; left > 0; left -= STEP_ROWS) await db.execute(REWRITE, [STEP_ROWS]);
+    };
+    await this.#must('write behind a long reader', (db) => {
+      // A leader would refuse the writes before its own WAL is too long.
+      const follower = this.#members.findLast(
+        ({ host }) => host?.nodes.get('sql')?.status().role === 'follower',
+      );
+      if (follower !== undefined) this.#ends.push(follower.sqlFiles.beginReader());
+      // The writes may fail if they go through that member, or need its vote.
+      return fill(db).catch(() => {});
+    });
+    this.#endConditions();
   }
 
   /** Adds or deletes rows until the table has about this size. */
