@@ -11,6 +11,7 @@ import {
   release0_3_0,
   release0_4_0,
   release0_5_0,
+  release0_6_0,
   type ServiceLibrary,
   startService,
   writeService,
@@ -77,6 +78,7 @@ const releases = (
     ['0.3.0', release0_3_0],
     ['0.4.0', release0_4_0],
     ['0.5.0', release0_5_0],
+    ['0.6.0', release0_6_0],
   ] as const
 ).filter(([name]) => isMixedInThisRun(name));
 
