@@ -31,7 +31,7 @@ import {
 import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../raft/options.ts';
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
-import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../transport/message-sizes.ts';
+import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../transport/wire/message-sizes.ts';
 import type { Observer } from './base/observation.ts';
 import type { StateMachine } from './base/state-machine.ts';
 import { type ServeAdmin, validateServeAdmin } from './serving/admin/admin-option.ts';

@@ -1,5 +1,5 @@
 import type { Metrics } from '../metrics/catalogue.ts';
-import { ChannelEnd } from '../transport/channel-end.ts';
+import { ChannelEnd } from '../transport/channels/channel-end.ts';
 import type { ChannelOwner, ClientWelcome } from '../transport/client-channel.ts';
 import { clientProtocolVersion } from '../transport/client-handshake.ts';
 import type { ServiceGroup } from './options.ts';

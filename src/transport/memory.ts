@@ -3,7 +3,8 @@ import { registered } from '../platform/lab-hooks.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { Envelope } from '../raft/message.ts';
 import { formatValue, unknownOptions } from '../raft/option-validation.ts';
-import { type ConnectResult, connectPair } from './channel-pair.ts';
+import { type ConnectResult, connectPair } from './channels/channel-pair.ts';
+import { ServedClients } from './channels/served-clients.ts';
 import type { AcceptClient, Dial } from './client-channel.ts';
 import type {
   FoundBy,
@@ -16,7 +17,6 @@ import type {
 import { newCounters } from './counters.ts';
 import { MalformedFrame, TransportFailed } from './errors.ts';
 import { chooseAddress, PeerTable } from './peer-table.ts';
-import { ServedClients } from './served-clients.ts';
 import { decodeEnvelope, encodeEnvelope } from './wire.ts';
 
 export interface MemoryNetworkOptions {

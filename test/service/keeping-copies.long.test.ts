@@ -15,7 +15,7 @@ import { expect, it, vi } from 'vitest';
 import { findSqlDriver } from '../../lab/features/service/sql-driver.ts';
 import { connectAdmin } from '../../src/client/index.ts';
 import { clientSettings } from '../../src/client/options.ts';
-import { BACKUP_CHANNEL } from '../../src/transport/member-channel.ts';
+import { BACKUP_CHANNEL } from '../../src/transport/channels/member-channel.ts';
 import { kontiki } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { DIST, endpointsOf, started } from './support.ts';

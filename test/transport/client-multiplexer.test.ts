@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Multiplexer } from '../../src/transport/channels/client-multiplexer.ts';
+import { encodeRecords, pieceBytes, recordKinds } from '../../src/transport/channels/client-records.ts';
 import {
   encodeClientHello,
   encodeClientWelcome,
   encodeSharedHello,
 } from '../../src/transport/client-handshake.ts';
-import { Multiplexer } from '../../src/transport/client-multiplexer.ts';
-import { encodeRecords, pieceBytes, recordKinds } from '../../src/transport/client-records.ts';
 import { MalformedFrame } from '../../src/transport/errors.ts';
 import { frameHeadBytes } from '../../src/transport/frame.ts';
 

@@ -1,11 +1,11 @@
 import { decodeAdminRequest } from '../../common/admin/protocol.ts';
 import type { NodeStatus } from '../../common/status/node-status.ts';
 import { members } from '../../raft/membership/configuration.ts';
+import type { AcceptClientOrMember } from '../../transport/channels/member-channel.ts';
 import type { AcceptClient, ClientIdentity } from '../../transport/client-channel.ts';
-import type { AcceptClientOrMember } from '../../transport/member-channel.ts';
 
 // The channel carries the admin protocol.
-export { BACKUP_CHANNEL } from '../../transport/member-channel.ts';
+export { BACKUP_CHANNEL } from '../../transport/channels/member-channel.ts';
 
 type Request = { readonly operation: string; readonly group: string };
 

@@ -2,7 +2,7 @@ import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import type { Envelope } from '../../raft/message.ts';
 import type { Transport } from '../contract.ts';
-import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../message-sizes.ts';
+import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../wire/message-sizes.ts';
 import { append, heartbeat, oneOfEachKind, pattern, query } from './messages.ts';
 import type { TestCase } from './world.ts';
 

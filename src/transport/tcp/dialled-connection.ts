@@ -5,6 +5,13 @@ import { codeOf } from '../../platform/thrown-value.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
+import { isolate, Multiplexer, type SharedChannel } from '../channels/client-multiplexer.ts';
+import {
+  type ChannelRecord,
+  encodeRecords,
+  recordFrameBytesMax,
+  recordKinds,
+} from '../channels/client-records.ts';
 import type {
   ClientHello,
   ClientRefusal,
@@ -19,8 +26,6 @@ import {
   encodeSharedHello,
   firstClientProtocolVersion,
 } from '../client-handshake.ts';
-import { isolate, Multiplexer, type SharedChannel } from '../client-multiplexer.ts';
-import { type ChannelRecord, encodeRecords, recordFrameBytesMax, recordKinds } from '../client-records.ts';
 import { newCounters } from '../counters.ts';
 import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';

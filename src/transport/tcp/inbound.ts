@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { Timer } from '../../platform/timer.ts';
 import type { ClusterId, GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import { formatAddress } from '../address.ts';
+import { type AcceptClientOrMember, BACKUP_CHANNEL } from '../channels/member-channel.ts';
 import type { AcceptClient, IdentifyClient } from '../client-channel.ts';
 import {
   clientProtocolVersion,
@@ -21,7 +22,6 @@ import {
   type Refusal,
 } from '../handshake.ts';
 import type { Lane } from '../lane.ts';
-import { type AcceptClientOrMember, BACKUP_CHANNEL } from '../member-channel.ts';
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';

@@ -1,6 +1,8 @@
 import { Timer } from '../../platform/timer.ts';
 import type { GroupId } from '../../raft/identity.ts';
-import type { ChannelEnd } from '../channel-end.ts';
+import type { ChannelEnd } from '../channels/channel-end.ts';
+import { channelsMax, isolate, Multiplexer } from '../channels/client-multiplexer.ts';
+import { type ChannelRecord, recordFrameBytesMax, recordKinds } from '../channels/client-records.ts';
 import type { AcceptClient } from '../client-channel.ts';
 import {
   clientProtocolVersion,
@@ -9,8 +11,6 @@ import {
   encodeClientWelcome,
   firstClientProtocolVersion,
 } from '../client-handshake.ts';
-import { channelsMax, isolate, Multiplexer } from '../client-multiplexer.ts';
-import { type ChannelRecord, recordFrameBytesMax, recordKinds } from '../client-records.ts';
 import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
 import type { Refusal } from '../handshake.ts';

@@ -1,4 +1,4 @@
-import { ChannelEnd } from '../channel-end.ts';
+import { ChannelEnd } from '../channels/channel-end.ts';
 import type { ChannelOwner } from '../client-channel.ts';
 import { firstClientProtocolVersion } from '../client-handshake.ts';
 import { MalformedFrame } from '../errors.ts';

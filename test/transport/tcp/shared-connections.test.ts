@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { connectPair } from '../../../src/transport/channel-pair.ts';
+import { connectPair } from '../../../src/transport/channels/channel-pair.ts';
+import { channelsMax } from '../../../src/transport/channels/client-multiplexer.ts';
+import { encodeRecords, recordKinds } from '../../../src/transport/channels/client-records.ts';
 import {
   encodeClientHello,
   encodeClientWelcome,
   encodeSharedHello,
 } from '../../../src/transport/client-handshake.ts';
-import { channelsMax } from '../../../src/transport/client-multiplexer.ts';
-import { encodeRecords, recordKinds } from '../../../src/transport/client-records.ts';
 import { encodeRefusal, readPreamble } from '../../../src/transport/handshake.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { credentialsKey } from '../../../src/transport/tcp/tls/credentials-key.ts';

@@ -1,11 +1,11 @@
 import { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
+import { encodeRecords, pieceBytes, recordKinds } from '../../../src/transport/channels/client-records.ts';
 import {
   encodeClientHello,
   encodeClientWelcome,
   encodeSharedHello,
 } from '../../../src/transport/client-handshake.ts';
-import { encodeRecords, pieceBytes, recordKinds } from '../../../src/transport/client-records.ts';
 import { newCounters } from '../../../src/transport/counters.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { FramedSocket } from '../../../src/transport/tcp/framed-socket.ts';

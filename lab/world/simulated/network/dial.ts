@@ -1,7 +1,7 @@
 import { dialTiming } from '../../../../src/client/options.ts';
 import type { Clock, TimerHandle } from '../../../../src/platform/clock.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import { type ConnectResult, connectPair } from '../../../../src/transport/channel-pair.ts';
+import { type ConnectResult, connectPair } from '../../../../src/transport/channels/channel-pair.ts';
 import type {
   ClientChannel,
   ClientHello,

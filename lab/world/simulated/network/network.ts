@@ -1,6 +1,6 @@
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { Envelope } from '../../../../src/raft/message.ts';
-import type { ConnectResult } from '../../../../src/transport/channel-pair.ts';
+import type { ConnectResult } from '../../../../src/transport/channels/channel-pair.ts';
 import type { TransportIdentity } from '../../../../src/transport/contract.ts';
 import type { Lane } from '../../../../src/transport/lane.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/transport/wire.ts';

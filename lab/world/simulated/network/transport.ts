@@ -2,6 +2,7 @@ import { TOPIC } from '../../../../src/node/peers/consistency/messages.ts';
 import { extensionIn } from '../../../../src/node/peers/negotiation/extension-message.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { Envelope } from '../../../../src/raft/message.ts';
+import { ServedClients } from '../../../../src/transport/channels/served-clients.ts';
 import type { AcceptClient } from '../../../../src/transport/client-channel.ts';
 import type {
   LocalEndpoint,
@@ -13,7 +14,6 @@ import type {
 import { TransportFailed } from '../../../../src/transport/errors.ts';
 import { laneOf } from '../../../../src/transport/lane.ts';
 import { chooseAddress, PeerTable } from '../../../../src/transport/peer-table.ts';
-import { ServedClients } from '../../../../src/transport/served-clients.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { SimulatedNetwork } from './network.ts';
 

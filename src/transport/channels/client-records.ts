@@ -1,5 +1,5 @@
-import { MalformedFrame } from './errors.ts';
-import { frameHeadBytes, readUint32, sealFrame, writeUint32 } from './frame.ts';
+import { MalformedFrame } from '../errors.ts';
+import { frameHeadBytes, readUint32, sealFrame, writeUint32 } from '../frame.ts';
 
 /**
  * From version 1002 of the client protocol, the body of a frame is a sequence of records. A record consists

@@ -1,6 +1,7 @@
+import type { ChannelOwner } from '../client-channel.ts';
+import { clientProtocolVersion } from '../client-handshake.ts';
+import { MalformedFrame } from '../errors.ts';
 import { ChannelEnd } from './channel-end.ts';
-import type { ChannelOwner } from './client-channel.ts';
-import { clientProtocolVersion } from './client-handshake.ts';
 import {
   type ChannelRecord,
   eachRecord,
@@ -9,7 +10,6 @@ import {
   recordHeadBytes,
   recordKinds,
 } from './client-records.ts';
-import { MalformedFrame } from './errors.ts';
 
 /** The maximum number of channels on one connection. A client that needs more opens another connection. */
 export const channelsMax = 1024;

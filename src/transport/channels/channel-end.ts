@@ -1,5 +1,5 @@
-import type { AcceptClient, ChannelOwner, ClientChannel } from './client-channel.ts';
-import { MalformedFrame } from './errors.ts';
+import type { AcceptClient, ChannelOwner, ClientChannel } from '../client-channel.ts';
+import { MalformedFrame } from '../errors.ts';
 
 /**
  * The life cycle that all client channels of this package share: the owner receives `closed` exactly once,

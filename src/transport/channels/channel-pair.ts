@@ -1,12 +1,12 @@
-import { ChannelEnd } from './channel-end.ts';
 import type {
   AcceptClient,
   ChannelOwner,
   ClientChannel,
   ClientWelcome,
   DialOwner,
-} from './client-channel.ts';
-import { clientProtocolVersion } from './client-handshake.ts';
+} from '../client-channel.ts';
+import { clientProtocolVersion } from '../client-handshake.ts';
+import { ChannelEnd } from './channel-end.ts';
 
 /**
  * Schedules a delivery to the other end of a socketless client connection. The `deliver` callbacks run

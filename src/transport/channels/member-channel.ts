@@ -1,5 +1,5 @@
-import type { NodeId } from '../raft/identity.ts';
-import type { AcceptClient } from './client-channel.ts';
+import type { NodeId } from '../../raft/identity.ts';
+import type { AcceptClient } from '../client-channel.ts';
 
 /** The only channel that a member's certificate may open as a client. The instances of a service take backups on it. */
 export const BACKUP_CHANNEL = 'kontiki.backup';

@@ -1,9 +1,9 @@
-import type { GroupId } from '../raft/identity.ts';
+import type { GroupId } from '../../raft/identity.ts';
+import type { AcceptClient, ChannelOwner, ClientChannel } from '../client-channel.ts';
+import { clientProtocolVersion } from '../client-handshake.ts';
+import type { TransportIdentity } from '../contract.ts';
+import { defaultFrameBytesMax } from '../frame.ts';
 import type { ConnectResult } from './channel-pair.ts';
-import type { AcceptClient, ChannelOwner, ClientChannel } from './client-channel.ts';
-import { clientProtocolVersion } from './client-handshake.ts';
-import type { TransportIdentity } from './contract.ts';
-import { defaultFrameBytesMax } from './frame.ts';
 
 /**
  * Tracks the clients connected to a socketless (in-memory or simulated) endpoint, and the Raft groups that
