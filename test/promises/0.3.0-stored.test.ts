@@ -15,6 +15,7 @@ import {
   release0_3_0,
   release0_4_0,
   release0_5_0,
+  release0_6_0,
   type ServiceLibrary,
   startService,
   writeService,
@@ -50,6 +51,7 @@ describe.for([
   { version: '0.3.0', release: release0_3_0, asRecorded: (kontiki: ServiceLibrary) => kontiki },
   { version: '0.4.0', release: release0_4_0, asRecorded: withUtf8 },
   { version: '0.5.0', release: release0_5_0, asRecorded: withUtf8 },
+  { version: '0.6.0', release: release0_6_0, asRecorded: withUtf8 },
 ])('$version', ({ version, release, asRecorded }) => {
   const fixtures = `${import.meta.dirname}/../fixtures/${version}`;
   const recorded: {
