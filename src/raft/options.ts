@@ -91,7 +91,7 @@ export interface RaftOptions {
   readonly snapshotPinnedEntriesMax: number;
   /**
    * How long a new member may go without catch-up progress before its membership change is aborted, in
-   * milliseconds.
+   * milliseconds. A leader keeps the snapshot of a transfer that makes no progress for the same time.
    */
   readonly catchUpTimeoutMs: number;
   /**

@@ -9,6 +9,7 @@ import { currentConfiguration } from './membership/membership.ts';
 import { isQuorum } from './membership/quorum.ts';
 import { updateQuorumTimer } from './replication/peers.ts';
 import type { Progress } from './replication/progress.ts';
+import { snapshotInTransfer } from './replication/snapshot-transfer.ts';
 import type { RaftState } from './state.ts';
 
 /**
@@ -84,6 +85,8 @@ function isLeaderIdle(state: RaftState): boolean {
     // A leader that is still tracking a removed peer is not idle: it needs heartbeats to notify that peer of
     // its removal and then stop tracking it.
     state.progress.some(({ departing }) => departing !== null) ||
+    // Timeouts stand still during quiescence, so an older snapshot would be kept for good for a peer that is gone.
+    state.progress.some((peer) => receivesOlderSnapshot(state, peer)) ||
     isJoint(configuration) ||
     // A leader is not idle while a learner shares its id with another member. That learner is a server whose
     // disk was wiped, and it replaces its old identity once that has been silent long enough (newcomers.ts).
@@ -98,6 +101,11 @@ function isLeaderIdle(state: RaftState): boolean {
       (voter) => sameMember(voter, self) || present.some(({ member }) => sameMember(member, voter)),
     )
   );
+}
+
+function receivesOlderSnapshot(state: RaftState, peer: Progress): boolean {
+  const sent = snapshotInTransfer(state, peer);
+  return sent !== null && sent.index !== state.snapshot?.index;
 }
 
 /**

@@ -3,7 +3,7 @@ import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect }
 import { positionToSave } from '../../raft/log/committed-position.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../raft/log/snapshot.ts';
-import { isSilent } from '../../raft/replication/presence.ts';
+import { snapshotInTransfer } from '../../raft/replication/snapshot-transfer.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { WriteRequest } from '../../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../../storage/errors.ts';
@@ -431,10 +431,7 @@ function requestOf(effect: WriteEffect): WriteRequest {
   return request;
 }
 
-/** A transfer that stands still does not count, because its snapshot could keep the next one from fitting for good. */
 function snapshotsInUse(state: RaftState): SnapshotMeta[] {
-  const sent = state.progress.flatMap(({ member, transfer, nearlyFull }) =>
-    transfer === null || nearlyFull || isSilent(state, member) ? [] : [transfer.snapshot],
-  );
+  const sent = state.progress.flatMap((peer) => snapshotInTransfer(state, peer) ?? []);
   return state.restoring === null ? sent : [...sent, state.restoring];
 }

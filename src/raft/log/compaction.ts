@@ -1,6 +1,7 @@
 import type { Context } from '../context.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
 import { configurationAt } from '../membership/membership.ts';
+import { snapshotInTransfer } from '../replication/snapshot-transfer.ts';
 import type { RaftState } from '../state.ts';
 import type { Index } from './entry.ts';
 import { moveFloor } from './floor.ts';
@@ -57,14 +58,14 @@ export function compact(context: Context): void {
  * while the peer makes progress on the snapshot or on the entries after it, unless it is behind `minIndex`,
  * where keeping them costs more than sending another snapshot.
  */
-function limitForLaggingPeers({ progress, now, options }: RaftState, wanted: Index, minIndex: Index): Index {
+function limitForLaggingPeers(state: RaftState, wanted: Index, minIndex: Index): Index {
+  const { progress, now, options } = state;
   let index = wanted;
   for (const peer of progress) {
     const { transfer, matchIndex } = peer;
     if (transfer === null && matchIndex >= wanted) peer.recoveringAt = null;
-    const hasResponded = transfer !== null && transfer.acknowledgedOffset !== null;
-    const lastProgressAt = hasResponded ? transfer.progressAt : peer.recoveringAt;
-    if (lastProgressAt === null || now - lastProgressAt >= options.catchUpTimeoutMs) continue;
+    const isRecovering = peer.recoveringAt !== null && now - peer.recoveringAt < options.catchUpTimeoutMs;
+    if (!isRecovering && snapshotInTransfer(state, peer) === null) continue;
     const from = transfer?.snapshot.index ?? matchIndex;
     if (from >= minIndex && from < index) index = from;
   }

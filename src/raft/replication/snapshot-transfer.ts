@@ -5,6 +5,7 @@ import type { ReplicaId, RequestId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
 import type { Index } from '../log/entry.ts';
+import type { SnapshotMeta } from '../log/snapshot.ts';
 import type { InstallSnapshotResponse } from '../message.ts';
 import type { RaftState } from '../state.ts';
 import type { Progress, SnapshotTransfer } from './progress.ts';
@@ -48,6 +49,16 @@ export function sendSnapshots(context: Context): void {
     }
     loadChunk(context, next.progress, next.transfer);
   }
+}
+
+/**
+ * Returns the snapshot that the peer is receiving, unless the transfer has not begun or has made no progress for
+ * `catchUpTimeoutMs`. The leader keeps that snapshot and the entries after it, so a transfer outlasts a short outage,
+ * and a peer that never returns does not take the leader's disk space for good.
+ */
+export function snapshotInTransfer({ now, options }: RaftState, { transfer }: Progress): SnapshotMeta | null {
+  if (transfer === null || transfer.acknowledgedOffset === null) return null;
+  return now - transfer.progressAt < options.catchUpTimeoutMs ? transfer.snapshot : null;
 }
 
 /** Sends a snapshot chunk that the storage has loaded, or restarts the transfer if the load failed. */

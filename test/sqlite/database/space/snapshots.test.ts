@@ -95,7 +95,8 @@ it.each([
       await cluster.restart('n3', SCHEMA);
       await cluster.sleep(1000);
       const closed = isFollowerUp ? null : n3.node.close();
-      await cluster.sleep(3000);
+      // The leader waits for `catchUpTimeoutMs`.
+      await cluster.sleep(isFollowerUp ? 3000 : 60_000);
       await cluster.client().execute(grow(1));
       await n1.node.snapshot();
       expect(await n1.countSnapshots()).toBe(snapshots);
