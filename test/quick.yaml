@@ -94,6 +94,7 @@ transport:
     - test/transport/tcp/lanes.test.ts
     - test/transport/tcp/peer-lost.test.ts
     - test/transport/tcp/peers.test.ts
+    - test/transport/tcp/slow-tls.test.ts
     - test/transport/tcp/tls.test.ts
     - test/transport/wire
 

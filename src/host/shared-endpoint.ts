@@ -7,7 +7,7 @@ import type { Envelope, HostWord } from '../raft/message.ts';
 import { REGISTRY } from '../storage/log-records.ts';
 import type { LocalEndpoint, Transport, TransportEvent, TransportIdentity } from '../transport/contract.ts';
 import { TransportFailed } from '../transport/errors.ts';
-import type { NewCallers } from '../transport/new-callers.ts';
+import type { ElectionTimeouts, NewCallers } from '../transport/node-hooks.ts';
 import { GroupAnnouncer } from './group-announcer.ts';
 import { GroupClients } from './group-clients.ts';
 import { HostNotices, isNotice } from './host-notices.ts';
@@ -27,7 +27,7 @@ export class SharedEndpoint {
   readonly #listener: ClientListener;
   readonly #hasNewAddress: boolean;
   readonly #clock: Clock;
-  readonly #groups = new Map<GroupId, LocalEndpoint>();
+  readonly #groups = new Map<GroupId, LocalEndpoint & ElectionTimeouts>();
   readonly #peers = new SharedPeers();
   readonly #quiescence: QuiescenceCoordinator;
   readonly #notices: NoticeSender;
@@ -62,7 +62,7 @@ export class SharedEndpoint {
   /** @throws TransportFailed */
   async open(identity: TransportIdentity, observe: (event: TransportEvent) => void): Promise<void> {
     this.#identity = identity;
-    await this.#transport.open({
+    const local: LocalEndpoint & ElectionTimeouts = {
       identity,
       mayServeLater: (group) => !this.#groups.has(group),
       observe: (event) => {
@@ -73,7 +73,12 @@ export class SharedEndpoint {
       peerLost: (peer) => {
         for (const group of this.#peers.groupsOf(peer)) this.#groups.get(group)?.peerLost?.(peer);
       },
-    });
+      electionTimeoutMinMs: (peer) =>
+        this.#peers
+          .groupsOf(peer)
+          .reduce((ms, group) => Math.max(ms, this.#groups.get(group)?.electionTimeoutMinMs?.(peer) ?? 0), 0),
+    };
+    await this.#transport.open(local);
     this.#openedAt = this.#clock.now();
   }
 

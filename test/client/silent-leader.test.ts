@@ -6,7 +6,7 @@ import { Coordinator } from '../../src/coordination/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { SilenceWatch } from '../../src/transport/tcp/liveness/silence-watch.ts';
 import { Cluster } from '../coordination/cluster.ts';
-import { ManualClock } from '../node/manual-clock.ts';
+import { TurnlessClock } from '../node/manual-clock.ts';
 import { bytesOf } from '../support/chunks.ts';
 import { linksBetween } from '../support/cluster.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
@@ -83,7 +83,7 @@ it.each<[string, number | null, { bytes?: number; answersPings?: boolean; hasRec
 ])(
   'the time after which %s counts as silence is %s',
   (_, expectedMs, { bytes = 100, answersPings, hasRecovered }) => {
-    const clock = new ManualClock();
+    const clock = new TurnlessClock();
     let isSilent = false;
     const watch = new SilenceWatch(clock, {
       ping: () => answersPings && watch.noteReceived(),

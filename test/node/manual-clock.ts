@@ -56,3 +56,10 @@ export class ManualClock implements Clock {
     this.#now = until;
   }
 }
+
+/** A manual clock on which each turn ends at once, so that `advance` also runs what a timer defers. */
+export class TurnlessClock extends ManualClock {
+  override endOfTurn(callback: () => void): void {
+    callback();
+  }
+}

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { tcpTransport } from '../../src/transport/index.ts';
-import type { NewCallers } from '../../src/transport/new-callers.ts';
+import type { NewCallers } from '../../src/transport/node-hooks.ts';
 
 async function opened(id: string, clusterId: string | null) {
   const transport = tcpTransport({ listen: '127.0.0.1:0' });

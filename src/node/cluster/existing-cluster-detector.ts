@@ -4,7 +4,7 @@ import { type ClusterId, type NodeId, type ReplicaId, sameMember } from '../../r
 import type { Envelope, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { Transport } from '../../transport/contract.ts';
-import type { NewCallers } from '../../transport/new-callers.ts';
+import type { NewCallers } from '../../transport/node-hooks.ts';
 import { isCreatedBy } from './cluster-id.ts';
 
 type CallerSource = Pick<Transport, 'callers' | 'callsAgainWithinMs'> & NewCallers;

@@ -5,6 +5,8 @@ import { sleep } from '../../platform/timer.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import { type DirectoryLoss, localFilesOf } from '../../storage/local-files.ts';
 import { REGISTRY } from '../../storage/log-records.ts';
+import type { LocalEndpoint } from '../../transport/contract.ts';
+import type { ElectionTimeouts } from '../../transport/node-hooks.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { unsettledAfter } from '../base/unsettled.ts';
 import { startupProblems } from '../cluster/address-checks.ts';
@@ -63,14 +65,16 @@ export class Lifecycle {
     try {
       const problems = startupProblems(this.#settings, boot.core.state);
       if (problems.length > 0) throw new InvalidOptions(problems);
-      await transport.open({
+      const local: LocalEndpoint & ElectionTimeouts = {
         identity: { ...boot.self, clusterId: boot.instance.identity.clusterId },
         receive: (envelope) => this.#replica.receive(envelope),
         observe: (event) => this.#parts.emit('transport', event),
         peerLost: (peer) => this.#replica.input((now, core) => core.peerLost(now, peer)),
         mayServeLater: () => false,
         resting: quiescentReplica(this.#settings.raft, this.#replica),
-      });
+        electionTimeoutMinMs: () => this.#settings.raft.electionTimeoutMinMs,
+      };
+      await transport.open(local);
     } catch (error) {
       await boot.instance.close();
       throw error;

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import { Timer } from '../../platform/timer.ts';
 import { formatAddress } from '../address.ts';
 import { encodeFrame } from '../frame.ts';
 import { encodeRefusal, type Refusal } from '../handshake.ts';
 import type { TcpContext } from './context.ts';
 import { HandshakeSlots } from './handshake-slots.ts';
+import { ioTimer } from './liveness/io-timer.ts';
 
 /** The limit on accepted connections that have not finished their handshakes, TLS and Kontiki's own. */
 export const PENDING_HANDSHAKES_MAX = 1024;
@@ -35,7 +35,7 @@ export class TcpAdmission {
       if (isFirst && refusal !== null)
         this.#context.reportRefusal(null, formatAddress({ host, port }), refusal);
     };
-    const timer = new Timer(clock);
+    const timer = ioTimer(clock);
     if (tls !== null)
       timer.start(handshakeTimeoutMs, () =>
         pending.drop({ reason: 'timeout', message: `no TLS handshake within ${handshakeTimeoutMs} ms` }),

@@ -5,6 +5,7 @@ import type { LocalEndpoint, TransportEvent, TransportIdentity } from '../contra
 import { type Counters, countRefusal } from '../counters.ts';
 import { encodeFrame } from '../frame.ts';
 import type { Refusal } from '../handshake.ts';
+import type { ElectionTimeouts } from '../node-hooks.ts';
 import type { TcpSettings } from '../tcp-settings.ts';
 import { EventThrottle } from './event-throttle.ts';
 
@@ -16,7 +17,7 @@ export class TcpContext {
   readonly servedGroups: ReadonlyMap<GroupId, AcceptClient>;
   /** The current local identity, which is sent in handshakes. */
   identity: TransportIdentity;
-  readonly #local: LocalEndpoint;
+  readonly #local: LocalEndpoint & ElectionTimeouts;
   readonly #throttle: EventThrottle;
 
   constructor(
@@ -39,6 +40,10 @@ export class TcpContext {
 
   peerLost(peer: NodeId): void {
     this.#local.peerLost?.(peer);
+  }
+
+  electionTimeoutMinMs(peer: NodeId): number {
+    return this.#local.electionTimeoutMinMs?.(peer) ?? 0;
   }
 
   mayServeLater(group: GroupId): boolean {

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
-import { Timer } from '../../platform/timer.ts';
+import type { Timer } from '../../platform/timer.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import { isolate, Multiplexer, type SharedChannel } from '../channels/client-multiplexer.ts';
@@ -31,6 +31,7 @@ import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
 import { keepAliveFrame } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
+import { ioTimer } from './liveness/io-timer.ts';
 import { type Activity, KeepAlive, Receipts } from './liveness/keep-alive.ts';
 import { SilenceProbe } from './liveness/silence-probe.ts';
 import { REDIAL_MS, SilenceWatch } from './liveness/silence-watch.ts';
@@ -87,7 +88,7 @@ abstract class DialledConnection {
     const { clock, handshakeTimeoutMs } = settings;
     this.id = id;
     this.#clock = clock;
-    this.#timer = new Timer(clock);
+    this.#timer = ioTimer(clock);
     this.#dialledAt = clock.now();
     const sendHello = (): void => this.socket.write(encodeFrame(hello));
     const { socket, explain } = openSocket(address, id, settings, sendHello, credentials);
@@ -115,8 +116,11 @@ abstract class DialledConnection {
     this.#silence = new SilenceWatch(clock, {
       ping: () => this.socket.write(keepAliveFrame),
       onChange: (isSilent) => {
-        this.#probe?.stop();
-        this.#probe = isSilent && this.isWelcomed ? this.#startProbe(target, hello) : null;
+        if (!isSilent) this.#probe?.dismiss();
+        else if (this.isWelcomed) {
+          this.#probe?.stop();
+          this.#probe = this.#startProbe(target, hello);
+        }
         this.onSilent(isSilent);
       },
     });
@@ -167,6 +171,7 @@ abstract class DialledConnection {
     return new SilenceProbe(this.#clock, {
       wasIdle: this.#silence.wasIdle,
       redialMs: REDIAL_MS + this.#handshakeMs,
+      handshakeTimeoutMs: settings.handshakeTimeoutMs,
       open: (greets): Socket => {
         const greet = (): void => void (greets && socket.write(encodeFrame(hello)));
         const via = greets ? settings : { ...settings, tls: null };

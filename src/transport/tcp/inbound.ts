@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { Timer } from '../../platform/timer.ts';
+import type { Timer } from '../../platform/timer.ts';
 import type { ClusterId, GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import { formatAddress } from '../address.ts';
 import { type AcceptClientOrMember, BACKUP_CHANNEL } from '../channels/member-channel.ts';
@@ -25,6 +25,7 @@ import type { Lane } from '../lane.ts';
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
+import { ioTimer } from './liveness/io-timer.ts';
 import { Receipts } from './liveness/keep-alive.ts';
 import { ServedConnection } from './served-connection.ts';
 import { clientIdentifier } from './tls/client-identity.ts';
@@ -77,7 +78,7 @@ export class TcpInbound {
 
   constructor(context: TcpContext, socket: Socket, owner: InboundOwner) {
     this.#context = context;
-    this.#timer = new Timer(context.settings.clock);
+    this.#timer = ioTimer(context.settings.clock);
     this.#owner = owner;
     this.#connection = socket;
     this.#address = formatAddress({ host: socket.remoteAddress ?? 'unknown', port: socket.remotePort ?? 0 });

@@ -5,6 +5,7 @@ import type { Message } from '../../raft/message.ts';
 import { parseAddress } from '../address.ts';
 import type { Lane } from '../lane.ts';
 import type { TcpContext } from './context.ts';
+import { ioTimer } from './liveness/io-timer.ts';
 import { GRACE_MS, REDIAL_MS } from './liveness/silence-watch.ts';
 import { type CloseInfo, type OutboundRequest, TcpOutbound } from './outbound.ts';
 import { UrgentLane } from './urgent-lane.ts';
@@ -50,8 +51,10 @@ export class TcpLink {
   /** Whether a silent urgent connection was replaced since the data connection last answered. */
   #hasUrgentDied = false;
   #closed = false;
-  /** The timer for the next attempt to open the data connection, or for closing a silent one. */
+  /** The timer for the next attempt to open the data connection. */
   readonly #timer: Timer;
+  /** The timer for closing a data connection that is silent, or still connecting. */
+  readonly #giveUpTimer: Timer;
   /** The number of failed attempts since the last successful handshake. */
   #failures = 0;
   /** The time at which the last connection attempt started. */
@@ -63,6 +66,7 @@ export class TcpLink {
   constructor(context: TcpContext, peer: LinkTarget, owner: LinkOwner) {
     this.#context = context;
     this.#timer = new Timer(context.settings.clock);
+    this.#giveUpTimer = ioTimer(context.settings.clock);
     this.peer = peer;
     this.#owner = owner;
   }
@@ -116,11 +120,14 @@ export class TcpLink {
     this.#isSuspected = false;
     if (this.#closed) return;
     this.#failures = 0;
-    if (this.#data === null) this.#dial();
-    else if (this.#data.isConnecting && this.#context.settings.clock.now() - this.#dialledAt > STUCK_MS)
-      this.#data.close('no connection yet, although the peer has connected');
-    else {
-      this.#data.check();
+    const data = this.#data;
+    if (data === null) this.#dial();
+    else if (data.isConnecting && this.#context.settings.clock.now() - this.#dialledAt > STUCK_MS) {
+      this.#giveUpTimer.startIfIdle(0, () => {
+        if (data.isConnecting) data.close('no connection yet, although the peer has connected');
+      });
+    } else {
+      data.check();
       this.#urgent?.connection?.check();
     }
   }
@@ -197,13 +204,14 @@ export class TcpLink {
     const isDead = (): boolean =>
       data.silence?.isSilent === true && (this.#hasUrgentDied || !data.silence.mayBeSlow);
     if (!isDead()) return;
-    this.#timer.startIfIdle(GRACE_MS, () => {
+    this.#giveUpTimer.startIfIdle(GRACE_MS, () => {
       if (isDead()) data.close('it has stopped answering, although the peer answers on another connection');
     });
   }
 
   #onEnded({ reason, wasReady, refusal, malformed }: CloseInfo): void {
     this.#data = null;
+    this.#giveUpTimer.stop();
     this.#urgent?.close('the data connection closed');
     this.#urgent = null;
     if (this.#closed) return;

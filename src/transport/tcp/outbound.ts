@@ -1,4 +1,4 @@
-import { Timer } from '../../platform/timer.ts';
+import type { Timer } from '../../platform/timer.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
@@ -9,6 +9,7 @@ import { decodeWelcome, encodeHello, judgeAnswer } from '../handshake.ts';
 import type { Lane } from '../lane.ts';
 import type { TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
+import { ioTimer } from './liveness/io-timer.ts';
 import { KeepAlive } from './liveness/keep-alive.ts';
 import { SilenceWatch } from './liveness/silence-watch.ts';
 import { openSocket } from './open-socket.ts';
@@ -63,6 +64,7 @@ export class TcpOutbound {
   readonly #owner: OutboundOwner;
   readonly #socket: FramedSocket;
   readonly #dialledAt: number;
+  #isConnecting = true;
   #sentHello = false;
   #unsolicitedFrames = 0;
   #answeredBy: TransportIdentity | null = null;
@@ -79,6 +81,9 @@ export class TcpOutbound {
     const { socket, explain } = openSocket(request.address, request.receiver, context.settings, () =>
       this.#sendHello(),
     );
+    socket.once('connect', () => {
+      this.#isConnecting = false;
+    });
     this.#socket = new FramedSocket(socket, context.counters, {
       onFrame: (body) => this.#onFrame(body),
       onMalformed: (reason) => this.#onMalformed(reason),
@@ -88,7 +93,7 @@ export class TcpOutbound {
     this.#keepAlive.onPing = () => this.silence?.noteSent(0);
     const { clock, handshakeTimeoutMs } = context.settings;
     this.#dialledAt = clock.now();
-    this.#timer = new Timer(clock);
+    this.#timer = ioTimer(clock);
     this.#timer.start(handshakeTimeoutMs, () => this.#onTimeout());
   }
 
@@ -96,9 +101,17 @@ export class TcpOutbound {
     return this.#answeredBy !== null;
   }
 
-  /** True until the connection is established, so that the peer knows nothing of this attempt. */
+  /**
+   * True until the TCP connection is established. Only until then can the attempt be abandoned unnoticed: to the
+   * peer, a TLS handshake that is broken off looks like a rejection of its certificate.
+   */
   get isConnecting(): boolean {
-    return !this.#sentHello;
+    return this.#isConnecting;
+  }
+
+  /** Whether the hello was sent. When the peer reads it, it closes this side's previous connection of the same lane. */
+  get hasSentHello(): boolean {
+    return this.#sentHello;
   }
 
   /** The identity that the peer reported in its handshake response. Null until the handshake succeeds. */
@@ -185,7 +198,11 @@ export class TcpOutbound {
           if (isSilent) this.#owner.onSilent?.();
         },
       },
-      { patienceMs: Math.max(PATIENCE_MS, keepAliveMs / 2) + this.handshakeMs, expectsReceipt: true },
+      {
+        patienceMs: Math.max(PATIENCE_MS, keepAliveMs / 2) + this.handshakeMs,
+        roundTripMsMax: () => this.#context.electionTimeoutMinMs(this.#request.receiver),
+        expectsReceipt: true,
+      },
     );
     this.#owner.onReady?.();
   }
@@ -223,5 +240,5 @@ export class TcpOutbound {
   }
 }
 
-/** A wrong report of silence costs little here, because a connection is replaced only if another one answers. */
+/** This is shorter than a client's patience, because a connection is replaced only if another one answers. */
 const PATIENCE_MS = 1000;

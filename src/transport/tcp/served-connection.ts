@@ -1,4 +1,4 @@
-import { Timer } from '../../platform/timer.ts';
+import type { Timer } from '../../platform/timer.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { ChannelEnd } from '../channels/channel-end.ts';
 import { channelsMax, isolate, Multiplexer } from '../channels/client-multiplexer.ts';
@@ -16,6 +16,7 @@ import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
 import type { Refusal } from '../handshake.ts';
 import type { TcpContext } from './context.ts';
 import type { FramedSocket } from './framed-socket.ts';
+import { ioTimer } from './liveness/io-timer.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
 
 export interface ServedConnectionOwner {
@@ -43,7 +44,7 @@ export class ServedConnection {
 
   constructor(context: TcpContext, socket: FramedSocket, owner: ServedConnectionOwner) {
     this.#context = context;
-    this.#stallTimer = new Timer(context.settings.clock);
+    this.#stallTimer = ioTimer(context.settings.clock);
     this.#socket = socket;
     this.#owner = owner;
     this.#multiplexer = new Multiplexer({

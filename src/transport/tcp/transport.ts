@@ -17,7 +17,7 @@ import { newCounters } from '../counters.ts';
 import { MalformedFrame, TransportFailed } from '../errors.ts';
 import { frameHeadBytes, sealFrame } from '../frame.ts';
 import { type Lane, laneOf } from '../lane.ts';
-import type { NewCallers } from '../new-callers.ts';
+import type { NewCallers } from '../node-hooks.ts';
 import { PeerTable } from '../peer-table.ts';
 import { type TcpSettings, type TcpTransportOptions, tcpSettings } from '../tcp-settings.ts';
 import { encodeInPieces } from '../wire.ts';

@@ -1,5 +1,6 @@
-import { Timer } from '../../platform/timer.ts';
+import type { Timer } from '../../platform/timer.ts';
 import type { TcpContext } from './context.ts';
+import { ioTimer } from './liveness/io-timer.ts';
 import { type OutboundRequest, TcpOutbound } from './outbound.ts';
 
 export interface UrgentLaneOwner {
@@ -20,16 +21,15 @@ export interface UrgentLaneOwner {
  * A connection can be silent although the peer is reachable. A firewall may have forgotten it, and after a partition
  * TCP waits for about as long again before it retransmits. A new connection has neither problem, so this class dials
  * one beside a silent one, and uses whichever answers first. A slow link delays both alike. For a paused peer the
- * exchange is needless, but it can lose only small messages, which Raft repeats.
+ * exchange is needless, but it can lose only the small messages in transit, which Raft repeats.
  */
 export class UrgentLane {
-  /** The connection to send on. It is always ready. */
-  connection: TcpOutbound | null = null;
   readonly #context: TcpContext;
   readonly #request: OutboundRequest;
   readonly #owner: UrgentLaneOwner;
   readonly #redialMs: number;
   readonly #timer: Timer;
+  #connection: TcpOutbound | null = null;
   #attempt: TcpOutbound | null = null;
   /** True from the moment that a connection falls silent until the peer answers on any. */
   #isSilent = false;
@@ -41,13 +41,21 @@ export class UrgentLane {
     this.#request = request;
     this.#redialMs = redialMs;
     this.#owner = owner;
-    this.#timer = new Timer(context.settings.clock);
+    this.#timer = ioTimer(context.settings.clock);
     this.#dial();
+  }
+
+  /**
+   * The connection to send on, which is ready. It is null during a replacement, because the peer is about to close the
+   * previous connection, and a whole round trip of heartbeats would be lost on it.
+   */
+  get connection(): TcpOutbound | null {
+    return this.#attempt?.hasSentHello ? null : this.#connection;
   }
 
   /** Asks the peer for an answer. */
   check(): void {
-    if (this.connection !== null) this.connection.check();
+    if (this.#connection !== null) this.#connection.check();
     else if (this.#attempt === null) this.#dial();
   }
 
@@ -55,7 +63,7 @@ export class UrgentLane {
     this.#isClosed = true;
     this.#timer.stop();
     this.#attempt?.close(reason);
-    this.connection?.close(reason);
+    this.#connection?.close(reason);
   }
 
   #dial(): void {
@@ -74,8 +82,8 @@ export class UrgentLane {
   }
 
   #onReady(attempt: TcpOutbound): void {
-    const [previous, wasSilent] = [this.connection, this.#isSilent];
-    this.connection = attempt;
+    const [previous, wasSilent] = [this.#connection, this.#isSilent];
+    this.#connection = attempt;
     this.#attempt = null;
     this.#isSilent = false;
     this.#timer.stop();
@@ -91,17 +99,17 @@ export class UrgentLane {
 
   #onAnswer(): void {
     this.#isSilent = false;
-    // An attempt that has sent its hello must go on, because the peer closes the previous connection when it reads that.
+    // An attempt that has reached the peer must go on (see `isConnecting` and `hasSentHello`).
     if (this.#attempt?.isConnecting) this.#attempt.close('the previous connection has answered');
     this.#owner.onAnswer(false);
   }
 
   #onEnded(ended: TcpOutbound): void {
-    if (ended === this.connection) this.connection = null;
+    if (ended === this.#connection) this.#connection = null;
     if (ended === this.#attempt) this.#attempt = null;
     if (this.#isClosed || this.#attempt !== null) return;
     if (this.#isSilent) this.#timer.start(this.#redialMs, () => this.#dial());
-    else if (this.connection === null)
+    else if (this.#connection === null)
       this.#timer.start(this.#context.settings.reconnectToMs, () => this.#dial());
   }
 }

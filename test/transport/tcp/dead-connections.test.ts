@@ -1,6 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Firewall } from '../../../lab/features/tcp/firewall.ts';
-import { TcpStacks } from '../../../lab/features/tcp/net.ts';
+import { type SimulatedNet, TcpStacks } from '../../../lab/features/tcp/net.ts';
 import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
 import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
@@ -20,7 +20,7 @@ const links = [
 ];
 
 /** Connects the replicas a and b over simulated TCP. A firewall forgets connections that are idle for 10 s. */
-async function connected({ latencyMs = 1, bytesPerSecond = null as number | null } = {}) {
+async function connected({ latencyMs = 1, bytesPerSecond = null as number | null, electionMs = 500 } = {}) {
   const simulation = new Simulation({ seed: 1 });
   const latency = { fromUs: latencyMs * 1000, toUs: latencyMs * 1000 };
   const quality = { latency, lossPerMille: 0, duplicatePerMille: 0, bytesPerSecond };
@@ -37,7 +37,7 @@ async function connected({ latencyMs = 1, bytesPerSecond = null as number | null
     const { process, clock, net } = start(id, id);
     const platform = { clock, random: simulation.random.stream(id) };
     const transport = new TcpEndpoint({ ...tcpSettings({ listen: `${id}:1`, platform }), net });
-    const replica = { process, transport, received: 0, events: [] as string[] };
+    const replica = { process, net, transport, received: 0, events: [] as string[] };
     transport.serveClients('g', (channel) => ({ receive: (message) => channel.send(message), closed() {} }));
     transport.setPeers([{ id: peer, incarnation: null, address: `${peer}:1` }]);
     transport.open({
@@ -45,6 +45,7 @@ async function connected({ latencyMs = 1, bytesPerSecond = null as number | null
       receive: () => replica.received++,
       observe: ({ kind }) => replica.events.push(kind),
       peerLost: () => replica.events.push('lost'),
+      electionTimeoutMinMs: () => electionMs,
     });
     return replica;
   };
@@ -68,7 +69,7 @@ async function connected({ latencyMs = 1, bytesPerSecond = null as number | null
   };
   const cut = () => network.cut(links);
   const connectClient = async () => {
-    const { clock, net } = start('client', 'a');
+    const { process, clock, net } = start('client', 'a');
     const seen = { answers: 0, isClosed: false };
     const channel = tcpDial({ clock, tls: null, net, ...dialTiming })(
       { id: 'b', address: 'b:1' },
@@ -76,10 +77,22 @@ async function connected({ latencyMs = 1, bytesPerSecond = null as number | null
       { opened() {}, receive: () => seen.answers++, closed: () => (seen.isClosed = true) },
     );
     await pass(1000);
-    return Object.assign(seen, { net, ask: () => channel.send(Uint8Array.of(1)) });
+    return Object.assign(seen, { process, net, ask: () => channel.send(Uint8Array.of(1)) });
   };
-  return { a, b, pass, repeat, send, untilReceived, cut, connectClient };
+  const slowDown = (ms: number) =>
+    network.override(links, { latency: { fromUs: ms * 1000, toUs: ms * 1000 } });
+  const until = async (isTrue: () => boolean): Promise<void> => {
+    expect(await simulation.run({ atUs: simulation.nowUs + 30_000_000, when: isTrue })).toBe('condition');
+  };
+  const pause = async (process: SimulatedProcess, ms: number): Promise<void> => {
+    const resume = process.holdPaused();
+    await pass(ms);
+    resume();
+  };
+  return { a, b, pass, repeat, send, untilReceived, cut, slowDown, until, pause, connectClient };
 }
+
+const attemptOf = ({ sockets }: SimulatedNet) => [...sockets].find(({ connecting }) => connecting);
 
 describe('between replicas', () => {
   it.each([
@@ -168,6 +181,97 @@ describe('between replicas', () => {
     await repeat(() => [URGENT, append(10)].map((message) => send(message)()), 20_000);
     await pass(2000);
     expect([b.received, a.events]).toEqual([400, []]);
+  });
+
+  it.each([1600, 2400])(
+    'a round trip of %i ms causes no redial if the election timeout is longer',
+    async (ms) => {
+      const { a, repeat, send, slowDown } = await connected({ electionMs: 2500 });
+      slowDown(ms / 2);
+      const both = () => [URGENT, append(10)].map((message) => send(message)());
+      expect(await repeat(both, 10_000, () => attemptOf(a.net) !== undefined)).toBe(10_000);
+    },
+  );
+
+  it('a forgotten connection is replaced soon after a long election timeout', async () => {
+    const { pass, untilReceived } = await connected({ electionMs: 2500 });
+    await pass(20_000);
+    expect(await untilReceived(URGENT)).toBeLessThanOrEqual(3200);
+  });
+
+  it('heartbeats that are sent while a slow connection is replaced all arrive', async () => {
+    const { a, b, pass, repeat, send, until } = await connected({ latencyMs: 200 });
+    const resume = b.process.holdPaused();
+    send(URGENT)();
+    await until(() => attemptOf(a.net) !== undefined);
+    await pass(500);
+    resume();
+    await repeat(send(URGENT), 2000);
+    await pass(1000);
+    expect([b.received, a.events]).toEqual([21, []]);
+  });
+});
+
+describe('input that arrives while the event loop is blocked is read before a timer acts', () => {
+  it('on a new urgent connection', async () => {
+    const { a, pass, send, until, pause } = await connected({ latencyMs: 20 });
+    await pass(20_000);
+    send(URGENT)();
+    await until(() => attemptOf(a.net) !== undefined);
+    const attempt = attemptOf(a.net);
+    await pause(a.process, 1000);
+    await pass(1000);
+    expect([...a.net.sockets]).toContain(attempt);
+  });
+
+  it('on a data connection that answers just after the urgent one', async () => {
+    const { a, b, pass, send, until, pause } = await connected({ latencyMs: 20 });
+    const [data, urgent] = [...a.net.sockets].filter(({ isAccepted }) => !isAccepted);
+    const resume = b.process.holdPaused();
+    send(append(10))();
+    await pass(1500);
+    // Hold back the answers on the data connection, until the urgent one has answered.
+    const write = vi.spyOn(data.peer, 'write').mockImplementation(() => {});
+    let isAnswered = false;
+    urgent?.once('data', () => (isAnswered = true));
+    resume();
+    await until(() => isAnswered);
+    const held = write.mock.calls.flat();
+    write.mockRestore();
+    for (const bytes of held) data.peer.write(bytes);
+    await pause(a.process, 500);
+    await pass(1000);
+    expect(a.events).toEqual([]);
+  });
+
+  it('on a data connection that is being dialled when the peer connects', async () => {
+    const { a, b, pass, pause } = await connected({ latencyMs: 20 });
+    for (const { transport } of [a, b]) transport.setPeers([]);
+    await pass(1000);
+    b.transport.setPeers([{ id: 'a', incarnation: null, address: 'a:1' }]);
+    // The peer's hello then arrives during the pause, just before this side's connection is established.
+    await pass(30);
+    a.events.length = 0;
+    a.transport.setPeers([{ id: 'b', incarnation: null, address: 'b:1' }]);
+    await pause(a.process, 1500);
+    await pass(1000);
+    expect(a.events).toEqual(['connected']);
+  });
+
+  it("on a client's probes, which would otherwise prove that a paused replica was unreachable", async () => {
+    const { b, pass, until, pause, connectClient } = await connected({ latencyMs: 20 });
+    const client = await connectClient();
+    const resume = b.process.holdPaused();
+    client.ask();
+    await until(() => attemptOf(client.net) !== undefined);
+    for (let blocks = 0; blocks < 4; blocks += 1) {
+      await pause(client.process, 600);
+      await pass(1);
+    }
+    await pass(500);
+    resume();
+    await pass(1000);
+    expect([client.answers, client.isClosed]).toEqual([1, false]);
   });
 });
 

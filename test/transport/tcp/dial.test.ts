@@ -7,7 +7,7 @@ import type { ClientChannel } from '../../../src/transport/client-channel.ts';
 import { encodeClientWelcome } from '../../../src/transport/client-handshake.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { tcpDial } from '../../../src/transport/tcp/dial.ts';
-import { ManualClock } from '../../node/manual-clock.ts';
+import { TurnlessClock } from '../../node/manual-clock.ts';
 import { TestChannel } from './client-world.ts';
 
 /** Starts a server that welcomes clients and then never sends anything. */
@@ -52,7 +52,7 @@ it('a client waits longer after each timeout at a replica that is too busy to ac
   await once(server, 'listening');
   onTestFinished(() => void server.close());
   const replica = { id: 'a', address: `127.0.0.1:${(server.address() as AddressInfo).port}` };
-  const clock = new ManualClock();
+  const clock = new TurnlessClock();
   const dial = tcpDial({ clock, tls: null, handshakeTimeoutMs: 5000, keepAliveMs: 2000 });
   const attempt = async (onHello: (socket: Socket) => void): Promise<string | undefined> => {
     const channel = new TestChannel(replica, 'g', dial);

@@ -9,7 +9,7 @@ import {
 import { newCounters } from '../../../src/transport/counters.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { FramedSocket } from '../../../src/transport/tcp/framed-socket.ts';
-import { ManualClock } from '../../node/manual-clock.ts';
+import { TurnlessClock } from '../../node/manual-clock.ts';
 import { dialOf, newWorld, serveEcho, TestChannel } from './client-world.ts';
 import { append, envelope, type RawPeer, until } from './world.ts';
 
@@ -21,7 +21,7 @@ const recordOf = (kind: number, channel: number, payload: Uint8Array = NOTHING):
 /** Returns a replica with a raw client that reads nothing, and that has been sent more than the kernel holds. */
 async function withPausedClient(version: 1001 | 1002) {
   const world = newWorld();
-  const clock = new ManualClock();
+  const clock = new TurnlessClock();
   const a = await world.open('a', { platform: { clock } });
   const served = serveEcho(a.transport, 'g', (channel) => channel.send(Buffer.alloc(24 * MiB)));
   const raw = await world.dial(a);
@@ -102,7 +102,7 @@ describe('while a large frame is in transit', () => {
       raw.frame(payload);
       raw.write(recordOf(recordKinds.answer, 1, payload));
     });
-    const clock = new ManualClock();
+    const clock = new TurnlessClock();
     const client = await new TestChannel(a, 'g', dialOf({ platform: { clock } })).settled;
     client.channel.send(Uint8Array.of(1));
     const frame = recordOf(recordKinds.message, 1, new Uint8Array(pieceBytes));
@@ -120,7 +120,7 @@ describe('while a large frame is in transit', () => {
     'a replica sends keep-alive frames to a %s whose ping is behind it',
     async (sender) => {
       const world = newWorld();
-      const clock = new ManualClock();
+      const clock = new TurnlessClock();
       const a = await world.open('a', { platform: { clock } });
       const raw = sender === 'peer' ? await world.dialAs('b', a) : await world.dial(a);
       if (sender === 'client') raw.frame(encodeSharedHello());
@@ -149,7 +149,7 @@ it("a client accepts answers up to the replica's frameBytesMax, also beyond the 
 it('a closing socket whose last bytes are never read is destroyed after a second', () => {
   // A socket that is still connecting holds its writes, like one whose kernel buffer is full.
   const socket = Object.assign(new Socket(), { connecting: true });
-  const clock = new ManualClock();
+  const clock = new TurnlessClock();
   const framed = new FramedSocket(socket, newCounters(), {
     onFrame: () => {},
     onMalformed: () => {},

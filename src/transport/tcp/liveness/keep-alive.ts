@@ -1,7 +1,8 @@
 import type { Clock } from '../../../platform/clock.ts';
-import { Timer } from '../../../platform/timer.ts';
+import type { Timer } from '../../../platform/timer.ts';
 import { keepAliveFrame } from '../context.ts';
 import type { FramedSocket } from '../framed-socket.ts';
+import { ioTimer } from './io-timer.ts';
 
 /** The part of a `FramedSocket` that the keep-alive check uses. */
 export type WatchedSocket = Pick<FramedSocket, 'queuedBytes' | 'flushedBytes' | 'write' | 'destroy'>;
@@ -52,7 +53,7 @@ export class KeepAlive {
   ) {
     this.#socket = socket;
     this.#settings = settings;
-    this.#timer = new Timer(settings.clock);
+    this.#timer = ioTimer(settings.clock);
     this.#activity = activity;
     this.#sends = activity.sends;
   }

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../platform/clock.ts';
-import { Timer } from '../../../platform/timer.ts';
+import type { Timer } from '../../../platform/timer.ts';
+import { ioTimer } from './io-timer.ts';
 import { GRACE_MS } from './silence-watch.ts';
 
 export interface SilenceProbeOptions {
@@ -8,6 +9,8 @@ export interface SilenceProbeOptions {
   readonly wasIdle: boolean;
   /** How long an attempt may wait for its TCP connection. */
   readonly redialMs: number;
+  /** How long a handshake may go on after the probe was dismissed. */
+  readonly handshakeTimeoutMs: number;
   /** Opens a connection to the replica. With `greets`, it sends a client's handshake, and otherwise nothing. */
   open(greets: boolean): Socket;
   /** Called if a new connection would work. */
@@ -28,18 +31,32 @@ export class SilenceProbe {
   readonly #timer: Timer;
   #socket: Socket | null = null;
   #attempts = 0;
+  /** Whether `#socket` has reached the replica, and awaits the answer to its handshake. */
+  #isGreeting = false;
+  #isDismissed = false;
 
   constructor(clock: Clock, options: SilenceProbeOptions) {
     this.#options = options;
-    this.#timer = new Timer(clock);
+    this.#timer = ioTimer(clock);
     this.#dial();
   }
 
-  /** Called when the connection has answered or ended. */
+  /**
+   * Called when the connection has answered. A handshake that has begun is completed, because to the replica a TLS
+   * handshake that is broken off looks like a rejection of its certificate.
+   */
+  dismiss(): void {
+    this.#isDismissed = true;
+    if (this.#isGreeting) this.#timer.start(this.#options.handshakeTimeoutMs, () => this.stop());
+    else this.stop();
+  }
+
+  /** Called when the connection has ended. */
   stop(): void {
     this.#timer.stop();
     this.#socket?.destroy();
     this.#socket = null;
+    this.#isGreeting = false;
   }
 
   #dial(): void {
@@ -51,17 +68,21 @@ export class SilenceProbe {
     const conclude = (isDead: boolean): void => {
       if (socket !== this.#socket) return;
       this.stop();
-      if (isDead) this.#timer.start(GRACE_MS, onDead);
+      if (isDead && !this.#isDismissed) this.#timer.start(GRACE_MS, onDead);
     };
     socket.once('data', () => conclude(true));
     socket.once('connect', () => {
       if (socket !== this.#socket) return;
+      this.#isGreeting = wasIdle;
       if (wasIdle) this.#timer.stop();
       else conclude(this.#attempts > LOST_ATTEMPTS_MAX);
     });
     // A handshake that is reset proves nothing, so it is repeated.
     socket.once('close', () => {
-      if (socket === this.#socket) this.#timer.startIfIdle(redialMs, () => this.#dial());
+      if (socket !== this.#socket) return;
+      this.#isGreeting = false;
+      if (this.#isDismissed) this.stop();
+      else this.#timer.startIfIdle(redialMs, () => this.#dial());
     });
     this.#timer.start(redialMs, () => this.#dial());
   }

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../platform/clock.ts';
-import { Timer } from '../../../platform/timer.ts';
+import type { Timer } from '../../../platform/timer.ts';
+import { ioTimer } from './io-timer.ts';
 
 export interface SilenceActions {
   ping(): void;
@@ -11,6 +12,8 @@ export interface SilenceOptions {
   readonly patienceMs?: number;
   /** Whether that also holds for a backlog after an idle time, whose first bytes get a receipt at once (keep-alive.ts). */
   readonly expectsReceipt?: boolean;
+  /** Returns the longest round trip that the connection's users tolerate. A ping always gets this long for its answer. */
+  readonly roundTripMsMax?: () => number;
 }
 
 /** How long a silent connection may still answer after another connection to the same process has. */
@@ -63,7 +66,7 @@ export class SilenceWatch {
     this.#idleSince = clock.now();
     this.#clock = clock;
     this.#actions = actions;
-    this.#timer = new Timer(clock);
+    this.#timer = ioTimer(clock);
   }
 
   get isSilent(): boolean {
@@ -104,10 +107,11 @@ export class SilenceWatch {
       this.#idleSince = now;
       return;
     }
-    const { patienceMs = PATIENCE_MS, expectsReceipt = false } = this.#options;
+    const { patienceMs = PATIENCE_MS, expectsReceipt = false, roundTripMsMax } = this.#options;
     this.mayBeSlow = backlogMs > TICK_MS && !(expectsReceipt && this.wasIdle);
     this.#waitedMs += TICK_MS;
-    if (this.#waitedMs >= Math.max(patienceMs, this.mayBeSlow ? PATIENCE_MS_MAX : 0)) {
+    const isOverdue = this.#waitedMs >= Math.max(patienceMs, this.mayBeSlow ? PATIENCE_MS_MAX : 0);
+    if (isOverdue && this.#waitedMs - PING_AFTER_MS >= (roundTripMsMax?.() ?? 0)) {
       this.#isSilent = true;
       this.#actions.onChange(true);
       return;
