@@ -20,7 +20,7 @@ import { readsFeature } from './reads/feature.ts';
 import { serviceFeature } from './service/feature.ts';
 import { slicesFeature } from './slices/feature.ts';
 import { damageFeature, divergenceFeature, limitsFeature, standardFeatures } from './standard.ts';
-import { tcpFeature } from './tcp/feature.ts';
+import { slowTcpFeature, tcpFeature } from './tcp/feature.ts';
 import { telemetryFeature } from './telemetry/feature.ts';
 import { hookFeatures, upgradesFeature } from './upgrades/feature.ts';
 import { volumesFeature } from './volumes/feature.ts';
@@ -62,4 +62,5 @@ export const features: readonly Feature[] = [
   refusalsFeature,
   membersFeature,
   burstsFeature,
+  slowTcpFeature,
 ];

@@ -2,11 +2,12 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import type { Feature } from '../contract.ts';
 import { findExcessConnections } from './connection-bounds.ts';
 import { Firewall, IDLE_MS_MIN } from './firewall.ts';
-import { withTcp } from './generate.ts';
+import { withLongElectionTimeouts, withTcp } from './generate.ts';
 import { tcp } from './settings.ts';
 import { startStalledClients } from './stalled-client.ts';
 import {
   connectionsBounded,
+  connectionsKept,
   connectionsReplaced,
   framesIntact,
   namesIsolated,
@@ -42,6 +43,9 @@ export const tcpFeature: Feature = {
     [connectionsReplaced]:
       expectsReplacement(scenario) &&
       'A connection that a firewall has forgotten is closed within 5.5 s of its next use.',
+    [connectionsKept]:
+      scenario.network.tcp !== undefined &&
+      'No replica replaces a connection within its election timeout, or times out one whose input has arrived.',
     [connectionsBounded]:
       scenario.network.tcp !== undefined &&
       'Once the faults and the load have ended, no client holds a slot, and no connection is left over.',
@@ -66,6 +70,7 @@ export const tcpFeature: Feature = {
     const firewall =
       forgetsIdleMs === undefined ? undefined : new Firewall(cluster.network, forgetsIdleMs, judge);
     const network = new TcpNetwork(cluster.network, scenario.network.tcp, report, firewall);
+    network.patienceMs = patienceMsOf(scenario);
     startStalledClients(network, scenario, cluster.machineIds);
     return {
       wiring: network,
@@ -82,8 +87,22 @@ export const tcpFeature: Feature = {
   },
 };
 
-/** A process that was paused, or whose clock is wrong, cannot tell how long a connection has been idle or silent. */
-function expectsReplacement({ network, timeline }: Scenario): boolean {
+/** It comes last among the features, because the other generators take a stated election timeout for a short one. */
+export const slowTcpFeature: Feature = { name: 'slow tcp', generateLast: withLongElectionTimeouts };
+
+/** A wrong clock spoils the measurement, and a host has no election timeout for a peer with which it shares no open group. */
+function patienceMsOf({ cluster, workload, timeline }: Scenario): number {
+  const hasHosts = (cluster.groups ?? 1) > 1 || workload.service !== undefined;
+  const isMeasurable = !hasHosts && timeline.every(({ fault }) => fault.kind !== 'clock');
+  return isMeasurable ? cluster.electionTimeout.fromMs : 0;
+}
+
+/**
+ * A process that was paused, or whose clock is wrong, cannot tell how long a connection has been idle or silent. A long
+ * election timeout postpones the replacement.
+ */
+function expectsReplacement({ cluster, network, timeline }: Scenario): boolean {
+  if (cluster.electionTimeout.fromMs > 1000) return false;
   const keepsTime = timeline.every(({ fault }) => !['pause', 'suspend', 'clock'].includes(fault.kind));
   return keepsTime && (network.tcp?.forgetsIdleMs ?? 0) >= IDLE_MS_MIN;
 }

@@ -7,6 +7,8 @@ import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 const TCP_PER_MILLE = 150;
 /** The share among scenarios with several groups, whose replicas and clients share connections. */
 const HOSTED_PER_MILLE = 300;
+/** The share among TCP scenarios that get long election timeouts. */
+const LONG_PER_MILLE = 150;
 
 /** Makes a share of the generated scenarios run the production TCP transport over simulated byte streams. */
 export function withTcp(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
@@ -38,6 +40,21 @@ export function withTcp(random: SimulatedRandom, document: ScenarioDocument): Sc
   const framed = random.chance(300) ? withSmallFrames(chosen) : chosen;
   // A forgotten connection keeps its slot, so a firewall is not combined with few connections.
   return random.chance(300) ? withFewConnections(framed) : withFirewall(random.stream('firewall'), framed);
+}
+
+/**
+ * Gives a share of the TCP scenarios an election timeout that exceeds the transport's own patience with a silent
+ * connection. A deadline for the majority was derived from the scenario's own timeouts, so those are then kept.
+ */
+export function withLongElectionTimeouts(
+  random: SimulatedRandom,
+  document: ScenarioDocument,
+): ScenarioDocument {
+  const { cluster, network, workload, expect } = document;
+  const hasHosts = 'groups' in cluster || 'service' in workload;
+  const isEligible = 'tcp' in network && !hasHosts && !('majority-serves-within' in expect);
+  if (!isEligible || !random.chance(LONG_PER_MILLE)) return document;
+  return { ...document, cluster: { ...cluster, 'election-timeout': '1500ms..2s' } };
 }
 
 function withFirewall(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {

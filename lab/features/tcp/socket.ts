@@ -91,6 +91,11 @@ export class SimulatedSocket extends EventEmitter {
     return this.#ending !== 'no';
   }
 
+  /** Whether the kernel has established the connection or received data, and the process has not been told. */
+  get hasUnreadInput(): boolean {
+    return this.#inbox.some((segment) => segment === 'syn-ack' || isData(segment));
+  }
+
   get isAccepted(): boolean {
     return this.#listener !== null;
   }

@@ -18,11 +18,13 @@ import { serviceAddress } from '../../world/simulated/service/service-process.ts
 import type { ClientPlacement, ClientPlatform, Wiring } from '../../world/simulated/wiring.ts';
 import type { Firewall } from './firewall.ts';
 import { FrameCount } from './frame-count.ts';
+import { KeptConnections } from './kept-connections.ts';
 import { simulatedResolver } from './name-service.ts';
 import { type NetOptions, type SimulatedNet, TcpStacks } from './net.ts';
 import type { SimulatedSocket, SocketOwner } from './socket.ts';
 
 export const connectionsBounded = 'connections-bounded';
+export const connectionsKept = 'connections-kept';
 export const connectionsReplaced = 'connections-replaced';
 export const framesIntact = 'frames-intact';
 export const namesIsolated = 'names-isolated';
@@ -58,6 +60,8 @@ export class TcpNetwork implements Wiring {
   readonly spec: TcpSpec;
   /** The properties that have had something to judge. */
   readonly examined = new Set<string>();
+  /** How long a replica must wait for a silent connection before it dials another. */
+  patienceMs = 0;
   readonly #network: SimulatedNetwork;
   readonly #stacks: TcpStacks;
   readonly #servers: ServingProcess[] = [];
@@ -99,8 +103,12 @@ export class TcpNetwork implements Wiring {
     this.#stacks.powerOn(machine);
     const resolver = this.#resolverOf(process);
     const net = this.#stacks.forProcess({ process, machine, bufferBytes, resetsPerMille, resolver });
-    const settings = tcpSettings({ ...options, listen, platform: { clock, random } });
-    const transport = new TcpEndpoint({ ...settings, net });
+    const checked = new KeptConnections(clock, net, this.patienceMs, (problem) => {
+      this.examined.add(connectionsKept);
+      this.#report(connectionsKept, problem);
+    });
+    const settings = tcpSettings({ ...options, listen, platform: { clock: checked.clock, random } });
+    const transport = new TcpEndpoint({ ...settings, net: checked.net });
     this.#servers.push({ net, transport });
     net.aroundRead = this.#checkReads({ net, transport });
     return transport;

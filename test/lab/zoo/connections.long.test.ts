@@ -18,3 +18,28 @@ it.each([
   const result = await firstViolation(await mutatedBuild(name), scenario, 3, checker);
   expect(result?.violation?.message).toMatch(message);
 });
+
+const longTimeouts = `
+duration: 4s
+cluster: {election-timeout: 1500ms..2s}
+network: {tcp: {}}
+workload: {clients: 1, operations-per-second: 5}
+timeline:
+  - {at: 1s, for: 2s, pause: follower}
+`;
+
+const pausedHandshakes = `
+duration: 6s
+network: {latency: 50ms, tcp: {resets: 5%, handshake-timeout: 500ms}}
+workload: {clients: 1, operations-per-second: 5}
+timeline:
+  - {at: 0s, every: 1s, times: 5, for: 600ms, pause: follower}
+`;
+
+it.each([
+  ['slow-connection-replaced', /began to replace a connection/, longTimeouts],
+  ['timeout-overtakes-input', /although input had arrived/, pausedHandshakes],
+])('the mutant %s violates connections-kept', async (name, message, text) => {
+  const result = await firstViolation(await mutatedBuild(name), text, 3, 'connections-kept');
+  expect(result?.violation?.message).toMatch(message);
+});

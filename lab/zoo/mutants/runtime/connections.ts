@@ -39,6 +39,21 @@ export const connectionMutants: readonly Mutant[] = [
     edits: [{ find: 'if (!isDead())', plant: 'if (true)' }],
   },
   {
+    name: 'slow-connection-replaced',
+    description: 'A replica replaces a connection whose round trip its election timeout allows.',
+    source: 'Kontiki 0.6.0',
+    file: 'src/transport/tcp/liveness/silence-watch.js',
+    edits: [{ find: 'roundTripMsMax?.() ?? 0', plant: '0' }],
+  },
+  {
+    name: 'timeout-overtakes-input',
+    description:
+      'After a pause, a timer closes a connection before the input that has arrived on it is read.',
+    source: 'Kontiki 0.6.0',
+    file: 'src/transport/tcp/liveness/io-timer.js',
+    edits: [{ find: 'clock.endOfTurn(() => clock.endOfTurn(fire))', plant: 'fire()' }],
+  },
+  {
     name: 'half-open-connection-kept',
     description:
       'A connection is kept forever after its peer has vanished without closing it, so all messages to that peer are lost.',
