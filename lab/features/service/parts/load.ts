@@ -62,7 +62,7 @@ export const loadPart: ServicePart = {
   steps: { surge },
   situations: {
     'src/sqlite/database/client/write-groups.js': {
-      'a group of writes stays open behind a backlog': 'this.#sendLingering = send;',
+      'a group of writes stays open behind a backlog': 'this.#lingering.start(LINGER_MS, this.flush);',
     },
     'src/node/requests/proposals/batcher.js': {
       'a trial ends in the middle of a batch': ['const isCut = admitted < offered;', 'admitted < offered'],

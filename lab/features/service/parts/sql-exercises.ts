@@ -97,7 +97,8 @@ export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
   async 'one failure among concurrent calls'({ sql }, key) {
     await sql.execute(insert(key));
     const write = (): Promise<unknown> => sql.execute(increment(key));
-    await Promise.all([write(), write(), expectFailure(sql.execute(insert(key)), /UNIQUE/), write()]);
+    const fail = (): Promise<void> => expectFailure(sql.execute(insert(key)), /UNIQUE.*, at 0$/);
+    await Promise.all([write(), write(), fail(), write()]);
     await Promise.all([
       expectValue(sql, key, 4),
       expectFailure(sql.execute("SELECT json('{')"), /malformed/),
@@ -185,11 +186,13 @@ async function expectValue(db: Pick<SqlClient, 'execute'>, key: string, value: u
   expectEqual((await firstRow(db, 'SELECT value FROM registers WHERE key = ?', [key]))[0], value);
 }
 
+/** @param expected - Matches the error's code, message and `statementIndex`. */
 async function expectFailure(call: Promise<unknown>, expected: RegExp): Promise<void> {
   try {
     await call;
   } catch (error) {
-    if (error instanceof SqlError && expected.test(`${error.code} ${error.message}`)) return;
+    const { code, message, statementIndex } = Object(error);
+    if (error instanceof SqlError && expected.test(`${code} ${message}, at ${statementIndex}`)) return;
     throw error;
   }
   throw new Error(`a call succeeded that should have failed with ${expected}`);

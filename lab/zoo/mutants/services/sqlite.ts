@@ -108,6 +108,14 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     edits: [{ find: 'error instanceof ValueRefused', plant: 'false' }],
   },
   {
+    name: 'sql-grouped-error-lacks-its-index',
+    description: 'The error of a write that shares its command has no `statementIndex`.',
+    source: 'Kontiki 0.6.0',
+    testOnly: true,
+    file: 'src/sqlite/database/client/write-groups.js',
+    edits: [{ find: '[statement], 0)', plant: '[statement])' }],
+  },
+  {
     name: 'sql-linearizable-read-goes-direct',
     description: 'A linearizable query goes straight to a query process, as a local one may.',
     source: 'Raft dissertation, section 6.4',

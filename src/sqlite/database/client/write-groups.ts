@@ -3,6 +3,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { type Failure, ROW_CHANGE, type WireResult, type WireStatement } from '../protocol/protocol.ts';
 import { SqlError, sizeOfValues } from '../protocol/statements.ts';
+import { locatedInBatch } from './failed-statement.ts';
 
 type Outcome = WireResult | Failure;
 type Outcomes = readonly Outcome[];
@@ -13,6 +14,7 @@ interface Group {
   readonly statements: WireStatement[];
   bytes: number;
   readonly outcomes: Promise<GroupOutcomes>;
+  send(): void;
 }
 
 /** A group is sent once it has about this size, and a larger statement is sent alone. */
@@ -32,15 +34,15 @@ const LINGER_MS = 50;
 export class WriteGroups {
   readonly #clock: Clock;
   readonly #send: (statements: readonly WireStatement[]) => Promise<Outcomes>;
-  readonly #timer: Timer;
+  /** Runs while the open group stays open beyond its turn. */
+  readonly #lingering: Timer;
+  /** The only group that has not been sent. */
   #next: Group | null = null;
-  /** Sends the group that has stayed open beyond its turn, if there is one. */
-  #sendLingering: (() => void) | null = null;
   #pending = 0;
 
   constructor(clock: Clock, send: (statements: readonly WireStatement[]) => Promise<Outcomes>) {
     this.#clock = clock;
-    this.#timer = new Timer(clock);
+    this.#lingering = new Timer(clock);
     this.#send = send;
   }
 
@@ -54,7 +56,9 @@ export class WriteGroups {
     return this.#next.outcomes.then(
       (outcomes) => {
         const outcome = outcomes[at] as GroupOutcomes[number];
-        return outcome instanceof Promise ? outcome.then(resultOf) : resultOf(outcome);
+        return outcome instanceof Promise
+          ? outcome.then((later) => resultOf(later, statement))
+          : resultOf(outcome, statement);
       },
       (error: unknown) => (mayPassAlone(error) ? null : Promise.reject(error)),
     );
@@ -66,30 +70,27 @@ export class WriteGroups {
     return write.finally(this.#onSettled);
   }
 
-  /** Sends the writes of earlier turns. Call it before any other command, so that they are sent first. */
+  /** Sends the open group. Call it before any other write, which would otherwise overtake the writes of earlier calls. */
   readonly flush = (): void => {
-    const send = this.#sendLingering;
-    this.#sendLingering = null;
-    this.#timer.stop();
-    send?.();
+    const group = this.#next;
+    this.#next = null;
+    this.#lingering.stop();
+    group?.send();
   };
 
   #open(): Group {
     this.flush();
     const statements: WireStatement[] = [];
+    let send!: () => void;
     const outcomes = new Promise<GroupOutcomes>((resolve) => {
-      const isOpen = (): boolean => this.#next?.statements === statements;
-      const send = (): void => {
-        if (isOpen()) this.#next = null;
-        resolve(this.#sendGroup(statements));
-      };
-      this.#clock.endOfTurn(() => {
-        if (!isOpen() || !this.#isBehindBacklog) return send();
-        this.#sendLingering = send;
-        this.#timer.start(LINGER_MS, this.flush);
-      });
+      send = () => resolve(this.#sendGroup(statements));
     });
-    return { statements, bytes: 0, outcomes: this.track(outcomes) };
+    this.#clock.endOfTurn(() => {
+      if (this.#next?.statements !== statements) return;
+      if (this.#isBehindBacklog) this.#lingering.start(LINGER_MS, this.flush);
+      else this.flush();
+    });
+    return { statements, bytes: 0, outcomes: this.track(outcomes), send };
   }
 
   /**
@@ -116,12 +117,13 @@ export class WriteGroups {
 
   readonly #onSettled = (): void => {
     this.#pending -= 1;
-    if (!this.#isBehindBacklog) this.flush();
+    if (this.#lingering.isRunning && !this.#isBehindBacklog) this.flush();
   };
 }
 
-function resultOf(outcome: Outcome): WireResult {
-  if ('code' in outcome) throw new SqlError(outcome);
+/** A caller gets the error that it would get alone, when its statement is the first of its command. */
+function resultOf(outcome: Outcome, statement: WireStatement): WireResult {
+  if ('code' in outcome) throw locatedInBatch(new SqlError(outcome), [statement], 0);
   return outcome;
 }
 
