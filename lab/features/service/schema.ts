@@ -34,6 +34,11 @@ const NEVER = record(DOUBTFUL);
 /** The texts of a folder's files by their names. Null deletes a file. */
 type Files = Record<string, string | null>;
 
+/** Half of the runs have this form of the mistake `undo`. */
+const UNDO_UNDER_WARNING: Files = {
+  '005_draft.sql': `${NEVER} CREATE TABLE draft (name);\n-- Rollback (irreversible!)\nDROP TABLE draft`,
+};
+
 const MISTAKES: Readonly<Record<NonNullable<ServiceRelease['doubtful']>, Files>> = {
   undo: { '005_draft.sql': `${NEVER}${UNDO}` },
   copy: { '000_initial copy.sql': NEVER },
@@ -76,7 +81,7 @@ export function migrationsOf(
   const files: Files = {
     '000_initial.sql': INITIAL,
     '000_seed.sql': record(SEED),
-    ...(doubtful && MISTAKES[doubtful]),
+    ...(doubtful === 'undo' && seed % 2 === 1 ? UNDO_UNDER_WARNING : doubtful && MISTAKES[doubtful]),
   };
   for (const number of migrations) {
     const prefix = String(number).padStart(3, '0');

@@ -61,10 +61,11 @@ function undoSectionIn(sql: string): string | null {
     // A comment above a ROLLBACK only describes that statement.
     if (next === undefined || isWord(next.tokens[0], 'rollback')) return false;
     const comments = sql.slice(at, at + next.start);
-    if (deniesUndo(comments)) return false;
+    const isMadeAbove = (name: string): boolean => (created.get(name) ?? at) < at;
+    // A word such as "irreversible" can also warn of a live undo, which may restore rows before it drops anything.
+    if (deniesUndo(comments)) return dropsIn(sql.slice(at, end), () => true).some(isMadeAbove);
     // An undo can be commented out only in part. Its rest then drops something that the step has made.
-    if (holdsUndo(comments))
-      return leadingDrops(sql.slice(at, end)).some((name) => (created.get(name) ?? at) < at);
+    if (holdsUndo(comments)) return dropsIn(sql.slice(at, end), mayPrecedeDrop).some(isMadeAbove);
     return hasStatements(sql.slice(0, at));
   };
   const heading = headings.find((one, at) => !inner.has(one) && beginsSection(one, headings[at + 1]?.at));
@@ -142,15 +143,20 @@ function creationsIn(sql: string): Map<string, number> {
   return created;
 }
 
-/** Returns the objects that a text drops before its first statement that an undo would hardly have. */
-function leadingDrops(sql: string): string[] {
+/** Returns the objects that a text drops, up to its first other statement that is not skipped. */
+function dropsIn(sql: string, isSkipped: (statement: ParsedStatement) => boolean): string[] {
   const dropped: string[] = [];
   for (const statement of statementsOf(sql)) {
     const name = objectOf(statement, 'drop', 'drop');
     if (name !== null) dropped.push(name);
-    else if (!/^(delete|pragma|begin)$/.test(statement.tokens[0]?.text ?? '')) break;
+    else if (!isSkipped(statement)) break;
   }
   return dropped;
+}
+
+/** The rest of an undo that is commented out in part would hardly begin with any other statement. */
+function mayPrecedeDrop({ tokens }: ParsedStatement): boolean {
+  return /^(delete|pragma|begin)$/.test(tokens[0]?.text ?? '');
 }
 
 /**

@@ -47,6 +47,14 @@ it.each([
     ...['DELETE FROM a', 'PRAGMA foreign_keys = OFF', 'DROP INDEX IF EXISTS old'].map(
       (first) => `CREATE TABLE a (x); CREATE TABLE b (x);\n-- Undo\n-- DROP TABLE b;\n${first}; DROP TABLE a`,
     ),
+    ...[
+      '-- Rollback (irreversible!)',
+      '-- Rollback\n-- IRREVERSIBLE: deletes all addresses',
+      '-- Down (cannot be undone)',
+      '-- Rollback: not possible',
+    ].map((heading) => `CREATE TABLE a (x);\n${heading}\nDROP TABLE a`),
+    'CREATE TABLE b AS SELECT x FROM a; ALTER TABLE a DROP x;\n-- Undo (irreversible)\nALTER TABLE a ADD x; UPDATE a SET x = (SELECT x FROM b); DROP TABLE b',
+    'ALTER TABLE a ADD x;\n-- Rollback: restore the backup\nALTER TABLE a DROP COLUMN x',
   ].map((text) => ['3.sql', text, 'undo itself from line 2']),
   ['3.sql', 'CREATE TABLE t (\n\u00a0\u00a0name TEXT)', '(U+00A0) in line 2'],
   ['3.sql', 'CREATE TABLE t (state DEFAULT ‘new’)', 'a typographic quote'],
@@ -80,7 +88,10 @@ it.each([
   'ALTER TABLE a ADD address;\n-- Rollback\n-- ALTER TABLE a DROP address;\nDROP TABLE address',
   'CREATE TABLE address (x);\n-- Rollback\n-- DROP TABLE address;\nALTER TABLE a DROP address',
   'CREATE TABLE b AS SELECT * FROM a;\n-- Undo\n-- DROP TABLE b;\nDELETE FROM a; INSERT INTO a SELECT * FROM b; DROP TABLE b',
-  'CREATE TABLE scratch (x);\n-- Rollback: not possible\nDROP TABLE scratch',
+  '-- Rollback: not possible\nCREATE TABLE scratch (x); DROP TABLE scratch',
+  'DELETE FROM a;\n-- Rollback: not possible\nCREATE TABLE scratch (x); DROP TABLE scratch',
+  'CREATE TABLE b (x);\n-- Rollback (irreversible!)\nINSERT INTO b SELECT * FROM a; DROP TABLE a; ALTER TABLE b RENAME TO a',
+  'ALTER TABLE a ADD name;\n-- Rollback: impossible\nUPDATE a SET name = first; ALTER TABLE a DROP first',
   'CREATE TABLE scratch (x); CREATE INDEX i ON a (x);\n-- Rollback: DROP INDEX i;\nDROP TABLE scratch',
   ...[
     '-- Rollback: not possible',
