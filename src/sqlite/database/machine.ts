@@ -110,7 +110,7 @@ function migrationHooksOf(state: ReplicaState): MigrationHooks {
     limitTrials(timeMs) {
       state.migrationTimeoutMs = timeMs;
     },
-    hasOpenTransaction: () => state.lock.isHeldByTransaction,
+    hasOpenTransaction: () => state.hasOpenTransaction,
     view: () => state.status.view,
     prepare: (version, stamp) =>
       state.tryMigration((settings) => state.link.ask('prepare', version, stamp, settings)),

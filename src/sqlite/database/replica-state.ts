@@ -170,6 +170,16 @@ export class ReplicaState {
     return commandFormatOf(this.status.view.plan.commandFormat);
   }
 
+  /**
+   * Only a command removes an expired ticket, so in an idle database that of a dead process keeps the lock. Its lease
+   * shows that, unless a renewal may be among the commands that wait, as it is behind a long statement.
+   */
+  get hasOpenTransaction(): boolean {
+    const { lock, host } = this;
+    if (!lock.isHeldByTransaction || host === null) return false;
+    return host.hasUnappliedCommands() || lock.hasLeaseAt(host.wallTime());
+  }
+
   limitsFor(timeoutMs: number | undefined): WriteLimits {
     const limits = writeLimits(
       this.#options,

@@ -22,6 +22,7 @@ import { WRITER_RESTARTED, type WriterHooks } from './writer-hooks.ts';
 interface RunningDatabase extends RunningPlugin {
   readonly functions: SharedFunctions;
   readonly budget: DiskBudget;
+  hasUnappliedCommands(): boolean;
 }
 
 const PAUSED = 'the disk has no room for the SQL database, so the replica applies no entries';
@@ -62,6 +63,8 @@ export class DatabasePlugin implements NodePlugin<RunningDatabase> {
       spareSnapshotBytes: () => node.running()?.budget.spareSnapshotBytes ?? 0,
       admitsUntried: (bytes) => node.running()?.budget.admitsUntried(bytes) ?? true,
       lackingFunctions: () => node.running()?.functions.lacking() ?? new Map(),
+      hasUnappliedCommands: () => node.running()?.hasUnappliedCommands() ?? false,
+      wallTime: () => node.settings.clock.wall(),
     });
   }
 
@@ -76,6 +79,7 @@ export class DatabasePlugin implements NodePlugin<RunningDatabase> {
     return {
       functions,
       budget,
+      hasUnappliedCommands: () => trials?.isBusy === true || state.appliedIndex < state.log.lastIndex,
       admission: trials,
       services: [warnings, functions, budget, ...(trials ? [trials] : [])],
       whyNotReady: () => (budget.isPaused ? PAUSED : null),

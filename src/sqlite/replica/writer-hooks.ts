@@ -33,6 +33,10 @@ export interface WriterHost
   upcoming(): Iterable<PlacedCommand>;
   /** Maps each function that a command must not call to a member that has not reported it. */
   lackingFunctions(): ReadonlyMap<string, string>;
+  /** Whether a command waits for its trial, or an entry of the log has not been applied. */
+  hasUnappliedCommands(): boolean;
+  /** Reads the clock from which a leader's stamps take their time. */
+  wallTime(): number;
 }
 
 /** A command with the `meta` that it is expected to get. */

@@ -71,18 +71,23 @@ export class WriteLock {
     return this.#places[0]?.isTransaction === true;
   }
 
+  /** Whether the first ticket was renewed recently enough to outlast another caller's command with this time. */
+  hasLeaseAt(time: number): boolean {
+    return this.#places[0] !== undefined && !isExpired(this.#places[0], time);
+  }
+
   join(ticket: Ticket, isTransaction: boolean, { time }: Stamp): void {
     this.#places.push({ ticket, isTransaction, renewedAt: time });
     this.#isChanged = true;
   }
 
-  /** Renews the ticket of a command, and removes the expired ones. A clock that is set back lets them expire too. */
+  /** Renews the ticket of a command, and removes the expired ones. */
   renew(ticket: unknown, { time }: Stamp): void {
     for (const place of this.#places) {
       if (place.ticket === ticket) {
         [place.renewedAt, this.#isChanged] = [time, true];
         delete place.isOverdue;
-      } else if (Math.abs(time - place.renewedAt) > LEASE_MS) this.#expire(place, time);
+      } else if (isExpired(place, time)) this.#expire(place, time);
     }
   }
 
@@ -138,4 +143,9 @@ export class WriteLock {
     this.#isChanged = false;
     return JSON.stringify(this.#places);
   }
+}
+
+/** A clock that is set back lets a ticket expire too. */
+function isExpired({ renewedAt }: Place, time: number): boolean {
+  return Math.abs(time - renewedAt) > LEASE_MS;
 }
