@@ -92,6 +92,8 @@ export interface RaftNodeEvents {
   'writer-paused': [{ readonly message: string }];
   /** The process that writes a `sqlDatabase` has ended or could not start. Another one takes its place. */
   'writer-restarted': [{ readonly cause: string }];
+  /** A member of a `sqlDatabase` has begun or ended a `VACUUM` of its own accord. Its other SQL waits meanwhile. */
+  'writer-vacuum': [{ readonly phase: 'begun' | 'ended'; readonly message: string }];
   /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */
   'leadership-transfer-begun': [CoreEventPayload<'leadership-transfer-begun'>];
   /**

@@ -94,6 +94,9 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   node.on('writer-restarted', (event) =>
     logger.warn(event, `the SQL writer has ended (${event.cause}), and is restarted`),
   );
+  node.on('writer-vacuum', ({ phase, message }) =>
+    logger[phase === 'begun' ? 'warn' : 'info']({ phase }, message),
+  );
   node.on('migration-warning', ({ message }) => logger.warn({}, message));
   node.on('timer-refused', ({ error, name, ...event }) =>
     logError(

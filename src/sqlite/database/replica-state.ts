@@ -112,6 +112,7 @@ export class ReplicaState {
       limited: (_, work) => work(),
       acceptDirect: async () => null,
       stop() {},
+      async reportVacuum() {},
     }).status(false);
     this.functions = new ConfirmedFunctions(disk, directory);
     this.pool = new QueryPool({
@@ -154,6 +155,7 @@ export class ReplicaState {
         this.host?.emit('writer-restarted', { cause });
       },
       onFailed: (error) => this.stopReplica?.(error),
+      onVacuum: (event) => this.host?.emit('writer-vacuum', event),
     });
     this.stream = new EntryStream(this.link, clock, {
       wal: this.wal,

@@ -217,8 +217,11 @@ export class WalDatabase {
    * Frees unused pages; the file shrinks at the next checkpoint. SQLite would renumber the rows of a table that has no
    * index, and drop `sqlite_sequence` if no table uses it, so placeholders prevent both meanwhile. No replicated state
    * changes, so a failure is only reported.
+   *
+   * @param sequenceRowids - SQLite renumbers the rows of `sqlite_sequence` regardless, and commands can read their rowids. A
+   *   `VACUUM` that only this member runs must therefore restore them. That of a command has always renumbered them.
    */
-  async vacuum(): Promise<void> {
+  async vacuum(sequenceRowids: 'kept' | 'renumbered'): Promise<void> {
     const [writer, size] = [this.#writer, this.#size];
     await this.checkpointIfDue();
     const snapshotBytes = this.#holds.size === 0 ? 0 : size.databaseBytes;
@@ -234,6 +237,7 @@ export class WalDatabase {
       if (prepare(writer, `SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence'`).get())
         placeholders.push(
           'CREATE TABLE main.kontiki_vacuum_sequence (id INTEGER PRIMARY KEY AUTOINCREMENT);',
+          sequenceRowids === 'kept' ? SAVE_SEQUENCE : '',
         );
       writer.exec(`BEGIN; ${placeholders.join('')} COMMIT; VACUUM`);
     } catch (error) {
@@ -245,16 +249,16 @@ export class WalDatabase {
     this.#checkpointAtBytes = 0;
   }
 
-  /** Also called on opening, because a crash can leave them. */
+  /** Restores `sqlite_sequence` in the same transaction. It is also called on opening, because a crash can leave placeholders. */
   dropVacuumPlaceholders(): void {
     const objects = prepare(
       this.#writer,
       `SELECT type, name FROM main.sqlite_schema WHERE name GLOB 'kontiki_vacuum_*'`,
     ).all();
-    if (objects.length > 0)
-      this.#writer.exec(
-        `BEGIN; ${objects.map(({ type, name }) => `DROP ${type} main.${name};`).join('')} COMMIT`,
-      );
+    if (objects.length === 0) return;
+    const restore = objects.some(({ name }) => name === SAVED_SEQUENCE) ? RESTORE_SEQUENCE : '';
+    const drops = objects.map(({ type, name }) => `DROP ${type} main.${name};`);
+    this.#writer.exec(`BEGIN; ${restore} ${drops.join('')} COMMIT`);
   }
 
   /** Makes all commits durable. SQLite has synced the database file before it reused any frame of the WAL. */
@@ -537,6 +541,12 @@ function attempt(connection: DriverConnection, sql: string): void {
 
 const UNINDEXED_TABLES = `SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND NOT wr
   AND name NOT GLOB 'sqlite_*' AND name NOT IN (SELECT tbl_name FROM main.sqlite_schema WHERE type = 'index')`;
+
+const SAVED_SEQUENCE = 'kontiki_vacuum_rowids';
+const SAVE_SEQUENCE = `CREATE TABLE main.${SAVED_SEQUENCE} (id INTEGER PRIMARY KEY, name, seq);
+  INSERT INTO main.${SAVED_SEQUENCE} SELECT rowid, name, seq FROM main.sqlite_sequence;`;
+const RESTORE_SEQUENCE = `DELETE FROM main.sqlite_sequence;
+  INSERT INTO main.sqlite_sequence (rowid, name, seq) SELECT id, name, seq FROM main.${SAVED_SEQUENCE};`;
 
 const BEGIN_READ = 'BEGIN; PRAGMA user_version';
 const WRITE_ONE_FRAME = `PRAGMA application_id = ${APPLICATION_ID}`;

@@ -333,7 +333,9 @@ export class OpenState {
     return this.#own(() => {
       if (state !== null) this.stage(state);
       this.#commitStaged();
-      return this.#wantsVacuum ? this.vacuum() : this.database.checkpointIfDue();
+      if (!this.#wantsVacuum) return this.database.checkpointIfDue();
+      this.#wantsVacuum = false;
+      return this.#vacuum('renumbered');
     });
   }
 
@@ -344,10 +346,13 @@ export class OpenState {
     this.assertSound();
   }
 
-  /** Call it only when no transaction is open. */
-  async vacuum(): Promise<void> {
-    this.#wantsVacuum = false;
-    await this.database.vacuum().catch((error: unknown) => this.#fail(error));
+  /** Frees the unused pages without any change that a command could see. Call it only when no transaction is open. */
+  vacuum(): Promise<void> {
+    return this.#vacuum('kept');
+  }
+
+  async #vacuum(sequenceRowids: 'kept' | 'renumbered'): Promise<void> {
+    await this.database.vacuum(sequenceRowids).catch((error: unknown) => this.#fail(error));
     await this.#own(() => this.database.checkpointIfDue());
   }
 

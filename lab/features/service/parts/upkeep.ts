@@ -22,6 +22,10 @@ const REBUILD = [
   'DROP TABLE pages',
   'ALTER TABLE new_pages RENAME TO pages',
 ];
+/** Only some members may run a `VACUUM` by themselves, so none may renumber this row, as SQLite would. */
+const SEQUENCE_ROWID = 1000;
+const NUMBER_SEQUENCE = `CREATE TABLE IF NOT EXISTS counted (id INTEGER PRIMARY KEY AUTOINCREMENT);
+  DELETE FROM sqlite_sequence; INSERT INTO sqlite_sequence (rowid, name, seq) VALUES (${SEQUENCE_ROWID}, 'counted', 0)`;
 /** The most rows that one statement adds or deletes. */
 const STEP_ROWS = 40;
 /** An episode rewrites so many rows, which is enough to fill the disk with a WAL. */
@@ -130,6 +134,7 @@ class Upkeep implements ServiceDriver {
       await this.#resize(db, 0);
       await db.execute('VACUUM');
       await this.#snapshotAll();
+      await db.executeMultiple(NUMBER_SEQUENCE);
       const capacity = Math.min(...this.#members.map(spaceOf)) - 1.5 * run.scenario.cluster.reserveBytes;
       const otherTablesBytes = Math.max(...this.#members.map(({ sqlFiles }) => sqlFiles.databaseBytes));
       // The rebuild and its `VACUUM` need four times the database, and the table once more.
@@ -138,6 +143,10 @@ class Upkeep implements ServiceDriver {
       await db.migrate(REBUILD);
     });
     await this.#checkSnapshots('after a rebuild');
+    await this.#must('read sqlite_sequence', async (db) => {
+      const rowid = (await db.execute('SELECT rowid FROM sqlite_sequence')).rows[0]?.[0];
+      if (rowid !== SEQUENCE_ROWID) this.#report('the VACUUM after a rebuild has renumbered sqlite_sequence');
+    });
     await this.#must('grow to a quarter of its disk', (db) => this.#resize(db, this.#diskBytes / 4));
     await this.#checkSnapshots('on a disk of four times the database');
     await ready('at the end');

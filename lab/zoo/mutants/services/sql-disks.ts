@@ -50,6 +50,14 @@ export const sqlDiskMutants: readonly Mutant[] = [
     edits: [{ find: 'await state.vacuum();', plant: '' }],
   },
   {
+    name: 'sql-rebuild-renumbers-the-sequence',
+    description: 'The `VACUUM` that a member runs by itself changes rowids that a command can read.',
+    source: 'Kontiki 0.6.0',
+    testOnly: true,
+    file: 'src/sqlite/state/open-state.js',
+    edits: [{ find: "this.#vacuum('kept')", plant: "this.#vacuum('renumbered')" }],
+  },
+  {
     name: 'sql-rebuild-counts-its-free-pages',
     description:
       'A rebuild whose peak fits is refused, because the pages of the old table count toward the budget.',

@@ -1,11 +1,12 @@
 import { dirname } from 'node:path';
+import type { RaftNodeEvents } from '../../../node/base/events.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { fileSizeOf } from '../../../platform/files/node-file-probes.ts';
 import type { Parent } from '../../../platform/processes.ts';
 import { isWriteError } from '../../base/driver.ts';
 import { probeQuota } from '../../files/quota.ts';
-import { needsVacuum, vacuumPeakOf } from '../../files/write-fit.ts';
+import { inKiB, needsVacuum, vacuumPeakOf } from '../../files/write-fit.ts';
 import type { DiskUsage, SharedRoom } from '../../replica/disk-usage.ts';
 import type { OpenState } from '../../state/open-state.ts';
 import { NoRoom } from './no-room.ts';
@@ -33,10 +34,14 @@ export interface OpenDatabase {
   readonly path: string;
 }
 
+export type VacuumEvent = RaftNodeEvents['writer-vacuum'][0];
+
 interface SpacePlatform {
   readonly disk: Disk;
   readonly clock: Pick<Clock, 'now'>;
   readonly limited: Parent['limited'];
+  /** Resolves once the replica gets the event even if this process then blocks. */
+  reportVacuum(event: VacuumEvent): Promise<void>;
 }
 
 /** A `VACUUM` that has failed, or has freed too little, would otherwise be repeated after every commit. */
@@ -77,7 +82,7 @@ export class OwnSpace {
   }
 
   /**
-   * Whether only free pages keep the database beyond the budget, as a rebuilt table leaves them. A member with more room than
+   * Whether only free pages keep the database beyond the budget, as a rebuilt table or a large delete leaves them. A member with more room than
    * the quorum removes them too, because as a leader it would otherwise let inserts fill them.
    */
   get wantsVacuum(): boolean {
@@ -145,13 +150,25 @@ export class OwnSpace {
 
   /** Members may remove their free pages at different entries, because no command can see the layout of the pages. */
   async vacuumIfNeeded(): Promise<void> {
-    const { state } = this.#database;
+    const { state, path } = this.#database;
     const { size, isHeld } = state.database;
     if (state.isInTransaction || isHeld || size.isWalLong || !this.wantsVacuum) return;
     await this.measure();
     if (size.vacuumPeakBytes > this.#availableBytes - this.#marginBytes) return;
+    const { clock, reportVacuum } = this.#platform;
+    await reportVacuum({
+      phase: 'begun',
+      message:
+        `running a VACUUM of ${path}, because ${inKiB(size.databaseBytes - size.usedBytes)} of its ${inKiB(size.databaseBytes)} are ` +
+        'free pages that leave too little room for snapshots. SQL on this member waits until it ends: enlarge the disks to avoid that',
+    });
+    const beganAt = clock.now();
     await state.vacuum();
-    if (this.wantsVacuum) this.#vacuumedAt = this.#platform.clock.now();
+    if (this.wantsVacuum) this.#vacuumedAt = clock.now();
+    await reportVacuum({
+      phase: 'ended',
+      message: `the VACUUM of ${path} has ended after ${Math.round(clock.now() - beganAt)} ms, and the database takes ${inKiB(size.databaseBytes)}`,
+    });
   }
 
   /**

@@ -18,7 +18,7 @@ export type Request = readonly [
 /** These calls fix their view at once, and later calls do not wait for them. */
 export const CONCURRENT: ReadonlySet<string> = new Set(['sync', 'digest', 'nextChunk']);
 
-export type Reply = readonly [kind: 'result' | 'error' | 'warning', id: number, value: unknown];
+export type Reply = readonly [kind: 'result' | 'error' | 'warning' | 'vacuum', id: number, value: unknown];
 
 export interface PackedError {
   readonly name: string;

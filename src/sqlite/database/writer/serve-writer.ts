@@ -64,6 +64,7 @@ export function serveWriter(
           limited: parent.limited,
           acceptDirect: parent.acceptDirect,
           stop,
+          reportVacuum: (event) => reply('vacuum', 0, event),
         });
         continue;
       }

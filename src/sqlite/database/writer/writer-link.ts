@@ -8,6 +8,7 @@ import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
+import type { VacuumEvent } from '../space/own-space.ts';
 import type { SpaceWait } from '../space/space-wait.ts';
 import { CONCURRENT, type PackedError, type Reply, type Request, unpackError } from './messages.ts';
 import type { Writer, WriterSettings } from './writer.ts';
@@ -26,6 +27,7 @@ export interface LinkSettings {
   /** Called before a writer that will be replaced closes the database. If no reader has it open, SQLite then deletes the WAL. */
   onClosing(): void;
   onFailed(error: Error): void;
+  onVacuum(event: VacuumEvent): void;
 }
 
 interface CallOptions {
@@ -223,16 +225,19 @@ export class WriterLink {
     if (id === CLOSE_ID || this.#failure !== null) return;
     const error = kind === 'error' ? unpackError(value as PackedError) : null;
     if (kind === 'warning') process.emitWarning(String(value), { type: 'KontikiWarning' });
+    else if (kind === 'vacuum') this.#settings.onVacuum(value as VacuumEvent);
     else if (id === OPEN_ID) this.#onOpened(error, value as StoredState | null);
     else if (error !== null && (this.#needsSpace || this.#isOutOfSpace(id, error))) this.#pause();
     else if (id === 0) this.fail(error);
-    else {
-      const call = this.#calls.findLast(({ caller }) => caller?.id === id) as Call;
-      if (error === null) call.caller?.resolve(value as never);
-      else call.caller?.reject(error);
-      call.caller = null;
-      if (call.index === undefined) this.#calls.splice(this.#calls.indexOf(call), 1);
-    }
+    else this.#settle(id, error, value);
+  }
+
+  #settle(id: number, error: Error | null, value: unknown): void {
+    const call = this.#calls.findLast(({ caller }) => caller?.id === id) as Call;
+    if (error === null) call.caller?.resolve(value as never);
+    else call.caller?.reject(error);
+    call.caller = null;
+    if (call.index === undefined) this.#calls.splice(this.#calls.indexOf(call), 1);
   }
 
   /** A call that would not be repeated, such as a trial, simply fails. */

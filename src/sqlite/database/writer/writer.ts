@@ -20,7 +20,7 @@ import { refusal, refusalOfMissingFunction, refusalOfSize, sizeOf } from '../pro
 import { failureOf } from '../protocol/run-statements.ts';
 import type { Step, StepAnswer } from '../protocol/steps.ts';
 import { NoRoom } from '../space/no-room.ts';
-import { OwnSpace, type SpaceSettings, type WriterUsage } from '../space/own-space.ts';
+import { OwnSpace, type SpaceSettings, type VacuumEvent, type WriterUsage } from '../space/own-space.ts';
 import { TrialSpace, type WriteLimits } from '../space/trial-space.ts';
 import type { SnapshotProgress } from '../space/wal-space.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
@@ -48,6 +48,7 @@ export interface WriterPlatform extends SqlitePlatform {
   readonly limited: Parent['limited'];
   readonly acceptDirect: Parent['acceptDirect'];
   stop(error: unknown): void;
+  reportVacuum(event: VacuumEvent): Promise<void>;
 }
 
 /** The facts that the replica needs without asking. They change only with an activation, or with the whole database. */
