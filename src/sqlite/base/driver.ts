@@ -82,11 +82,15 @@ export function isOutOfSpace(error: unknown, depth = 0): boolean {
   return cause !== undefined && depth < 4 && isOutOfSpace(cause, depth + 1);
 }
 
-/** Whether SQLite may have failed to write a file, as it does on a broken disk and at a quota. The error may be a cause of this one. */
+/**
+ * Whether SQLite may have failed to write a file, as it does on a broken disk and at a quota. A network file system may
+ * report its quota only at the sync. The error may be a cause of this one.
+ */
 export function isWriteError(error: unknown, depth = 0): boolean {
   const { errcode, cause } = Object(error);
   if (lacksCode(error)) return messageOf(error) === 'disk I/O error';
   if (errcode === 778 || codeOf(error) === 'SQLITE_IOERR_WRITE') return true;
+  if (errcode === 1034 || codeOf(error) === 'SQLITE_IOERR_FSYNC') return true;
   return cause !== undefined && depth < 4 && isWriteError(cause, depth + 1);
 }
 

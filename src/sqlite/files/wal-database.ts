@@ -399,7 +399,8 @@ export class WalDatabase {
 
   /**
    * A checkpoint that does not fit is postponed until the next commit. That loses nothing, even if it has copied some pages,
-   * because readers and recovery take them from the WAL until a checkpoint is complete.
+   * because readers and recovery take them from the WAL until a checkpoint is complete. SQLite counts the pages of a pass whose
+   * sync has failed as not copied, so the next attempt writes them again.
    */
   async #checkpoint(): Promise<void> {
     const size = this.#size;

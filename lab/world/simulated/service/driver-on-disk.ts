@@ -161,7 +161,7 @@ class ConnectionModel {
     return row;
   }
 
-  /** A checkpoint that does not fit keeps the space that it has taken. */
+  /** A checkpoint that does not fit keeps the space that it has taken. As on a network file system, its sync finds a quota. */
   #growFile(): void {
     const { device, volume } = this.#disk;
     const pages = (this.#connection.prepare('PRAGMA page_count') as DriverStatement).get()?.page_count;
@@ -174,7 +174,7 @@ class ConnectionModel {
     );
     fs.truncateSync(this.#path, fileBytes + leftBytes - (leftBytes % PAGE_BYTES));
     volume.onChanged();
-    throw sqliteErrorOf(shortage);
+    throw sqliteErrorOf(shortage, IOERR_FSYNC);
   }
 
   /** Fails the transaction unless this many more bytes fit. */
@@ -197,9 +197,11 @@ function intercept(statement: DriverStatement, around: (run: () => unknown) => u
   return statement;
 }
 
-/** SQLite reports a quota as `SQLITE_IOERR_WRITE`, as it does a broken disk. */
-function sqliteErrorOf(shortage: Shortage): Error {
+const [IOERR_WRITE, IOERR_FSYNC] = [778, 1034];
+
+/** SQLite reports a quota as an I/O error, as it does a broken disk. */
+function sqliteErrorOf(shortage: Shortage, quotaCode = IOERR_WRITE): Error {
   const [message, errcode] =
-    shortage === 'ENOSPC' ? ['database or disk is full', 13] : ['disk I/O error', 778];
+    shortage === 'ENOSPC' ? ['database or disk is full', 13] : ['disk I/O error', quotaCode];
   return Object.assign(new Error(message), { code: 'ERR_SQLITE_ERROR', errcode });
 }

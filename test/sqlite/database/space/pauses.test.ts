@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Writer } from '../../../../src/sqlite/database/writer/writer.ts';
 import { StateDirectory } from '../../../../src/sqlite/files/state-directory.ts';
+import { step } from '../../migrations/deployments.ts';
 import { FULL, grow, MIB, onSharedDisks, PAGE, SCHEMA } from './shared-disks.ts';
 
 /** Makes the next call of a method fail. */
@@ -79,13 +80,35 @@ it('a follower pauses for its quota also on a disk that is too full for the prob
     expect([...new Set(n3.events)]).toEqual(['writer-restarted', 'writer-paused']);
   }));
 
-it('a member stops for a failed write that no quota explains', () =>
+/** The failures of a write and of a sync, as `node:sqlite` and `better-sqlite3` report them. */
+const IO_ERRORS = [
+  { errcode: 778 },
+  { errcode: 1034 },
+  { code: 'SQLITE_IOERR_WRITE' },
+  { code: 'SQLITE_IOERR_FSYNC' },
+];
+
+it.each(IO_ERRORS)('a member stops for the error %j if no quota explains it', (fields) =>
   onSharedDisks([40], async (cluster, n1) => {
-    failOnce(Writer.prototype, 'run', Object.assign(new Error('disk I/O error'), { errcode: 778 }));
+    failOnce(Writer.prototype, 'run', Object.assign(new Error('disk I/O error'), fields));
     await expect(cluster.client().execute(grow(1))).rejects.toThrow();
     await cluster.sleep(100);
     expect(n1.events).toEqual(['stopped']);
-  }));
+  }),
+);
+
+it.each(IO_ERRORS)('a member pauses for the error %j if a quota explains it', (fields) =>
+  onSharedDisks([40], async (cluster, n1) => {
+    const raise = n1.files.setQuota(10 * PAGE);
+    failOnce(Writer.prototype, 'commit', Object.assign(new Error('disk I/O error'), fields));
+    await cluster.client().execute(step('kept'));
+    await cluster.sleep(1000);
+    raise();
+    await cluster.sleep(30_000);
+    expect(n1.events[0]).toBe('writer-restarted');
+    expect(await cluster.runs()).toEqual(['kept']);
+  }),
+);
 
 it('a leader whose quota refuses a trial says so, and hands over', () =>
   onSharedDisks([40, 40, 40], async (cluster, n1) => {
