@@ -1,4 +1,5 @@
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { separateBlocks } from '../src/transport/tcp/tls/x509.ts';
 import { type CliEnvironment, FileRefused } from './environment.ts';
 
 /** @throws FileRefused */
@@ -21,7 +22,7 @@ export function readCertificate(env: CliEnvironment, path: string): X509Certific
 function readPem<T>(env: CliEnvironment, path: string, expected: string, parse: (text: string) => T): T {
   const text = env.readText(path, 'text');
   try {
-    return parse(text);
+    return parse(separateBlocks(text));
   } catch (cause) {
     throw new FileRefused(`${path}: expected ${expected}`, { cause });
   }

@@ -203,6 +203,36 @@ describe('with `pfx`, intermediates that a peer presents out of order', () => {
   });
 });
 
+describe('PEM files that are joined without a newline', () => {
+  const next = issue('next', { isAuthority: true });
+  const first = root.cert.trimEnd();
+  const fromNext = { ...pem(root, member('n2', next)), ca: [root.cert, next.cert] };
+
+  it.each([
+    ['nothing', ''],
+    ['a space', ' '],
+    ['a byte order mark', '\uFEFF'],
+    ['a line of description', 'subject=CN = next\n'],
+    ['a malformed certificate', '\n-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'],
+  ])('are both trusted as `ca`, with %s between them', async (_, between) => {
+    const joined = { ...n1Tls, ca: Buffer.from(first + between + next.cert) };
+    expect(await meet(joined, fromNext)).toEqual(CONNECTED);
+    expect(await meet(joined, pem(root, member('n2')))).toEqual(CONNECTED);
+  });
+
+  it('do not make an authority trusted that is commented out', async () => {
+    const joined = { ...n1Tls, ca: `${first}# ${next.cert}` };
+    expect(await meet(joined, fromNext)).toEqual(both('not signed by a trusted certificate authority'));
+  });
+
+  it('work as a chain, and as one file with the key', async () => {
+    const team = authority('team', root);
+    const own = member('n2', team);
+    const all = [own.key, own.cert, team.cert].map((text) => text.trimEnd()).join('');
+    expect(await meet(n1Tls, { ca: root.cert, cert: all, key: Buffer.from(all) })).toEqual(CONNECTED);
+  });
+});
+
 describe('options that can never work are refused when the transport is created:', () => {
   const own = member('n1');
   const encryptedKey = generateKeyPairSync('ed25519').privateKey.export({

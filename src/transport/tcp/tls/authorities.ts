@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import { isValidAt, parseCertificate, parseCertificates } from './x509.ts';
+import { certificateBlocks, isValidAt, parseCertificate } from './x509.ts';
 
 /**
  * The certificate authorities in `tls.ca`. OpenSSL differs from "trust exactly these" in two ways, and this
@@ -13,22 +13,29 @@ import { isValidAt, parseCertificate, parseCertificates } from './x509.ts';
  */
 export class Authorities {
   readonly certificates: readonly X509Certificate[];
-  /** The intermediates whose issuer is not in `ca`, as PEM text to put in front of Node's `ca` option. */
-  readonly anchors: readonly string[];
-  /** Whether Node's verification is not enough. OpenSSL does not check the validity period of `anchors`. */
+  /**
+   * The value for Node's `ca` option: a trust anchor for each intermediate whose issuer is not in `ca`, and then the
+   * text of each certificate. OpenSSL silently stops reading a text at its first flaw, so with the user's text it could
+   * trust fewer authorities than this class reports.
+   */
+  readonly trusted: readonly string[];
+  /** Whether Node's verification is not enough. OpenSSL does not check the validity period of an anchor. */
   readonly #needsVerifying: boolean;
   /** Intermediates that `ca` has signed and that a peer presented out of order. */
   readonly #intermediates: X509Certificate[] = [];
   #fullReadsLeft = FULL_READS_MAX;
 
   constructor(ca: unknown, { hasPfx }: { readonly hasPfx: boolean }) {
-    const all = parseCertificates(ca);
+    const blocks = certificateBlocks(ca);
+    const all = blocks.map(({ certificate }) => certificate);
     this.certificates = all;
     // A certificate that has trust settings of its own keeps them.
-    this.anchors = parseCertificates(ca, { withTrustSettings: false })
+    const anchors = blocks
+      .flatMap(({ text, certificate }) => (text.includes('BEGIN TRUSTED') ? [] : certificate))
       .filter((one) => one.ca && !all.some((issuer) => one.checkIssued(issuer)))
       .map(asTrustAnchor);
-    this.#needsVerifying = hasPfx || this.anchors.length > 0;
+    this.trusted = [...anchors, ...blocks.map(({ text }) => text)];
+    this.#needsVerifying = hasPfx || anchors.length > 0;
   }
 
   /**

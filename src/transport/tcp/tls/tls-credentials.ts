@@ -11,7 +11,7 @@ import {
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import type { CertificateStatus } from '../../contract.ts';
 import { Authorities } from './authorities.ts';
-import { parseCertificates, statusOf } from './x509.ts';
+import { parseCertificates, separateBlocks, statusOf } from './x509.ts';
 
 /**
  * One version of the key, certificate and authorities, parsed once and shared by all connections. Parsing
@@ -22,17 +22,22 @@ export class Credentials {
   /** The context for outbound connections. */
   readonly context: SecureContext;
   readonly material: SecureContextOptions;
-  /** The material with the trust anchors of `authorities`. */
+  /** The material as OpenSSL gets it. */
   readonly #options: SecureContextOptions;
   readonly #own: X509Certificate;
   #statuses: readonly CertificateStatus[];
 
   /** @throws Error if no connection could ever be made with `material`. */
   constructor(material: SecureContextOptions) {
-    const { ca = [], cert, pfx } = material;
+    const { ca = [], cert, key, pfx } = material;
     this.authorities = new Authorities(ca, { hasPfx: Boolean(pfx) });
     this.material = material;
-    this.#options = { ...material, ca: [this.authorities.anchors, ca].flat() };
+    this.#options = {
+      ...material,
+      ca: [...this.authorities.trusted],
+      cert: withSeparateBlocks(cert),
+      key: withSeparateBlocks(key),
+    };
     this.context = contextOf(this.#options);
     this.#own = ownCertificate(this.context);
     this.#statuses = this.#statusesWith(parseCertificates(cert));
@@ -74,6 +79,12 @@ export class Credentials {
     for (const one of chain) add('chain', one);
     return Object.freeze([...statuses.values()]);
   }
+}
+
+/** A chain, or a key with its certificate, is often joined from several files too. */
+function withSeparateBlocks<Pem>(pem: Pem): Pem {
+  if (Array.isArray(pem)) return pem.map(withSeparateBlocks) as Pem;
+  return typeof pem === 'string' || Buffer.isBuffer(pem) ? (separateBlocks(String(pem)) as Pem) : pem;
 }
 
 const KEY_MISMATCH = 'the key does not belong to the first certificate in `cert`';
