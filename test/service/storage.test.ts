@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../support/folders.ts';
@@ -15,4 +15,14 @@ it('the storage of a service compresses its log, and keeps its number of shards'
   await expect(started({ directory })).rejects.toThrow('was created with backend files and 2 shards');
   const second = await started({ directory, storage: { shards: 2 } });
   expect((await second.kv.get('key'))?.value).toBe(value);
+});
+
+it('a directory that was opened under a wrong id says when it may be emptied, and then works', async () => {
+  const options = { directory: temporaryFolder(), allowStandalone: true };
+  await (await started({ ...options, id: 'n2' })).close();
+  await expect(started({ ...options, id: 'n3' })).rejects.toThrow(
+    /belongs to replica n2, not to n3.*safe to empty the directory once the real n2 is ready.*Otherwise keep it/,
+  );
+  rmSync(join(options.directory, 'raft'), { recursive: true });
+  await (await started({ ...options, id: 'n3' })).kv.put('key', 1);
 });

@@ -192,7 +192,10 @@ function refuseMismatch(
   if (identity.id !== request.id) {
     throw new StorageRefused(
       'other-replica',
-      `${directory} belongs to replica ${identity.id}, not to ${request.id}. Check the id and the directory.`,
+      `${directory} belongs to replica ${identity.id}, not to ${request.id}. Check the id and the directory. ` +
+        `If this server was started as ${identity.id} by mistake, it is safe to empty the directory once the real ${identity.id} is ` +
+        'ready on another one, or while no cluster has been formed yet (see `kontiki status`). Otherwise keep it, ' +
+        `because the cluster may rely on what ${identity.id} has stored there.`,
     );
   }
   if (
