@@ -16,6 +16,8 @@ export interface Hosting {
   readonly backlog: TurnBacklog;
   /** The host's admin API, or null if it serves none. */
   readonly admin: AdminService | null;
+  /** Receives the warning of `describeLoneVoter`. */
+  onLoneVoter(warning: string): void;
   /** Called each time the program closes the node. A leader then still has to transfer its leadership. */
   onClosing(): void;
   /** Called when the node has stopped, before the program's listeners. */

@@ -13,12 +13,14 @@ import { labHooks } from '../platform/lab-hooks.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
+import { currentConfiguration } from '../raft/membership/membership.ts';
 import { formatValue, isOptions, platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { channels } from './base/channels.ts';
 import type { EventName, RaftNodeEvents } from './base/events.ts';
 import { changedAddressCheck } from './cluster/address-checks.ts';
+import { describeLoneVoter, LONE_VOTER } from './cluster/lone-voter.ts';
 import { hostingOf } from './hosting.ts';
 import { type RaftNodeOptions, resolveRaftOptions } from './options.ts';
 import type { ActivationOptions } from './peers/versions/activation-request.ts';
@@ -87,6 +89,7 @@ export class RaftNode<Command, Result, Query, Answer>
     await node.#parts.lifecycle.open();
     node.#clients?.updateTopology(node.#parts.replica.running?.state ?? null);
     node.#admin?.attach(node.group, { node, parts: node.#parts });
+    node.#warnIfAlone();
     lab?.onOpened(node);
     return node;
   }
@@ -112,6 +115,17 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#clients = clients;
     if (clients !== null) options.transport.serveClients?.(this.group, (channel) => clients.accept(channel));
     this.#admin = hosting?.admin ?? AdminService.serve(options, this.#parts.clock, this.#parts.emit);
+  }
+
+  #warnIfAlone(): void {
+    const { replica, settings } = this.#parts;
+    if (replica.lastState === null) return;
+    const listed = settings.bootstrap ?? settings.join ?? [];
+    const warning = describeLoneVoter(this.id, currentConfiguration(replica.lastState), listed);
+    if (warning === null) return;
+    const hosting = hostingOf(this.#options);
+    if (hosting === undefined) this.#reporter.warn(LONE_VOTER, warning);
+    else hosting.onLoneVoter(warning);
   }
 
   /** The id of this replica's cluster, or null before it has one. It never changes once an entry is applied. */

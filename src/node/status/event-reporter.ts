@@ -57,6 +57,13 @@ export class EventReporter {
     this.#call(listeners, event);
   }
 
+  /** Reports a doubt about the options, which has no event because the program cannot listen yet. */
+  warn(code: string, message: string): void {
+    const { logger, hasCustomPlatform } = this.#settings;
+    if (logger !== undefined) logger.warn({ code }, message);
+    else if (!hasCustomPlatform) process.emitWarning(message, { type: 'KontikiWarning', code });
+  }
+
   #call(listeners: readonly unknown[], event: object): void {
     for (const listener of listeners as readonly ((event: object) => void)[]) {
       try {
