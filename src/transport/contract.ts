@@ -199,6 +199,11 @@ export type TransportEvent =
       readonly address: string;
       readonly reason: HandshakeRefusal;
       readonly message: string;
+      /**
+       * True if the cause usually passes by itself, as in a restart or under load. If the refusal recurs for 30 seconds, it
+       * is reported again without this field.
+       */
+      readonly isTemporary?: boolean | undefined;
     }
   /**
    * A connection was closed because it sent an invalid frame. If `reason` starts with "not sent", an outgoing

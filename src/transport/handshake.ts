@@ -23,7 +23,7 @@ export interface Hello {
 export interface Refusal {
   readonly reason: HandshakeRefusal;
   readonly message: string;
-  /** For `not-served`, true if the group may yet be opened on this endpoint. */
+  /** True if the cause may pass by itself. For `not-served`, the group may yet be opened on this endpoint. */
   readonly isTemporary?: boolean;
 }
 

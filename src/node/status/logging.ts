@@ -231,7 +231,10 @@ function logTransport(event: TransportEvent, logger: Logger): void {
       logger.info(event, `transport: ${event.peer}: ${event.reason}`);
       return;
     case 'refused':
-      logger.warn(event, `transport: refused (${event.reason}): ${event.message}`);
+      logger[event.isTemporary ? 'info' : 'warn'](
+        event,
+        `transport: refused (${event.reason}): ${event.message}`,
+      );
       return;
     case 'certificate':
       logger[event.reason === 'expiring' ? 'warn' : 'error'](event, `transport: ${event.message}`);

@@ -5,6 +5,7 @@ import { encodeRefusal, type Refusal } from '../handshake.ts';
 import type { TcpContext } from './context.ts';
 import { HandshakeSlots } from './handshake-slots.ts';
 import { ioTimer } from './liveness/io-timer.ts';
+import { CLOSED_BY_DIALLER } from './tls/tls.ts';
 
 /** The limit on accepted connections that have not finished their handshakes, TLS and Kontiki's own. */
 export const PENDING_HANDSHAKES_MAX = 1024;
@@ -63,7 +64,12 @@ export class TcpAdmission {
         },
         // The other side closes the connection once it has read the refusal. If it does not, the timer does.
         onRefused: (message, open) => {
-          const refusal = { reason: 'not-trusted', message } as const;
+          // A dialler also hangs up during the handshake if its process is being stopped.
+          const refusal = {
+            reason: 'not-trusted',
+            message,
+            isTemporary: message === CLOSED_BY_DIALLER,
+          } as const;
           open?.end(encodeFrame(encodeRefusal(refusal)));
           report(refusal);
         },

@@ -8,6 +8,7 @@ import type { Refusal } from '../handshake.ts';
 import type { ElectionTimeouts } from '../node-hooks.ts';
 import type { TcpSettings } from '../tcp-settings.ts';
 import { EventThrottle } from './event-throttle.ts';
+import { TemporaryRefusals } from './temporary-refusals.ts';
 
 /** The state shared by all connections of one TCP endpoint. */
 export class TcpContext {
@@ -19,6 +20,7 @@ export class TcpContext {
   identity: TransportIdentity;
   readonly #local: LocalEndpoint & ElectionTimeouts;
   readonly #throttle: EventThrottle;
+  readonly #temporary: TemporaryRefusals;
 
   constructor(
     settings: TcpSettings,
@@ -32,6 +34,7 @@ export class TcpContext {
     this.identity = local.identity;
     this.#local = local;
     this.#throttle = new EventThrottle(settings.clock);
+    this.#temporary = new TemporaryRefusals(settings.clock);
   }
 
   receive(envelope: Envelope): void {
@@ -56,9 +59,18 @@ export class TcpContext {
   }
 
   /** Counts and reports a connection from `address` that this endpoint refused. */
-  reportRefusal(peer: NodeId | null, address: string, { reason, message }: Refusal): void {
-    countRefusal(this.counters, reason);
-    this.emit({ kind: 'refused', peer, address, reason, message });
+  reportRefusal(peer: NodeId | null, address: string, refusal: Refusal): void {
+    countRefusal(this.counters, refusal.reason);
+    this.emitRefusal(peer, address, refusal);
+  }
+
+  /** Reports a refusal by either side. */
+  emitRefusal(peer: NodeId | null, address: string, { reason, message, isTemporary }: Refusal): void {
+    const event = { kind: 'refused', peer, address, reason, message } as const;
+    const mayPass = isTemporary === true || reason === 'timeout' || reason === 'overloaded';
+    // The key omits the address, so that a refusal also lasts if it meets one short-lived client after another.
+    const isPassing = mayPass && this.#temporary.record(`${peer} ${reason} ${message}`);
+    this.emit(isPassing ? { ...event, isTemporary: true } : event);
   }
 
   /**

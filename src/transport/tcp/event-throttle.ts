@@ -59,5 +59,6 @@ function keyOf(event: Exclude<TransportEvent, { readonly kind: 'connected' }>): 
   const { kind, peer, reason } = event;
   if (kind === 'disconnected') return `${peer} ${kind} ${reason}`;
   const host = event.address.slice(0, event.address.lastIndexOf(':'));
-  return `${peer ?? ''} ${kind} ${host} ${reason} ${'message' in event ? event.message : ''}`;
+  const detail = 'message' in event ? event.message : '';
+  return `${peer ?? ''} ${kind} ${host} ${reason} ${'isTemporary' in event} ${detail}`;
 }

@@ -105,7 +105,7 @@ export class TcpInbound {
 
   /** Emits a `refused` event and closes the connection without sending a response. */
   refuse(reason: HandshakeRefusal, message: string): void {
-    if (!this.#refused) this.#reportRefusal(null, reason, message);
+    if (!this.#refused) this.#reportRefusal(null, { reason, message });
     this.destroy(message);
   }
 
@@ -244,8 +244,8 @@ export class TcpInbound {
    * Sends a handshake refusal to the other side and leaves it to close the connection. If it does not, the
    * handshake timer, which keeps running, closes the connection.
    */
-  #sendRefusal(peer: NodeId | null, { reason, message }: Refusal, encoded: Uint8Array): void {
-    this.#reportRefusal(peer, reason, message);
+  #sendRefusal(peer: NodeId | null, refusal: Refusal, encoded: Uint8Array): void {
+    this.#reportRefusal(peer, refusal);
     this.#socket.end(encodeFrame(encoded));
   }
 
@@ -307,9 +307,9 @@ export class TcpInbound {
     this.#context.emit({ kind: 'bad-frame', peer, address: this.#address, reason });
   }
 
-  #reportRefusal(peer: NodeId | null, reason: HandshakeRefusal, message: string): void {
+  #reportRefusal(peer: NodeId | null, refusal: Refusal): void {
     this.#refused = true;
-    this.#context.reportRefusal(peer, this.#address, { reason, message });
+    this.#context.reportRefusal(peer, this.#address, refusal);
   }
 
   #onClosed(reason: string): void {

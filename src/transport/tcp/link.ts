@@ -232,7 +232,7 @@ export class TcpLink {
     }
     const { id, address } = this.peer;
     if (refusal !== null) {
-      this.#context.emit({ kind: 'refused', peer: id, address, reason: refusal, message: reason });
+      this.#context.emitRefusal(id, address, { reason: refusal, message: reason });
       return;
     }
     if (malformed !== null) {

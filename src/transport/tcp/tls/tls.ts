@@ -197,7 +197,7 @@ function refuse(socket: Socket, message: string, acceptor: Acceptor): void {
 }
 
 /** Node sends no TLS alert when it rejects a certificate, so the accepting side sees only this. */
-const CLOSED_BY_DIALLER =
+export const CLOSED_BY_DIALLER =
   "the other side closed the connection during the TLS handshake: it may not trust this replica's certificate, or have timed out";
 
 const isHangUp = (error: Error): boolean => ['ECONNRESET', 'EPIPE'].includes(codeOf(error) ?? '');
