@@ -22,6 +22,7 @@ import { type Address, isLoopback, parseAddress } from '../transport/address.ts'
 import { ServedClients } from '../transport/channels/served-clients.ts';
 import type { TransportIdentity } from '../transport/contract.ts';
 import { type Transport, tcpTransport } from '../transport/index.ts';
+import { ALSO_IPV6 } from '../transport/node-hooks.ts';
 import { acceptBackups, acceptOwnBackups, BACKUP_CHANNEL } from './backup/backup-channel.ts';
 import { waitForDirectory } from './directory-wait.ts';
 import { packErrors } from './errors.ts';
@@ -122,7 +123,7 @@ export class Member {
   }
 
   async #open(): Promise<Opened> {
-    const { id, directory, zone, insecure, module: url } = this.#settings;
+    const { id, directory, zone, insecure, alsoIpv6 = false, module: url } = this.#settings;
     const hooks = [this.#module.machine, this.#module.node, this.#module.tls].filter(
       (one) => one !== undefined,
     );
@@ -138,14 +139,14 @@ export class Member {
     const logger = this.#logger({});
     if (!isServed) {
       logger.warn(
-        `${id} listens on ${listen} without TLS. Any host that reaches it can act as a member, and clients and the ` +
+        `${id} listens on ${listen}${alsoIpv6 ? ', and on IPv6 if it can,' : ''} without TLS. Any host that reaches it can act as a member, and clients and the ` +
           'command line are refused. Set KONTIKI_CERTS, or KONTIKI_INSECURE=true on a private network',
       );
     }
     // An invalid setting must fail the start before any group has been created.
     const unused = new Map<string, AnyGroupOptions>();
     for (const group of this.#groups) unused.set(group, await this.#optionsOf(group));
-    const transport = this.#platform.transport({ listen, tls });
+    const transport = this.#platform.transport({ listen, [ALSO_IPV6]: alsoIpv6, tls });
     let control!: HostControl;
     const owner: HostOwner = {
       clients: this.#listenerFor(transport, isServed),

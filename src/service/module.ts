@@ -5,6 +5,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
 import type { TlsOptions } from '../transport/index.ts';
+import { encryptedKeyProblem } from './inputs/certificate-files.ts';
 import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
 import type { MemberSettings } from './settings.ts';
 
@@ -73,9 +74,13 @@ export function tlsOf({ certs }: MemberSettings, module: MemberModule): (() => T
     throw new InvalidOptions([
       'module: it exports `tls`, and KONTIKI_CERTS or `certs` is set too; use one of them',
     ]);
-  return () => ({
-    ca: readFileSync(certs.ca),
-    cert: readFileSync(certs.cert),
-    key: readFileSync(certs.key),
-  });
+  return () => {
+    const key = readFileSync(certs.key);
+    const problem = encryptedKeyProblem(certs.key, String(key));
+    if (problem !== null)
+      throw new Error(
+        `${problem}. To keep it encrypted, export \`tls\` from \`module\` instead of setting KONTIKI_CERTS`,
+      );
+    return { ca: readFileSync(certs.ca), cert: readFileSync(certs.cert), key };
+  };
 }

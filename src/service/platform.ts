@@ -6,6 +6,7 @@ import type { sqlDatabase } from '../sqlite/index.ts';
 import type { fileStorage } from '../storage/index.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import type { TlsOptions, Transport } from '../transport/index.ts';
+import type { ALSO_IPV6 } from '../transport/node-hooks.ts';
 import type { DirectoryWaiter } from './directory-wait.ts';
 import type { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MemberSettings } from './settings.ts';
@@ -47,7 +48,11 @@ export interface MemberPlatform {
   waitForDirectory?(settings: MemberSettings, waiter: DirectoryWaiter): Promise<void>;
   readonly fileStorage: typeof fileStorage;
   readonly sqlDatabase: typeof sqlDatabase;
-  transport(options: { readonly listen: string; readonly tls: (() => TlsOptions) | undefined }): Transport;
+  transport(options: {
+    readonly listen: string;
+    readonly [ALSO_IPV6]: boolean;
+    readonly tls: (() => TlsOptions) | undefined;
+  }): Transport;
   /** Passes the events of all nodes on this thread to `listener`, until the returned function is called. */
   subscribe(listener: (message: EventMessage) => void): () => void;
 }

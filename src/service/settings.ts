@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -11,6 +11,7 @@ import { formatValue } from '../raft/option-validation.ts';
 import { stepsOf } from '../sqlite/migrations/steps/folder.ts';
 import type { StepList } from '../sqlite/migrations/steps/steps.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../transport/address.ts';
+import { type CertificateFile, findCertificateFile } from './inputs/certificate-files.ts';
 import { dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints.ts';
 import { existingPath } from './inputs/paths.ts';
@@ -27,12 +28,14 @@ export interface MemberSettings {
   readonly members: readonly BootstrapMember[] | null;
   /** Null if a standalone member may use any free port. */
   readonly listen: string | null;
+  /** Whether a member on `0.0.0.0` listens on IPv6 too, because its host name may resolve to either family. */
+  readonly alsoIpv6?: boolean | undefined;
   readonly directory: string;
   /** Whether the service has chosen the directory, and deletes it. */
   readonly isTemporary?: boolean | undefined;
   readonly waitForDirectoryMs?: number | undefined;
   readonly zone: string | undefined;
-  readonly certs: Readonly<Record<'ca' | 'cert' | 'key', string>> | null;
+  readonly certs: Readonly<Record<CertificateFile, string>> | null;
   readonly insecure: boolean;
   readonly storage?: ServiceOptions['storage'];
   readonly sql: {
@@ -55,7 +58,8 @@ type Shared =
   | 'zone'
   | 'allowStandalone'
   | 'insecure';
-type Place = Pick<MemberSettings, 'id' | 'listen' | 'directory'>;
+type Listener = Pick<MemberSettings, 'listen' | 'alsoIpv6'>;
+type Place = Listener & Pick<MemberSettings, 'id' | 'directory'>;
 
 class Sources extends SettingsReader<Shared> {
   /** Mistakes with which a deployment can be running. They refuse a new member, and are warnings for any other instance. */
@@ -152,21 +156,21 @@ function memberPlace(sources: Sources, members: MemberSettings['members']): Plac
         'For an instance without a replica, set KONTIKI_ROLE=client',
     );
   }
-  return { id, listen: listenOf(sources, own), directory: directoryOf(sources, members === null, id) };
+  return { id, ...listenOf(sources, own), directory: directoryOf(sources, members === null, id) };
 }
 
 /** A port alone keeps the default host, so it never exposes a member whose address is on the loopback. */
-function listenOf(sources: Sources, own: BootstrapMember | undefined): string | null {
+function listenOf(sources: Sources, own: BootstrapMember | undefined): Listener {
   const { problems } = sources;
-  const usual = own === undefined || problems.length > 0 ? null : listenFor(own.address);
+  const usual = own === undefined || problems.length > 0 ? { listen: null } : listenFor(own.address);
   const found = sources.find('listen');
   if (found === undefined) return usual;
   const port = /^:?(\d+)$/.exec(found.value)?.[1];
-  const listen = port === undefined ? found.value : (usual ?? '127.0.0.1:0').replace(/\d+$/, port);
+  const listen = port === undefined ? found.value : (usual.listen ?? '127.0.0.1:0').replace(/\d+$/, port);
   const parsed = parseAddress(listen);
   if (typeof parsed === 'string') problems.push(`${found.source}: ${parsed}`);
   else if (parsed.port === 0) problems.push(`${found.source}: expected a port other than 0`);
-  return listen;
+  return port === undefined ? { listen } : { ...usual, listen };
 }
 
 function directoryOf(sources: Sources, isStandalone: boolean, id: string): string {
@@ -242,23 +246,17 @@ function ownId(members: readonly BootstrapMember[]): string {
   return members.some(({ id }) => id === name) ? name : name.replace(/\..*/, '');
 }
 
-function listenFor(address: string): string {
-  const parsed = parseAddress(address) as Address;
-  return isLoopback(parsed) ? address : `${parsed.host.includes(':') ? '[::]' : '0.0.0.0'}:${parsed.port}`;
+function listenFor(address: string): Listener {
+  const { host, port } = parseAddress(address) as Address;
+  if (isLoopback({ host, port })) return { listen: address };
+  if (host.includes(':')) return { listen: `[::]:${port}` };
+  return { listen: `0.0.0.0:${port}`, alsoIpv6: isIP(host) === 0 };
 }
 
-function certificateFiles({ value, source }: Found, id: string, problems: string[]): MemberSettings['certs'] {
-  const find = (...names: string[]): string => {
-    const path = names.map((name) => resolve(value, name)).find(existsSync);
-    if (path === undefined)
-      problems.push(`${source}: found neither ${names.join(' nor ')} in ${formatValue(value)}`);
-    return path ?? '';
-  };
-  return {
-    ca: find('ca.pem', 'ca.crt'),
-    cert: find(`${id}.pem`, 'tls.crt'),
-    key: find(`${id}.key`, 'tls.key'),
-  };
+function certificateFiles(directory: Found, id: string, problems: string[]): MemberSettings['certs'] {
+  const find = (file: CertificateFile): string =>
+    resolve(findCertificateFile(directory, file, id, problems) ?? '');
+  return { ca: find('ca'), cert: find('cert'), key: find('key') };
 }
 
 function sqlSettings({

@@ -7,6 +7,12 @@ export interface ElectionTimeouts {
   electionTimeoutMinMs?(peer: NodeId): number;
 }
 
+/**
+ * The key of an internal option of `tcpTransport`. If it is true and `listen` is on `0.0.0.0`, the transport accepts
+ * connections over IPv6 too, where the machine allows that.
+ */
+export const ALSO_IPV6 = Symbol('also IPv6');
+
 /** A transport's optional report, which shortens the bootstrap of a host's groups. */
 export interface NewCallers {
   /**

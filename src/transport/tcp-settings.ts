@@ -16,6 +16,7 @@ import {
 import { type Address, parseAddress } from './address.ts';
 import { TransportFailed } from './errors.ts';
 import { defaultFrameBytesMax } from './frame.ts';
+import { ALSO_IPV6 } from './node-hooks.ts';
 import type { Net } from './tcp/open-socket.ts';
 import { TlsLinks } from './tcp/tls/tls.ts';
 import { certificatesOf, type TlsOptions } from './tcp/tls/tls-options.ts';
@@ -72,6 +73,8 @@ export interface TcpTransportOptions {
 /** The validated options, with defaults filled in. */
 export interface TcpSettings {
   readonly listen: Address;
+  /** See `ALSO_IPV6`. */
+  readonly alsoIpv6?: boolean;
   readonly advertise: Address | null;
   readonly queueBytesMax: number;
   readonly frameBytesMax: number;
@@ -99,6 +102,7 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
   const platform = options[platformKey(options)];
   const settings: Omit<TcpSettings, 'tls'> = {
     listen: parseAddress(options.listen) as Address,
+    alsoIpv6: Reflect.get(options, ALSO_IPV6) === true,
     advertise: options.advertise === undefined ? null : (parseAddress(options.advertise) as Address),
     queueBytesMax: options.queueBytesMax ?? 16 * 1024 * 1024,
     frameBytesMax: options.frameBytesMax ?? defaultFrameBytesMax,

@@ -30,6 +30,17 @@ it('variables may have spaces and carriage returns, and options take precedence'
   });
 });
 
+it.each([
+  ['one:7001', undefined, '0.0.0.0:7001', true],
+  ['one:7001', '7002', '0.0.0.0:7002', true],
+  ['one:7001', '0.0.0.0:7002', '0.0.0.0:7002', false],
+  ['10.0.0.1:7001', undefined, '0.0.0.0:7001', false],
+  ['localhost:7001', undefined, 'localhost:7001', false],
+])('a member at %s with `listen` %s listens on %s, and on IPv6 too: %s', (address, given, listen, both) => {
+  const settings = memberSettings({ endpoints: `a=${address}`, listen: given }, CLUSTER);
+  expect([settings.listen, settings.alsoIpv6 ?? false]).toEqual([listen, both]);
+});
+
 it('the host name is the default id', () => {
   const id = hostname().split('.')[0];
   const variables = { KONTIKI_ENDPOINTS: `other=x:1,${id}=localhost:2`, KONTIKI_DIRECTORY: 'data' };

@@ -55,7 +55,7 @@ it.each([
   ['ROLE', 'client', ['CLIENT', '"Client"']],
   ['INSECURE', 'true', ['yes', 'ON', '"1"']],
   ['INSECURE', 'false', ['no', 'off', '""']],
-  ['LISTEN', '0.0.0.0:7002', [':7002', '7002']],
+  ['LISTEN', '7002', [':7002', '"7002"']],
   ['ZONE', 'east', ['east\r', '"east"\r']],
 ])('the spellings of KONTIKI_%s=%s have one meaning', (name, clean, spellings) => {
   const readWith = (value: string) => read({ ...CLUSTER, [`KONTIKI_${name}`]: value });

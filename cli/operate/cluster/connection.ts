@@ -1,5 +1,10 @@
-import { dirname, join, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
+import {
+  type CertificateFile,
+  encryptedKeyProblem,
+  findCertificateFile,
+} from '../../../src/service/inputs/certificate-files.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from '../../../src/service/inputs/endpoints.ts';
 import { existingPath, expandPath } from '../../../src/service/inputs/paths.ts';
 import { type Found, SettingsReader } from '../../../src/service/inputs/reader.ts';
@@ -28,7 +33,8 @@ Each connection setting comes from its flag, or else from its environment
 variable (KONTIKI_ENDPOINTS, KONTIKI_GROUP, KONTIKI_CA, KONTIKI_CERT,
 KONTIKI_KEY, KONTIKI_CONFIG, KONTIKI_TIMEOUT), or else from the config file.
 KONTIKI_CERTS names a directory of \`kontiki certs\`, whose ca.pem, admin.pem and
-admin.key are used if nothing else names these files.
+admin.key are used if nothing else names these files. The names of a Kubernetes
+secret work too: ca.crt, tls.crt and tls.key.
 Paths in the config file are relative to that file. A command that changes
 something is refused if the settings lead to more than one cluster.`;
 
@@ -98,7 +104,7 @@ export async function resolveConnection(
       : await readConfig(configFile, env, problems);
   if (problems.length > problemsBefore) return { members: [] };
   const [endpoints, group, ca, cert, key, clusterId] = FILE_SETTINGS.map(
-    (name) => given(name) ?? config[name] ?? inCertsDirectory(name, given('certs')),
+    (name) => given(name) ?? config[name],
   );
   const members = membersOf(endpoints);
   checkEndpoints(endpoints, env, problems);
@@ -124,16 +130,10 @@ export async function resolveConnection(
     clusterId: clusterId?.value,
     allowUnrelatedHosts: args.allowUnrelatedHosts,
     overridden: configFile && by !== '' ? { file: configFile.value, by, settings } : undefined,
-    tls: readTls({ ca, cert, key }, env, problems),
+    tls: readTls({ ca, cert, key }, given('certs'), env, problems),
     requestTimeoutMs: timeoutMs && Math.ceil(timeoutMs),
     platform: env.clientPlatform,
   };
-}
-
-/** `kontiki/service` reads the same variable, for the member's own certificate. */
-function inCertsDirectory(name: string, directory: Found | undefined): Found | undefined {
-  const file = { ca: 'ca.pem', cert: 'admin.pem', key: 'admin.key' }[name];
-  return directory && file ? { ...directory, value: join(directory.value, file) } : undefined;
 }
 
 const membersOf = (endpoints: Found | undefined): string[] =>
@@ -220,17 +220,32 @@ async function readConfig(
   return config;
 }
 
+/** @param directory - Holds the files that no setting names. `kontiki/service` reads the same variable. */
 function readTls(
-  files: Readonly<Record<'ca' | 'cert' | 'key', Found | undefined>>,
+  files: Readonly<Record<CertificateFile, Found | undefined>>,
+  directory: Found | undefined,
   env: CliEnvironment,
   problems: string[],
 ): TlsOptions | undefined {
-  const missing = Object.entries(files).flatMap(([name, file]) => (file === undefined ? [`--${name}`] : []));
-  if (missing.length === 3) return undefined;
-  if (missing.length > 0)
-    problems.push(`TLS needs --ca, --cert and --key, but found no ${missing.join(' and no ')}`);
+  if (directory === undefined) {
+    const missing = Object.entries(files).flatMap(([name, file]) =>
+      file === undefined ? [`--${name}`] : [],
+    );
+    if (missing.length === 3) return undefined;
+    if (missing.length > 0)
+      problems.push(`TLS needs --ca, --cert and --key, but found no ${missing.join(' and no ')}`);
+  }
+  const find = (name: CertificateFile): Found | undefined => {
+    if (files[name] !== undefined || directory === undefined) return files[name];
+    const path = findCertificateFile(directory, name, 'admin', problems);
+    return path === null ? undefined : { ...directory, value: path };
+  };
   const read = (file: Found | undefined): string => (file && readFile(file, env, problems)) ?? '';
-  return { ca: read(files.ca), cert: read(files.cert), key: read(files.key) };
+  const [ca, cert, key] = [find('ca'), find('cert'), find('key')];
+  const tls = { ca: read(ca), cert: read(cert), key: read(key) };
+  const problem = key && encryptedKeyProblem(key.value, tls.key);
+  if (problem) problems.push(`${key.source}: ${problem}`);
+  return tls;
 }
 
 function readFile(

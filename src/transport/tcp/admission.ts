@@ -4,6 +4,7 @@ import { encodeFrame } from '../frame.ts';
 import { encodeRefusal, type Refusal } from '../handshake.ts';
 import type { TcpContext } from './context.ts';
 import { HandshakeSlots } from './handshake-slots.ts';
+import { remoteAddressOf } from './listen.ts';
 import { ioTimer } from './liveness/io-timer.ts';
 import { CLOSED_BY_DIALLER } from './tls/tls.ts';
 
@@ -28,7 +29,7 @@ export class TcpAdmission {
    */
   admit(socket: Socket, onReady: (ready: Socket, onWelcomed: () => void) => void): void {
     const { tls, clock, handshakeTimeoutMs } = this.#context.settings;
-    const { remoteAddress: host = 'unknown', remotePort: port = 0 } = socket;
+    const { host, port } = remoteAddressOf(socket, this.#context.settings);
     let isReported = false;
     const report = (refusal: Refusal | null): void => {
       const isFirst = !isReported;

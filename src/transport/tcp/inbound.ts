@@ -25,6 +25,7 @@ import type { Lane } from '../lane.ts';
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
+import { remoteAddressOf } from './listen.ts';
 import { ioTimer } from './liveness/io-timer.ts';
 import { Receipts } from './liveness/keep-alive.ts';
 import { ServedConnection } from './served-connection.ts';
@@ -81,7 +82,7 @@ export class TcpInbound {
     this.#timer = ioTimer(context.settings.clock);
     this.#owner = owner;
     this.#connection = socket;
-    this.#address = formatAddress({ host: socket.remoteAddress ?? 'unknown', port: socket.remotePort ?? 0 });
+    this.#address = formatAddress(remoteAddressOf(socket, context.settings));
     this.#socket = new FramedSocket(socket, context.counters, {
       onFrame: (body) => this.#onFrame(body),
       onBytes: () => {

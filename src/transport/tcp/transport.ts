@@ -27,6 +27,7 @@ import { TcpContext } from './context.ts';
 import { TcpInbound } from './inbound.ts';
 import type { LinkTarget, TcpLink } from './link.ts';
 import { TcpLinks } from './links.ts';
+import { listen } from './listen.ts';
 import { TcpSelfProbe } from './self-probe.ts';
 import { CertificateWatch } from './tls/tls-watch.ts';
 
@@ -341,33 +342,6 @@ const RESERVED_CONNECTIONS = 128;
  * connection does not replace the old one.
  */
 const KEEP_ALIVE_AFTER_MS = 60_000;
-
-function listen(server: Server, settings: TcpSettings): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const onError = (error: NodeJS.ErrnoException): void => reject(listenFailed(settings, error));
-    server.once('error', onError);
-    server.listen({ ...settings.listen, exclusive: true }, () => {
-      server.removeListener('error', onError);
-      resolve();
-    });
-  });
-}
-
-function listenFailed(settings: TcpSettings, cause: NodeJS.ErrnoException): TransportFailed {
-  const { host, port } = settings.listen;
-  const advice: Record<string, string> = {
-    EADDRINUSE: `port ${port} is in use: stop the process that listens on it, or choose another port`,
-    EADDRNOTAVAIL: `no network interface of this machine has the address ${host}: listen on one of its own, or on 0.0.0.0`,
-    EACCES: `this process may not listen on port ${port}: choose one above 1023, or grant it the permission`,
-    ENOTFOUND: `the host name ${host} does not resolve: check its spelling, or use an IP address`,
-    EAI_AGAIN: `the host name ${host} cannot be resolved at the moment: check the name server, or use an IP address`,
-  };
-  const why = advice[cause.code ?? ''] ?? messageOf(cause);
-  return new TransportFailed(`cannot listen on ${formatAddress(settings.listen)}: ${why}`, {
-    reason: 'cannot-listen',
-    cause,
-  });
-}
 
 function portOf(server: Server): number {
   const bound = server.address();
