@@ -1,31 +1,7 @@
 // Runs the commands in the guides exactly as they are written.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeBlocks, expectIn, fetchWithRetry, runShell, sectionOf, Terminals } from './doc-steps.mjs';
-
-/**
- * Follows docs/guide/state-machine.md, which adds a custom state machine to the project that `kontiki init`
- * creates.
- */
-export async function tryStateMachines(docs, first) {
-  const page = join(docs, 'guide', 'state-machine.md');
-  const section = 'Run it on three servers';
-  const [init, sell] = codeBlocks(page, section, 'sh');
-  runShell(init, first);
-  const project = join(first, 'theatre');
-  const [, seats] = /```js\n([\s\S]*?)```/.exec(readFileSync(page, 'utf8'));
-  writeFileSync(join(project, 'seats.mjs'), seats);
-  const server = join(project, 'server.mjs');
-  let program = readFileSync(server, 'utf8');
-  for (const [, old, replacement] of sectionOf(page, section).matchAll(/^\| `(.*)` \| `(.*)` \|$/gm)) {
-    expectIn(program, old);
-    program = program.replace(old, replacement);
-  }
-  writeFileSync(server, program);
-  await withServers(project, initialIds, async () => {
-    expectIn(runShell(sell, project).stdout, 'a1 is yours, Ada\na1 is sold\nAda');
-  });
-}
+import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './doc-steps.mjs';
 
 /**
  * Performs the main tasks in docs/guide/operating-nodes.md without TLS, on a cluster that already holds data.

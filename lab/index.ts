@@ -51,6 +51,7 @@ export { StateMachineAtFault } from './state-machines/fault.ts';
 export type {
   AnyStateMachine,
   CommandOf,
+  DefinitionUnderFaultsOptions,
   FaultFamily,
   QueryOf,
   ResultOf,

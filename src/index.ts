@@ -71,6 +71,23 @@ export type {
   SubscribeOptions,
   Subscription,
 } from './common/subscriptions/subscription.ts';
+export type { IdempotencyOptions } from './definition/calls.ts';
+export { type Definition, defineStateMachine } from './definition/define.ts';
+export type { DefinedCall } from './definition/envelope.ts';
+export type { HandlerMeta } from './definition/handler-meta.ts';
+export {
+  type Cell,
+  type CellDeclaration,
+  cell,
+  type ReadonlyTable,
+  type ReadonlyTables,
+  type StreamDeclaration,
+  stream,
+  type Table,
+  type TableDeclaration,
+  type Tables,
+  table,
+} from './definition/tables/declarations.ts';
 export type { GroupOptions, RaftHostOptions } from './host/host-options.ts';
 export { type HostedNode, RaftHost, type RaftHostEvents } from './host/raft-host.ts';
 export {

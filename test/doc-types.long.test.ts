@@ -20,6 +20,7 @@ function typeErrors(files: Record<string, string>, options: object = {}): string
     strict: true,
     checkJs: true,
     noEmit: true,
+    allowImportingTsExtensions: true,
     skipLibCheck: true,
     module: 'nodenext',
     lib: ['esnext'],

@@ -179,6 +179,12 @@ host:
     - test/host/subscriptions.test.ts
     - test/host/versions.test.ts
 
+# A defined state machine undoes a refusal, applies a retry once, and keeps its stored formats.
+definition:
+  owns: [src/definition, test/definition]
+  tests:
+    - test/definition
+
 # Keys keep their revisions, a lock has one holder, and a lost lease is reported.
 coordination:
   owns: [src/coordination, test/coordination]

@@ -82,7 +82,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
     const application = isPath(app) ? applicationIn(await run.load('app', app, threads.app)) : app;
     const exports: MemberModule | undefined = isPath(module)
       ? await run.load('module', module, threads.worker)
-      : module;
+      : (module as MemberModule | undefined);
     return {
       options: {
         module: exports,

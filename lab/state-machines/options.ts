@@ -1,4 +1,5 @@
 import type { CommandCodec } from '../../src/common/codec/command-codec.ts';
+import type { Definition } from '../../src/definition/define.ts';
 import type { StateMachine } from '../../src/node/base/state-machine.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 
@@ -90,6 +91,26 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
    * that failing case is run.
    */
   readonly replay?: string;
+}
+
+type TypesOf<Of extends Definition> = NonNullable<Of['~types']>;
+type Generators<Inputs> = { readonly [Name in keyof Inputs]?: Arbitrary<Inputs[Name]> };
+
+/** The options of `underFaults` for the result of `defineStateMachine`. */
+export interface DefinitionUnderFaultsOptions<Of extends Definition>
+  extends Omit<
+    UnderFaultsOptions<AnyStateMachine>,
+    'stateMachine' | 'previous' | 'commands' | 'queries' | 'invariant' | 'model' | 'codec' | 'state'
+  > {
+  readonly stateMachine: Of;
+  /** The definition that is deployed now, which `stateMachine` is to replace. */
+  readonly previous?: Definition;
+  /** A fast-check arbitrary for the input of each command to test. Inputs that their schema refuses are skipped. */
+  readonly commands: Generators<TypesOf<Of>['commands']>;
+  /** Like `commands`, for the queries. */
+  readonly queries?: Generators<TypesOf<Of>['queries']>;
+  /** A condition that must hold after every command, under the latest version. Returning false or throwing fails the test. */
+  readonly invariant?: (db: TypesOf<Of>['db']) => unknown;
 }
 
 /** A kind of fault that can be injected into randomly generated clusters. */

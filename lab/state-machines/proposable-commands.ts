@@ -3,7 +3,7 @@ import type { CommandCodec } from '../../src/common/codec/command-codec.ts';
 import { isRefusalOfText } from '../../src/common/codec/value-packer.ts';
 
 /** If this many commands in a row are refused, the arbitrary makes no others, and the test must report that. */
-const SKIPPED_IN_ROW_MAX = 100;
+export const SKIPPED_IN_ROW_MAX = 100;
 
 /**
  * Leaves out the commands that the codec refuses for their text, such as a document with the key `__proto__`. A real node

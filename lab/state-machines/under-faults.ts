@@ -1,11 +1,13 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
+import type { Definition } from '../../src/definition/define.ts';
 import { takesQueryContext } from '../../src/node/requests/query-context.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
 import type { ScenarioPlayOptions } from './cluster/scenario-play.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
+import { withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { StateMachineAtFault } from './fault.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
@@ -14,6 +16,7 @@ import { QueryWaits, Subject } from './instance/subject.ts';
 import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
 import {
   type AnyStateMachine,
+  type DefinitionUnderFaultsOptions,
   faultFamilies,
   type UnderFaultsOptions,
   type UnderFaultsReport,
@@ -57,10 +60,15 @@ const QUERIES_REPLAYED = 5;
  * @returns Statistics of the test, if it finds no bug.
  * @throws StateMachineAtFault if it finds a bug.
  */
-export async function underFaults<Machine extends AnyStateMachine>(
+export function underFaults<Of extends Definition>(
+  options: DefinitionUnderFaultsOptions<Of>,
+): Promise<UnderFaultsReport>;
+/** Tests a hand-written state machine in the same way. */
+export function underFaults<Machine extends AnyStateMachine>(
   options: UnderFaultsOptions<Machine>,
-): Promise<UnderFaultsReport> {
-  return withTrials(options as unknown as UnderFaultsOptions<AnyStateMachine>, (trials) => trials.run());
+): Promise<UnderFaultsReport>;
+export async function underFaults(options: object): Promise<UnderFaultsReport> {
+  return withTrials(options, (trials) => trials.run());
 }
 
 /**
@@ -76,10 +84,8 @@ export function playOnMachine(
   return withTrials({ ...options, timeMs: 2 ** 30 }, (trials) => trials.play(playOptions));
 }
 
-async function withTrials<Result>(
-  options: UnderFaultsOptions<AnyStateMachine>,
-  work: (trials: Trials) => Promise<Result>,
-): Promise<Result> {
+async function withTrials<Result>(given: object, work: (trials: Trials) => Promise<Result>): Promise<Result> {
+  const options = withoutDefinition(given);
   validateOptions(options);
   const subject = new Subject(options);
   const restoreGlobals = interceptTimeAndRandomness();

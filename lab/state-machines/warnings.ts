@@ -8,6 +8,8 @@ export interface Coverage {
   /** The commands that the state machine accepted and refused, with and without a cluster. */
   accepted: number;
   refused: number;
+  /** For each command of a definition, its last refusal without a cluster, or null once it has been accepted. */
+  readonly handlers: Map<string, string | null>;
   /** The crashes without a cluster that interrupted a visible change of the state. */
   crashedChanges: number;
   /** The restarts in clusters after which a replica continued from its stored state. */
@@ -41,11 +43,15 @@ export const sequencesMin = (hasFiles: boolean): number =>
 /** Returns the reasons why a test that passed has shown little. */
 export function warningsOf(
   { sequences, clusters, commands, faults }: Omit<UnderFaultsReport, 'seed' | 'warnings'>,
-  { accepted, refused, crashedChanges, resumes, waitsInVain }: Coverage,
+  { accepted, refused, handlers, crashedChanges, resumes, waitsInVain }: Coverage,
   intent: Intent,
 ): string[] {
   const reasons: readonly (readonly [boolean, string])[] = [
     [accepted === 0 && refused > 0, 'every command was refused: make `commands` generate some that succeed'],
+    ...[...handlers].map(
+      ([name, refusal]) =>
+        [refusal !== null, `no call of ${name} succeeded, and the last got ${refusal}`] as const,
+    ),
     [
       sequences < sequencesMin(intent.hasFiles),
       `the time ran out after ${sequences} of ${SEQUENCES} command sequences: raise \`timeMs\``,

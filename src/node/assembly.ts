@@ -165,9 +165,10 @@ export class NodeParts<Command, Result, Query, Answer> {
       },
       blocked: (forMs) => emit('snapshot-blocked', { forMs }),
     });
+    const canGrowLarge = persistence !== undefined || this.versions.defined !== undefined;
     this.taker = new SnapshotTaker(
       stateMachine.snapshot === undefined ? null : () => this.#snapshotToStore(stateMachine),
-      options.snapshots ?? (persistence === undefined ? snapshotPolicy() : scalingSnapshotPolicy()),
+      options.snapshots ?? (canGrowLarge ? scalingSnapshotPolicy() : snapshotPolicy()),
       // A state machine that lacks the active version could not restore a snapshot of it.
       () => ({
         index: this.applier.appliedIndex,

@@ -32,6 +32,7 @@ import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../ra
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
 import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../transport/wire/message-sizes.ts';
+import { isDefinition } from './base/defined-hooks.ts';
 import type { Observer } from './base/observation.ts';
 import type { StateMachine } from './base/state-machine.ts';
 import { type ServeAdmin, validateServeAdmin } from './serving/admin/admin-option.ts';
@@ -344,6 +345,7 @@ function validateMetadata(name: string, metadata: unknown): string[] {
  * when the log has grown long, or when a replica needs a snapshot.
  */
 function validateStateMachine(name: string, stateMachine: unknown): string[] {
+  if (isDefinition(stateMachine)) return [`${name}: expected a state machine; pass \`definition.create()\``];
   const methods: Record<string, unknown> = Object(stateMachine);
   return [
     ...validateMethods(name, stateMachine, ['apply', 'query']),

@@ -27,7 +27,7 @@ import { acceptBackups, acceptOwnBackups, BACKUP_CHANNEL } from './backup/backup
 import { waitForDirectory } from './directory-wait.ts';
 import { packErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
-import { groupsOf, tlsOf } from './module.ts';
+import { groupsOf, tlsOf, withMachineFunction } from './module.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
@@ -78,7 +78,7 @@ export class Member {
     this.#platform = platform;
     this.#port = port;
     this.#settings = settings;
-    this.#module = module;
+    this.#module = withMachineFunction(module);
     this.#groups = groupsOf(settings, module);
     for (const group of this.#groups) this.#added.add(group);
   }
@@ -129,7 +129,7 @@ export class Member {
     );
     if ((url !== null && hooks.length === 0) || hooks.some((one) => typeof one !== 'function'))
       throw new InvalidOptions([
-        'module: expected it to export at least one of the functions `machine`, `node` and `tls`',
+        'module: expected it to export at least one of the functions `machine`, `node` and `tls`, or a definition as `machine`',
       ]);
     const tls = tlsOf(this.#settings, this.#module);
     const listen = this.#settings.listen ?? (await freeAddress());

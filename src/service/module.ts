@@ -3,6 +3,8 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
+import type { Definition } from '../definition/define.ts';
+import { isDefinition } from '../node/base/defined-hooks.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
 import type { TlsOptions } from '../transport/index.ts';
 import { encryptedKeyProblem } from './inputs/certificate-files.ts';
@@ -59,6 +61,14 @@ export function moduleFailed(error: unknown): InvalidOptions {
     ...(why.includes('ERR_UNKNOWN_FILE_EXTENSION') ? [advice] : []),
     `module: ${why}`,
   ]);
+}
+
+/** Replaces a definition in `machine` with the function that a hand-written state machine has there. */
+export function withMachineFunction(module: MemberModule): MemberModule {
+  const definition = module.machine as unknown as Definition;
+  return isDefinition(definition)
+    ? { ...module, machine: () => ({ stateMachine: definition.create() }) }
+    : module;
 }
 
 export function groupsOf(settings: MemberSettings, module: MemberModule): ServiceGroup[] {

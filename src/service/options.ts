@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import { aPositiveInteger, withMethods } from '../common/option-checks.ts';
 import type { Anything } from '../common/requests/read-options.ts';
 import type { CoordinatorOptions } from '../coordination/index.ts';
+import type { Definition } from '../definition/define.ts';
 import type { AnyGroupOptions } from '../host/host-options.ts';
 import {
   aBoolean,
@@ -39,7 +40,10 @@ type MachineOptions = NodeOptions & Pick<AnyGroupOptions, 'stateMachine'>;
 
 /** The exports of the module in the option `module`. They hold the options that are functions. */
 export interface MemberModule {
-  /** Returns a fresh state machine of your own, and its node's options. A persistent one keeps its files in `directory`. */
+  /**
+   * Returns a fresh state machine of your own, and its node's options. A persistent one keeps its files in `directory`. A module
+   * may instead export the result of `defineStateMachine` under this name.
+   */
   machine?(place: { readonly directory: string }): MachineOptions | Promise<MachineOptions>;
   /** The codecs of that state machine. If there are any, the application's thread loads the module too. */
   readonly codecs?: Pick<AnyGroupOptions, (typeof CODECS)[number]> | undefined;
@@ -49,6 +53,11 @@ export interface MemberModule {
   tls?(): TlsOptions;
   /** Lets any caller with a client certificate take backups, which reveal the whole state of `machine`. Default: false. */
   readonly allowClientBackups?: boolean | undefined;
+}
+
+/** The exports of a module whose `machine` is the result of `defineStateMachine`. */
+export interface DefinitionModule extends Omit<MemberModule, 'machine' | 'codecs'> {
+  readonly machine: Definition;
 }
 
 /** The types of the state machine that a module exports, given the type of that module. */
@@ -119,7 +128,7 @@ export interface ServiceOptions {
       })
     | undefined;
   /** The path or URL of a module that the worker loads. With `thread: 'main'`, it can also be the exports themselves. */
-  readonly module?: string | URL | MemberModule | undefined;
+  readonly module?: string | URL | MemberModule | DefinitionModule | undefined;
   /** Options for the nodes of all groups, such as `raft`. They cannot contain functions; see `module`. */
   readonly node?: NodeOptions | undefined;
   /** The options of `fileStorage`, such as `codec` for compression. `backend` and `shards` are fixed at the first start. */

@@ -26,6 +26,9 @@ import type { Entry, Index } from '../raft/log/entry.ts';
  * can have content for the state machine, in the records of table 4 that directly precede it: 1 for the first part
  * and 0 for the others, then the bytes of the part.
  *
+ * The activation of a state machine from `defineStateMachine` has its manifest after the stamp, as ASCII text. Releases
+ * before 0.7.0 stop at such a record.
+ *
  * Neither is written before the first activation, so until then the cluster can return to an earlier release.
  */
 export interface Versions {
@@ -53,6 +56,8 @@ export interface Stamp {
 /** The content of an activation entry. It has a stamp if and only if it is `stamped`. */
 export interface Activation extends Versions {
   readonly stamp?: Stamp;
+  /** The commands of this version of a defined state machine. It needs a stamp. */
+  readonly manifest?: string;
 }
 
 export interface ActiveVersions extends Versions {
@@ -106,7 +111,8 @@ export function encodeActivation(versions: Activation): Uint8Array {
   const bytes = Buffer.alloc(RECORD_BYTES);
   bytes.set([RECORD_VERSION, VERSIONS_TABLE]);
   writeVersions(bytes, 2, versions);
-  return versions.stamp === undefined ? bytes : Buffer.concat([bytes, encodeStamp(versions.stamp)]);
+  const { stamp, manifest = '' } = versions;
+  return stamp === undefined ? bytes : Buffer.concat([bytes, encodeStamp(stamp), Buffer.from(manifest)]);
 }
 
 /** Returns the versions that a session entry's payload activates, or null if it is no activation. */
@@ -114,8 +120,9 @@ export function parseActivation(payload: Uint8Array): Activation | null {
   const isActivation = payload[0] === RECORD_VERSION && payload[1] === VERSIONS_TABLE;
   const versions = isActivation && payload.length >= RECORD_BYTES ? readVersions(bufferOf(payload), 2) : null;
   if (versions?.stamped !== true) return payload.length === RECORD_BYTES ? versions : null;
-  const stamp = parseStamp(payload.subarray(RECORD_BYTES));
-  return stamp && { ...versions, stamp };
+  const stamp = parseStamp(payload.subarray(RECORD_BYTES, RECORD_BYTES + STAMP_BYTES));
+  const manifest = bufferOf(payload).toString('latin1', RECORD_BYTES + STAMP_BYTES);
+  return stamp && { ...versions, stamp, ...(manifest !== '' && { manifest }) };
 }
 
 /** A part of the content of the next activation. */

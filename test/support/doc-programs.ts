@@ -57,8 +57,13 @@ const RESOLVE_SQLITE_PORT = `const Module = require('node:module');
   Module._resolveFilename = (name, ...rest) => resolve(name === 'node:sqlite' ? '${SQLITE_PORT}' : name, ...rest);`;
 
 function save(folder: string, { code, language, line, name }: Block): string {
-  const file = join(folder, name ?? `line-${line}.${language === 'cjs' ? 'cjs' : 'mjs'}`);
+  // Node.js 20 cannot run TypeScript, so such a file is saved and imported under the name of a JavaScript one.
+  const file = join(
+    folder,
+    name?.replace(/\.ts$/, '.mjs') ?? `line-${line}.${language === 'cjs' ? 'cjs' : 'mjs'}`,
+  );
   let text = /^(m?ts|typescript)$/.test(language) ? transformSync('block.ts', code).code : code;
+  text = text.replace(/(from ['"]\.\/[\w-]+)\.ts\b/g, '$1.mjs');
   if (!isBuiltin('node:sqlite')) text = text.replace(/from ['"]node:sqlite['"]/, `from '${SQLITE_PORT}'`);
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, text);

@@ -1,9 +1,11 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { withoutDefinition } from '../../../lab/state-machines/definition.ts';
 import { StateMachineAtFault } from '../../../lab/state-machines/fault.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/state-machines/options.ts';
 import { underFaults } from '../../../lab/state-machines/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
+import { isDefinition } from '../../../src/node/base/defined-hooks.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -47,19 +49,17 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
     );
   }, PROGRESS_INTERVAL_MS);
   try {
+    const plain = withoutDefinition(options);
     const { sequences, clusters, commands, faults } = await underFaults({
-      ...options,
+      ...plain,
       stateMachine: () => {
         started += 1;
-        return options.stateMachine();
+        return plain.stateMachine();
       },
       timeMs,
       seed,
       ...(runs === null ? {} : { runs }),
-    }).finally(() => {
-      clearInterval(progressTimer);
-      progressLine.clear();
-    });
+    }).finally(() => progressLine.clear());
     env.print(
       `passed: ${formatCounted(sequences, 'command sequence')} without a cluster, and ${formatCounted(clusters, 'cluster')} with ` +
         `${formatCounted(commands, 'command')} and ${formatCounted(faults, 'fault')}\n`,
@@ -73,6 +73,8 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
     if (!(error instanceof StateMachineAtFault)) throw error;
     env.print(`${error.message}\n`);
     return exitCode.violation;
+  } finally {
+    clearInterval(progressTimer);
   }
 }
 
@@ -82,7 +84,8 @@ async function load(file: string): Promise<UnderFaultsOptions<AnyStateMachine> |
     'expected a module whose default export is { stateMachine, commands, ... }, the options of `underFaults`';
   try {
     const { default: options } = await import(pathToFileURL(resolve(file)).href);
-    const isOptions = typeof options?.stateMachine === 'function' && typeof options.commands === 'object';
+    const isMachine = typeof options?.stateMachine === 'function' || isDefinition(options?.stateMachine);
+    const isOptions = isMachine && typeof options.commands === 'object';
     return isOptions ? options : `--machine ${file}: ${expected}`;
   } catch (error) {
     return `--machine ${file}: cannot be loaded (${messageOf(error)}); ${expected}`;

@@ -57,7 +57,7 @@ function formatContent(entry: Entry): string {
 function formatSession(payload: Uint8Array): string {
   const activated = parseActivation(payload);
   if (activated !== null)
-    return `activates state machine version ${activated.stateMachine}, format ${activated.format}${activated.stamped ? ', with stamps' : ''}${activated.commandFormat ? `, command format ${activated.commandFormat}` : ''}`;
+    return `activates state machine version ${activated.stateMachine}, format ${activated.format}${activated.stamped ? ', with stamps' : ''}${activated.commandFormat ? `, command format ${activated.commandFormat}` : ''}${activated.manifest ? `  ${truncate(JSON.stringify(activated.manifest))}` : ''}`;
   const part = parseContentRecord(payload);
   if (part !== null) return `holds ${part.bytes.length} bytes of the migrations of the next activation`;
   const stamp = parseStampRecord(payload);

@@ -9,7 +9,7 @@ import {
 } from '../../../src/node/base/state-machine.ts';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
-import { everyHook } from '../../world/simulated/every-hook.ts';
+import { everyHook, wrappingHooks } from '../../world/simulated/every-hook.ts';
 import type { CreatedMachine } from '../instance/created-machine.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';
 import { copyQuery, printBriefly } from '../instance/print.ts';
@@ -117,7 +117,7 @@ export class ReplicaMachine {
   #wrapHooks(given: StateMachineHooks): StateMachineHooks {
     const { migrate, tryMigrate, digest, timers, clusterChanged, stamps, longQueries, persistence } = given;
     const run = <T>(name: string, call: () => T): T => this.#call(() => name, call);
-    return everyHook<StateMachineHooks>({
+    return wrappingHooks(given, {
       versions: given.versions,
       startsAtHighestVersion: given.startsAtHighestVersion,
       digestIsConcurrent: given.digestIsConcurrent,

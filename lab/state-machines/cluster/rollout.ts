@@ -103,11 +103,12 @@ export class Rollout {
     const retry = (): void => this.#schedule(RETRY_MS, () => this.activate(version));
     const call =
       leader && cluster.machine(leader).call((node) => node.activateVersion(version, { timeoutMs: 500 }));
+    const onActive = (): void => {
+      this.active = Math.max(this.active, version);
+    };
     if (!call) retry();
-    else
-      call.then(() => {
-        this.active = Math.max(this.active, version);
-      }, retry);
+    // A new cluster may have started at a later version.
+    else call.then(onActive, (error) => (error?.reason === 'older-version' ? onActive() : retry()));
   }
 }
 

@@ -1,6 +1,7 @@
 import { Session } from 'node:inspector';
 import { types } from 'node:util';
 import { print } from './print.ts';
+import { internalsOf, type UntypedStateMachine } from './untyped-machine.ts';
 
 /**
  * Tracks the objects that a state machine can reach but does not own: those that two new instances share, and
@@ -11,8 +12,13 @@ import { print } from './print.ts';
 export class ExternalState {
   readonly #objects: readonly NamedObject[];
 
-  constructor(one: object, other: object) {
-    this.#objects = distinct([...sharedFields(one, other), ...closureVariables(methodsOf(one))]);
+  constructor(one: UntypedStateMachine, other: UntypedStateMachine) {
+    const { commands, timers = {} } = internalsOf(one)?.plan.options ?? {};
+    this.#objects = distinct(
+      commands === undefined
+        ? [...sharedFields(one, other), ...closureVariables(methodsOf(one))]
+        : closureVariables([commands, timers].flatMap(methodsOf)),
+    );
   }
 
   /**

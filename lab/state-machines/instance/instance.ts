@@ -19,7 +19,7 @@ import { StampDriver, standaloneStamp } from './stamp-driver.ts';
 import { StoreDriver, type Stored } from './store-driver.ts';
 import type { Code, Subject } from './subject.ts';
 import { type Tables, TimedDriver } from './timed-driver.ts';
-import { type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
+import { internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 
 /** The part of a state that Kontiki would keep in its records, and load after a restart. */
 export interface Checkpoint {
@@ -218,7 +218,7 @@ export class Instance {
   }
 
   /** Applies an activation from a real log. */
-  async activate({ stateMachine, stamped, stamp }: Activation, position: Position): Promise<void> {
+  async activate({ stateMachine, stamped, stamp, manifest }: Activation, position: Position): Promise<void> {
     await this.ready;
     this.stamps.isActive ||= stamped === true;
     if (stamp !== undefined) this.stamps.follow(stamp);
@@ -226,6 +226,7 @@ export class Instance {
       Math.max(stateMachine, this.#activeVersion),
       position,
       stamp ?? this.stamps.next(position.index).stamp,
+      manifest,
     );
   }
 
@@ -233,7 +234,7 @@ export class Instance {
     const stamp = this.#stampFor(version);
     if (version <= this.#activeVersion && this.stamps.isActive) return;
     this.stamps.isActive = stamp !== undefined;
-    await this.#migrate(version, this.#position, stamp);
+    await this.#migrate(version, this.#position, stamp, internalsOf(this.machine)?.manifestOf(version));
   }
 
   /** A cluster that began without stamps gets them with its next version, if they are required. */
@@ -265,8 +266,14 @@ export class Instance {
     }
   }
 
-  async #migrate(version: number, position: Position, stamp: Stamp | undefined): Promise<void> {
+  async #migrate(
+    version: number,
+    position: Position,
+    stamp: Stamp | undefined,
+    manifest?: string,
+  ): Promise<void> {
     const given = this.machine[hooks];
+    const storeManifest = internalsOf(this.machine)?.prepare(version, manifest);
     const from = this.#activeVersion;
     this.#activeVersion = version;
     if (stamp !== undefined)
@@ -280,6 +287,7 @@ export class Instance {
         given?.migrate?.(migration),
       );
     }
+    storeManifest?.();
     await this.commit(position);
   }
 

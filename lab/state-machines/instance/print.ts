@@ -41,10 +41,20 @@ function normalize(text: string): string {
 
 /** Formats a value for an error message, truncated if it is too long. */
 export function printBriefly(value: unknown): string {
+  if (Array.isArray(value) && calls.has(value))
+    return `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})`;
   const options = { ...fullDepth, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
   const text = inspect(value, options).replaceAll(NO_PROTOTYPE, '');
   return text.length <= BRIEF_LENGTH ? text : `${text.slice(0, BRIEF_LENGTH)}…`;
 }
+
+/** Makes `printBriefly` show a call of a definition as its caller wrote it, and not as its envelope. */
+export function printedAsCall<Call>(call: Call): Call {
+  if (Array.isArray(call)) calls.add(call);
+  return call;
+}
+
+const calls = new WeakSet<object>();
 
 const BRIEF_LENGTH = 300;
 

@@ -1,11 +1,13 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
+import type { Envelope } from '../../../src/definition/envelope.ts';
 import { hooks } from '../../../src/node/base/state-machine.ts';
 import { pluginOf } from '../../../src/node/runtime/plugin.ts';
 import { validateVersioning } from '../../../src/node/state/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
+import type { Outcome } from '../cluster/calls.ts';
 import { Directories } from '../disk/directories.ts';
 import type { DirectoryImage } from '../disk/directory-image.ts';
 import { UseLog } from '../nondeterminism/uses.ts';
@@ -14,9 +16,9 @@ import type { Coverage } from '../warnings.ts';
 import { CreatedMachine } from './created-machine.ts';
 import { type Environment, withEnvironment } from './environment.ts';
 import { ExternalState } from './external-state.ts';
-import { print } from './print.ts';
+import { print, printedAsCall } from './print.ts';
 import { settled } from './settle.ts';
-import { type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
+import { internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 
 /** Which of the user's state machines an instance runs: the option `previous`, or `stateMachine`. */
 export type Code = 'previous' | 'new';
@@ -39,12 +41,15 @@ export class Subject {
   readonly coverage: Coverage = {
     accepted: 0,
     refused: 0,
+    handlers: new Map(),
     crashedChanges: 0,
     resumes: 0,
     waitsInVain: false,
   };
   /** Whether the new code has the hook `persistence`. It is known once an instance has been made. */
   isPersistent = false;
+  /** Whether the new code comes from a definition. */
+  isDefined = false;
   /** Whether the new code calls `replicaDirectory()`. */
   hasFiles = false;
   /** Whether pending queries wait for later commands rather than for I/O. Null until a query is pending. */
@@ -90,6 +95,7 @@ export class Subject {
     if (directory !== null) this.#unreleased.add(created);
     if (created.isPersistent) this.startIndex = 1;
     if (code === 'new') [this.isPersistent, this.hasFiles] = [created.isPersistent, directory !== null];
+    if (code === 'new') this.isDefined = internalsOf(created.machine) !== undefined;
     const problems = validateVersioning({ stateMachine: machine });
     // The test discards and overwrites the state, so it must never open files that are kept elsewhere.
     if (created.isPersistent && directory === null)
@@ -150,7 +156,18 @@ export class Subject {
 
   /** Decodes a command from a copy of its bytes, so that the state machine cannot change the original. */
   decode(bytes: Uint8Array): unknown {
-    return this.codec.decode(Buffer.from(bytes));
+    const command = this.codec.decode(Buffer.from(bytes));
+    return this.isDefined ? printedAsCall(command) : command;
+  }
+
+  /** Counts the outcome of a command in `coverage`. */
+  count(bytes: Uint8Array, { kind, text, value }: Outcome): void {
+    const { coverage } = this;
+    coverage[kind === 'result' ? 'accepted' : 'refused'] += 1;
+    // A retired command is generated for the sake of the previous version.
+    if (!this.isDefined || (kind === 'refusal' && Object(value).reason === 'unknown-command')) return;
+    const [, name] = this.decode(bytes) as Envelope;
+    if (coverage.handlers.get(name) !== null) coverage.handlers.set(name, kind === 'result' ? null : text);
   }
 
   makeModel(): { apply(command: unknown): unknown } | null {
@@ -194,7 +211,7 @@ export class Subject {
    *   is excluded.
    */
   ignoreField(field: string): boolean {
-    if (this.#options.state !== undefined) return false;
+    if (this.#options.state !== undefined || this.isDefined) return false;
     this.#ignoredFields.add(field);
     return true;
   }
@@ -211,6 +228,11 @@ export class Subject {
     if (state !== undefined)
       return new Map([['the result of `state`', toText(state(machine as AnyStateMachine))]]);
     if (machine[hooks]?.persistence !== undefined) return new Map();
+    const tables = internalsOf(machine)?.database.filled();
+    if (tables !== undefined)
+      return new Map(
+        tables.map(({ name, size, content }) => [`the table \`${name}\``, `${size} ${content.hash}`]),
+      );
     const fields = Object.entries(machine).filter(
       ([name, value]) =>
         value !== undefined && typeof value !== 'function' && !this.#ignoredFields.has(`\`${name}\``),

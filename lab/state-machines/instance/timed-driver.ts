@@ -124,7 +124,8 @@ export class TimedDriver {
     const [timers = [], events = []] = this.freeze();
     return new Map([
       ['the set of pending timers', textOf(timers)],
-      ['the history of events', textOf(events)],
+      // The other rows hold the limits of each declared stream, which a cluster takes from its leader's code.
+      ['the history of events', textOf(events.filter(([key]) => key.includes('/')))],
     ]);
   }
 

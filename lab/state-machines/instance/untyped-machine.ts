@@ -1,4 +1,6 @@
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
+import type { MachineInternals } from '../../../src/definition/machine.ts';
+import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -18,4 +20,9 @@ export interface UntypedStateMachine {
 
 export function versionsOf(machine: UntypedStateMachine): VersionRange {
   return machine[hooks]?.versions ?? { min: 1, max: 1 };
+}
+
+/** Returns undefined unless the state machine comes from a definition. */
+export function internalsOf(machine: UntypedStateMachine): MachineInternals | undefined {
+  return definedHooksOf(machine[hooks]) as MachineInternals | undefined;
 }

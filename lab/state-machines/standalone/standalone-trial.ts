@@ -87,7 +87,7 @@ async function runReference(subject: Subject, commands: readonly Uint8Array[]): 
       fail('throws', `apply(${describeCommand(subject, bytes)}) threw ${String(error)}${partialHint}`);
     });
     outcomes.push(outcome);
-    subject.coverage[outcome.kind === 'result' ? 'accepted' : 'refused'] += 1;
+    subject.count(bytes, outcome);
     checkAgainstModel(bytes, outcome.text);
     const broken =
       outcomes.length === commands.length

@@ -4,6 +4,7 @@ import { firstChangedKey } from '../instance/external-state.ts';
 import { BLANK, Instance } from '../instance/instance.ts';
 import { describeCommand, findQueryDifference, haveDifferentDigests } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
+import { internalsOf } from '../instance/untyped-machine.ts';
 
 /**
  * Checks the versions of a state machine without a cluster: the new code against the previous code, if there is
@@ -39,6 +40,7 @@ export class UpgradeTrial {
     if (hasPrevious) {
       const previous = await this.#start('previous', 0);
       this.#hasStamps = previous.stamps.isActive;
+      await this.#compareManifests(previous);
       await this.#compareResults(previous, 'the previous code', 0);
       if (await this.#canExchangeSnapshots()) {
         await this.#checkOldSnapshots();
@@ -63,6 +65,28 @@ export class UpgradeTrial {
     await instance.ready;
     for (const bytes of this.#commands.slice(0, count)) await instance.attempt(bytes);
     return instance;
+  }
+
+  /** The log of a real cluster has the commands of the previous definition. */
+  async #compareManifests(previous: Instance): Promise<void> {
+    if (!this.#subject.isDefined) return;
+    const { before, after } = this.#subject.versions;
+    const [deployed = [], current = []] = [previous, await this.#start('new', 0)].map(({ machine }) =>
+      internalsOf(machine)?.manifestOf(before).split(' '),
+    );
+    const added = current.find((name) => !deployed.includes(name));
+    const removed = deployed.find((name) => !current.includes(name));
+    const version = Math.max(after, before + 1);
+    if (added !== undefined)
+      fail(
+        'upgrade-differs',
+        `the command ${added} is new. List it in \`versions: { ${version}: { commands } }\``,
+      );
+    if (removed !== undefined)
+      fail(
+        'upgrade-differs',
+        `version ${before} has the command ${removed}. Keep it, and list it in \`versions: { ${version}: { retired } }\``,
+      );
   }
 
   async #canExchangeSnapshots(): Promise<boolean> {

@@ -1,3 +1,6 @@
+import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
+import type { StateMachineHooks } from '../../../src/node/base/state-machine.ts';
+
 /** Has every key of `Hooks`. The value of an optional hook may be undefined, but its key may not be left out. */
 export type EveryHook<Hooks> = { readonly [Name in keyof Required<Hooks>]: Hooks[Name] };
 
@@ -7,4 +10,13 @@ export type EveryHook<Hooks> = { readonly [Name in keyof Required<Hooks>]: Hooks
  */
 export function everyHook<Hooks>(all: NoInfer<EveryHook<Hooks>>): Hooks {
   return Object.fromEntries(Object.entries(all).filter(([, hook]) => hook !== undefined)) as Hooks;
+}
+
+/** Like `everyHook`, and also passes on the internal hooks of a defined state machine. */
+export function wrappingHooks(
+  inner: StateMachineHooks,
+  all: EveryHook<StateMachineHooks>,
+): StateMachineHooks {
+  const defined = definedHooksOf(inner);
+  return { ...everyHook<StateMachineHooks>(all), ...(defined && { [definedKey]: defined }) };
 }

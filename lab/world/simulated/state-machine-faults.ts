@@ -8,7 +8,7 @@ import type { Effect } from '../../faults/effects.ts';
 import { type KvCommand, KvStateMachine } from '../../workload/kv.ts';
 import { addUntilHealed, Holds } from '../holds.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
-import { everyHook } from './every-hook.ts';
+import { wrappingHooks } from './every-hook.ts';
 
 /** The process in which a state machine runs. */
 export interface ApplyingProcess {
@@ -96,7 +96,7 @@ export class StateMachineFaults {
     const delayed = <T>(call: () => T | Promise<T>): T | Promise<T> =>
       this.#beforeApply(process)?.then(call) ?? call();
     const { migrate, tryMigrate, digest, timers, clusterChanged } = inner;
-    return everyHook<StateMachineHooks>({
+    return wrappingHooks(inner, {
       versions: inner.versions,
       startsAtHighestVersion: inner.startsAtHighestVersion,
       digestIsConcurrent: inner.digestIsConcurrent,

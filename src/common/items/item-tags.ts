@@ -38,6 +38,8 @@ export const Tag = {
   binary: 17,
 } as const;
 
+export const COUNT_MAX = 2 ** 31 - 1;
+
 /** The positions are stored, so a new type goes at the end. */
 export const BINARY_TYPES = [
   Buffer,

@@ -2,13 +2,12 @@ import { types } from 'node:util';
 import { hasCircularReference } from '../codec/circular-reference.ts';
 import { formatPath } from '../codec/value-packer.ts';
 import { ValueRefused } from '../errors.ts';
-import { BINARY_TYPES, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
+import { BINARY_TYPES, COUNT_MAX, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
 
 /** A frame begins with its length. */
 const LENGTH_BYTES = 4;
 /** A tag and a size, or a tag and a double, take at most this much. */
 const PREFIX_BYTES_MAX = 10;
-const COUNT_MAX = 2 ** 31 - 1;
 
 /** Encodes items into frames (item-tags.ts), or refuses an item that would not come back exactly. */
 export class ItemWriter {

@@ -17,7 +17,7 @@ const MAGIC = 'KTKI';
 const VERSION = 1;
 const HEADER_BYTES = 10;
 /** A frame ends with the first item that reaches this size. Encoding or decoding that much takes about a millisecond. */
-const FRAME_BYTES = 64 * 1024;
+export const FRAME_BYTES = 64 * 1024;
 
 export interface ItemOptions<Item> {
   /** Converts each item to bytes and back, for example to keep its class. Both functions need the same one. */
@@ -59,21 +59,19 @@ export function encodeItems<Item>(
       ? { keys: [...items.keys()], values: [...items.values()] }
       : { keys: null, values: [...items] };
   const checked = codec && (userCodec('codec', codec) as CommandCodec<unknown>);
-  return new ItemChunks(copy, checked);
+  return new ItemChunks(() => chunksOf(copy, checked));
 }
 
 /** The result of `encodeItems`. It can be read more than once. */
 export class ItemChunks implements Iterable<Uint8Array> {
-  readonly #copy: Copy;
-  readonly #codec: CommandCodec<unknown> | undefined;
+  readonly #read: () => Iterator<Uint8Array>;
 
-  constructor(copy: Copy, codec: CommandCodec<unknown> | undefined) {
-    this.#copy = copy;
-    this.#codec = codec;
+  constructor(read: () => Iterator<Uint8Array>) {
+    this.#read = read;
   }
 
   [Symbol.iterator](): Iterator<Uint8Array> {
-    return chunksOf(this.#copy, this.#codec);
+    return this.#read();
   }
 }
 
@@ -102,34 +100,50 @@ export async function decodeItems(
   { codec, into = [] }: ItemOptions<unknown> & { readonly into?: unknown } = {},
 ): Promise<unknown> {
   const add = adderFor(into);
-  const checked = codec && userCodec('codec', codec);
+  await forEachItem(chunks, (item, at) => void add(item, at), codec && userCodec('codec', codec));
+  return into;
+}
+
+/** Receives an item and its position. If it returns a promise, the next item waits for that. */
+type OnItem = (item: unknown, at: number) => Promise<void> | undefined;
+
+/** Like `decodeItems`, but passes each item on instead of collecting them. */
+export async function forEachItem(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  onItem: OnItem,
+  codec?: CommandCodec<unknown>,
+): Promise<void> {
   const source = checkedChunks(chunks);
   try {
-    await readItems(new ChunkReader(source), checked, add);
+    await readItems(new ChunkReader(source), codec, onItem);
   } finally {
     // A stream whose bytes were rejected still holds its file.
     await source.return(undefined);
   }
-  return into;
 }
 
 async function readItems(
   reader: ChunkReader,
   codec: CommandCodec<unknown> | undefined,
-  add: (item: unknown, at: number) => void,
+  onItem: OnItem,
 ): Promise<void> {
   const count = parseHeader(await reader.take(HEADER_BYTES), codec !== undefined);
   for (let read = 0; read < count; ) {
-    const length = (await reader.take(4))?.readUInt32BE();
-    const frame = length === undefined ? null : await reader.take(length);
+    const frame = await takeFrame(reader);
     if (frame === null)
       throw new RangeError(`the snapshot is cut short: it has only ${read} of its ${count} items`);
     for (const items = new ItemReader(frame); !items.isAtEnd; read += 1) {
       if (read === count) throw surplus(count);
-      add(codec === undefined ? items.read() : codec.decode(items.readBuffer()), read);
+      const pause = onItem(codec === undefined ? items.read() : codec.decode(items.readBuffer()), read);
+      if (pause !== undefined) await pause;
     }
   }
   if ((await reader.take(1)) !== null) throw surplus(count);
+}
+
+async function takeFrame(reader: ChunkReader): Promise<Buffer | null> {
+  const length = (await reader.take(4))?.readUInt32BE();
+  return length === undefined ? null : reader.take(length);
 }
 
 /** Returns whether these bytes begin as the chunks of `encodeItems` do. */
@@ -137,12 +151,17 @@ export function isOfItems(bytes: Uint8Array): boolean {
   return String.fromCharCode(...bytes.subarray(0, MAGIC.length)) === MAGIC;
 }
 
-function* chunksOf({ keys, values }: Copy, codec: CommandCodec<unknown> | undefined): Generator<Uint8Array> {
+/** Returns the first chunk of a list of `count` items. */
+export function itemsHeader(count: number, hasCodec = false): Uint8Array {
   const header = Buffer.alloc(HEADER_BYTES);
   header.write(MAGIC, 'latin1');
-  header.set([VERSION, Number(codec !== undefined)], MAGIC.length);
-  header.writeUInt32BE(values.length, MAGIC.length + 2);
-  yield header;
+  header.set([VERSION, Number(hasCodec)], MAGIC.length);
+  header.writeUInt32BE(count, MAGIC.length + 2);
+  return header;
+}
+
+function* chunksOf({ keys, values }: Copy, codec: CommandCodec<unknown> | undefined): Generator<Uint8Array> {
+  yield itemsHeader(values.length, codec !== undefined);
   const writer = new ItemWriter();
   for (let at = 0; at < values.length; at += 1) {
     const item = keys === null ? values[at] : [keys[at], values[at]];

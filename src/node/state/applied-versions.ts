@@ -12,6 +12,7 @@ import {
   TIME_FORMAT,
   type Versions,
 } from '../../storage/library-format.ts';
+import { type DefinedHooks, definedHooksOf } from '../base/defined-hooks.ts';
 import type { MigrationHooks, MigrationPlan } from '../base/migrations.ts';
 import type { ApplyMeta, RestoreMeta, StampHooks, StateMachineHooks } from '../base/state-machine.ts';
 import { supportOf, whyUnsupported } from './support.ts';
@@ -31,7 +32,7 @@ export interface Activated {
  * leader's checks (`VersionAgreement`) only keep replicas from having to stop.
  */
 export class AppliedVersions {
-  readonly stamps = new StampTable();
+  readonly stamps: StampTable;
   /** True until this replica has applied a command, or has taken over a state that may contain one. */
   isNew = true;
   /** The version of the cluster's first command, or 1 if this replica has not applied that command itself. */
@@ -40,6 +41,8 @@ export class AppliedVersions {
   failedTrial = { version: 0, message: '' };
   /** Present if the versions count migrations. */
   readonly migrations: MigrationHooks | undefined;
+  /** Present if the state machine comes from `defineStateMachine`. */
+  readonly defined: DefinedHooks | undefined;
   readonly #hooks: StateMachineHooks;
   readonly #support: Support;
   readonly #supportWithStamps: Support;
@@ -51,6 +54,8 @@ export class AppliedVersions {
   constructor(hooks: StateMachineHooks = {}, migrations?: MigrationHooks) {
     this.#hooks = hooks;
     this.migrations = migrations;
+    this.defined = definedHooksOf(hooks);
+    this.stamps = new StampTable({ isLazy: this.defined !== undefined });
     this.#isDeclared = hooks.versions !== undefined;
     this.#support = supportOf(hooks);
     this.#supportWithStamps = { ...this.#support, stamps: true };
@@ -222,11 +227,24 @@ export class AppliedVersions {
       stateMachine: Math.max(stateMachine, min),
     });
     if (refusal !== null) throw refusal;
+    const record = this.#recorderOf(index, stateMachine, wanted.manifest);
     if (wanted.stamp !== undefined) this.stamps.set(wanted.stamp);
     const stamp = stamped && (wanted.stamp ?? this.stamps.next(index));
     await this.#migrate({ index, term }, versions, stamp);
+    record?.();
     this.adopt(versions);
     return { kind: 'activated', versions };
+  }
+
+  /** Returns the function that gives a defined state machine its new manifest. @throws StateMachineFailed */
+  #recorderOf(index: Index, version: number, manifest: string | undefined): (() => void) | undefined {
+    try {
+      if (this.defined !== undefined) return this.defined.prepare(version, manifest);
+      if (manifest === undefined) return undefined;
+      throw new Error('it was written for a state machine from defineStateMachine');
+    } catch (cause) {
+      throw unsupported(`cannot apply entry ${index}: ${messageOf(cause)}`);
+    }
   }
 
   /** Stores a part of the next activation's content. @throws StateMachineFailed, as a rejection. */

@@ -9,6 +9,7 @@ import { isInstance } from '../../platform/thrown-value.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
+import { remedyOf } from '../base/defined-hooks.ts';
 import type { StateMachine } from '../base/state-machine.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import { AppliedVersions } from './applied-versions.ts';
@@ -91,6 +92,7 @@ export class Applier<Command, Result> {
     this.library = new LibraryState(sessions, versions, [timed.timers, timed.events, versions.stamps]);
     this.#timed = timed;
     this.#records = recordHandlers(versions, timed, () => this.#pauseInEntry());
+    versions.defined?.attach(() => this.#pauseInEntry());
     this.#stateMachine = stateMachine;
     this.#codec = codec;
     this.#pending = pending;
@@ -449,10 +451,12 @@ export class Applier<Command, Result> {
 }
 
 function applyFailed(entry: Entry, cause: unknown): StateMachineFailed {
+  const remedy =
+    remedyOf(cause) ??
+    'This replica has stopped, as will every replica that reaches this entry. Fix apply() or the codec and restart ' +
+      'the replicas; the entry is then applied again. To refuse a command, throw a CommandRefused from apply().';
   return new StateMachineFailed(
-    `the state machine failed on entry ${entry.index} (term ${entry.term}): ${messageOf(cause)}. ` +
-      'This replica has stopped, as will every replica that reaches this entry. Fix apply() or the codec and restart ' +
-      'the replicas; the entry is then applied again. To refuse a command, throw a CommandRefused from apply().',
+    `the state machine failed on entry ${entry.index} (term ${entry.term}): ${messageOf(cause)}. ${remedy}`,
     { reason: 'apply-failed', cause },
   );
 }

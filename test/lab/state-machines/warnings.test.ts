@@ -7,6 +7,7 @@ const figures = {
   commands: 30,
   faults: 1,
   accepted: 1,
+  handlers: new Map(),
   refused: 9,
   crashedChanges: 1,
   resumes: 1,

@@ -5,7 +5,7 @@ import type { AppliedVersions } from '../../state/applied-versions.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Features } from '../negotiation/feature-report.ts';
 import type { ActivationOptions, ActivationRequest } from './activation-request.ts';
-import { lacksStep, supportIn, supportInFormat } from './reported-support.ts';
+import { lacksStep, manifestFeature, supportIn, supportInFormat } from './reported-support.ts';
 
 /** An activation that a leader works toward. */
 export interface Target {
@@ -97,7 +97,10 @@ export class ActivationTargets {
       plan === undefined || support === null ? [] : [...plan.adopted, ...stepsUpTo(plan, version)];
     const missing = steps.find((step) => lacksStep(features, step));
     if (missing !== undefined) return `lacks migration ${missing.name}, or has another text for it`;
-    return whyUnsupported(support, this.versionsOf(target), plan !== undefined);
+    const why = whyUnsupported(support, this.versionsOf(target), plan !== undefined);
+    const { defined } = this.#versions;
+    if (why !== null || defined === undefined || features.has(manifestFeature(defined, version))) return why;
+    return `has other commands in version ${version} than the leader, so deploy the same code to every member`;
   }
 
   /** Whether a call asks for nothing that is not active already. */

@@ -1,4 +1,6 @@
 import type { Support } from '../../../common/status/node-status.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
+import type { DefinedHooks } from '../../base/defined-hooks.ts';
 import type { MigrationView, PlannedStep } from '../../base/migrations.ts';
 import { onlyFirst } from '../../state/support.ts';
 import type { Features } from '../negotiation/feature-report.ts';
@@ -22,6 +24,18 @@ export function offerSupport(negotiation: Negotiation, support: Support, migrati
   if (migrations === undefined) return;
   negotiation.offer(FINGERPRINTS);
   for (const fingerprint of migrations.fingerprints) negotiation.offer(fingerprint);
+}
+
+/** Offers a feature for the manifest of each version, so that a leader activates none that a member would stop at. */
+export function offerManifests(negotiation: Negotiation, support: Support, defined: DefinedHooks): void {
+  for (let version = support.stateMachine.min; version <= support.stateMachine.max; version += 1)
+    negotiation.offer(manifestFeature(defined, version));
+}
+
+export function manifestFeature(defined: DefinedHooks, version: number): string {
+  const hash = sha256();
+  hash.update(Buffer.from(defined.manifestOf(version)));
+  return `manifest.${version}.${hash.finish().slice(0, 16)}`;
 }
 
 /** Returns the versions that a peer reported. A peer that names none supports only the first. */

@@ -25,7 +25,7 @@ import type { Negotiation } from '../negotiation/negotiation.ts';
 import { type ActivationOptions, ActivationRequest } from './activation-request.ts';
 import { ActivationTargets, notReached, sameTarget, type Target } from './activation-targets.ts';
 import { MigrationTrial, type TrialOutcome, type TrialParts } from './migration-trial.ts';
-import { offerSupport, supportIn } from './reported-support.ts';
+import { offerManifests, offerSupport, supportIn } from './reported-support.ts';
 import { TrialNotices } from './trial-notices.ts';
 
 const RETRY_MS_MIN = 3000;
@@ -148,6 +148,7 @@ export class VersionAgreement implements BootService {
       () => this.#members().flatMap((member) => negotiation.reportOf(member)?.features ?? []),
     );
     offerSupport(negotiation, parts.versions.support, parts.versions.migrations?.view());
+    if (parts.versions.defined) offerManifests(negotiation, parts.versions.support, parts.versions.defined);
     negotiation.onReport(() => this.#advance());
   }
 
@@ -218,6 +219,8 @@ export class VersionAgreement implements BootService {
   get whyProposalsAreHeld(): string | null {
     const { versions } = this.#parts;
     if (this.#trial !== null) return `the leader is trying the migration to version ${this.#trial.version}`;
+    if (versions.wantsStamps && versions.defined !== undefined)
+      return `a new cluster takes commands once all members run, and have the same commands${this.#absentMembers()}`;
     if (versions.wantsStamps && versions.stampMode === 'required')
       return 'the state machine requires stamps, so commands wait until every member has reported support for them';
     if (!versions.lacksTime(versions.active)) return null;
@@ -230,6 +233,12 @@ export class VersionAgreement implements BootService {
       'the state machine uses time, timers or events, so commands wait until every member has reported support for them' +
       (names === '' ? '' : `, and ${names} may be down or run earlier code`)
     );
+  }
+
+  #absentMembers(): string {
+    if (this.#state.role !== 'leader') return '';
+    const silent = this.#members().filter((member) => this.#negotiation.reportOf(member) === null);
+    return silent.length === 0 ? '' : `, but ${silent.map(({ id }) => id).join(', ')} did not answer`;
   }
 
   /** See `RaftNode.activateVersion`. */
@@ -455,7 +464,8 @@ export class VersionAgreement implements BootService {
     if (this.#isRefused) return;
     const versions = this.#targets.versionsOf(poll);
     const parts = encodeContentRecords(content, CONTENT_PART_BYTES);
-    const payload = encodeActivation(stamp === undefined ? versions : { ...versions, stamp });
+    const manifest = this.#parts.versions.defined?.manifestOf(versions.stateMachine);
+    const payload = encodeActivation({ ...versions, ...(stamp && { stamp }), ...(manifest && { manifest }) });
     this.#actions.input((now, core) => {
       const records = [...parts, payload].map((record) => ({ kind: 'session', payload: record }) as const);
       const result = core.propose(now, records);

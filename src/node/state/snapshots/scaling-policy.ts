@@ -20,7 +20,7 @@ const GOLDEN = 0x9e3779b9;
 const INTERVALS_MAX = 8;
 
 /**
- * Creates the default policy of persistent state machines. It takes snapshots less often as the state grows, so
+ * Creates the default policy of persistent and defined state machines. It takes snapshots less often as the state grows, so
  * that they write no more than a small multiple of what the log does.
  *
  * The *interval* is `bytes`, doubled until it reaches the latest snapshot's size divided by `ratio`. Each index maps

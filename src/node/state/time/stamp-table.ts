@@ -21,10 +21,16 @@ const KEY = 'stamp';
  */
 export class StampTable implements LibraryTable {
   readonly number = STAMP_TABLE;
+  readonly #isLazy: boolean;
   #latest: Stamp | null = null;
   #index: Index = 0;
   #calls = 0;
   #onChanged: RowListener | null = null;
+
+  /** @param isLazy - Whether a seed is derived only when it is read. Such a stamp is not plain data. */
+  constructor({ isLazy = false } = {}) {
+    this.#isLazy = isLazy;
+  }
 
   get latest(): Stamp | null {
     return this.#latest;
@@ -40,7 +46,9 @@ export class StampTable implements LibraryTable {
     if (this.#latest === null) throw new Error(`stamps are active at entry ${index}, but none is stored`);
     this.#calls = index === this.#index ? this.#calls + 1 : 0;
     this.#index = index;
-    return stampOfCall(this.#latest, index, this.#calls);
+    return this.#isLazy
+      ? new LazyStamp(this.#latest, index, this.#calls)
+      : stampOfCall(this.#latest, index, this.#calls);
   }
 
   freeze(): Iterable<Row> {
@@ -58,6 +66,27 @@ export class StampTable implements LibraryTable {
 
   track(onChanged: RowListener): void {
     this.#onChanged = onChanged;
+  }
+}
+
+/** Saves the SHA-256 of each command that does not use its seed. */
+class LazyStamp implements Stamp {
+  readonly time: number;
+  readonly #recorded: Stamp;
+  readonly #index: Index;
+  readonly #call: number;
+  #seed: string | undefined;
+
+  constructor(recorded: Stamp, index: Index, call: number) {
+    this.time = recorded.time;
+    this.#recorded = recorded;
+    this.#index = index;
+    this.#call = call;
+  }
+
+  get seed(): string {
+    this.#seed ??= stampOfCall(this.#recorded, this.#index, this.#call).seed;
+    return this.#seed;
   }
 }
 

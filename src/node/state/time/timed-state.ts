@@ -8,6 +8,7 @@ import type { Index, Position } from '../../../raft/log/entry.ts';
 import { formatValue } from '../../../raft/option-validation.ts';
 import { TIME_FORMAT } from '../../../storage/library-format.ts';
 import { FIRINGS_MAX, type TimeRecord } from '../../../storage/time-record.ts';
+import { definedHooksOf, remedyOf } from '../../base/defined-hooks.ts';
 import type { ApplyMeta, StateMachine, StateMachineHooks, TimedMeta } from '../../base/state-machine.ts';
 import type { EmitOptions, TimerRefused, Timers } from '../../base/timed-hooks.ts';
 import type { AppliedVersions } from '../applied-versions.ts';
@@ -46,7 +47,7 @@ const NO_KEYS: readonly string[] = [];
 export class TimedState {
   /** Whether the state machine has any of the `TimedHooks`. If not, the tables stay empty. */
   readonly isDeclared: boolean;
-  readonly timers = new TimerTable();
+  readonly timers: TimerTable;
   readonly events: EventTable;
   /** Counts what this replica has applied since it was opened. */
   readonly counts = { fired: 0, emitted: 0 };
@@ -64,6 +65,7 @@ export class TimedState {
     this.#hooks = hooks ?? {};
     this.#versions = versions;
     this.isDeclared = hasTimedHooks(this.#hooks);
+    this.timers = new TimerTable(definedHooksOf(hooks)?.checkTimer);
     this.events = new EventTable(this.#hooks.events ?? {});
   }
 
@@ -287,9 +289,12 @@ function keyOf(value: unknown): string {
 }
 
 function hookFailed(hook: string, index: Index, cause: unknown): StateMachineFailed {
+  const remedy =
+    remedyOf(cause) ??
+    'This replica has stopped, as will every replica that reaches this entry. Fix the hook and restart the replicas; ' +
+      'it is then called again.';
   return new StateMachineFailed(
-    `the state machine's ${hook} failed at entry ${index}: ${messageOf(cause)}. This replica has stopped, as will ` +
-      'every replica that reaches this entry. Fix the hook and restart the replicas; it is then called again.',
+    `the state machine's ${hook} failed at entry ${index}: ${messageOf(cause)}. ${remedy}`,
     { reason: 'apply-failed', cause },
   );
 }

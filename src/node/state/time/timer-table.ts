@@ -16,11 +16,17 @@ const CLOCK_KEY = 'clock';
  */
 export class TimerTable implements LibraryTable {
   readonly number = TIMER_TABLE;
+  readonly #onLoaded: ((name: string) => void) | undefined;
   #timeMs = 0;
   #lastOrdinal = 0;
   #cluster: ClusterId | null = null;
   #queue = new TimerQueue();
   #onChanged: RowListener | null = null;
+
+  /** @param onLoaded - Called with the name of each timer in a snapshot. It may throw, which fails the restore. */
+  constructor(onLoaded?: (name: string) => void) {
+    this.#onLoaded = onLoaded;
+  }
 
   get timeMs(): number {
     return this.#timeMs;
@@ -83,6 +89,7 @@ export class TimerTable implements LibraryTable {
       if (key === CLOCK_KEY) clock = bytes;
       else {
         const name = bufferOf(bytes).toString('utf8', 8);
+        this.#onLoaded?.(name);
         queue.add({ name, dueAt: readIntegerLE(bytes, 0), ordinal: Number(key) });
       }
       yield;

@@ -1,0 +1,89 @@
+// The caller's side of a definition. It needs no replica, so it also runs in a client's process.
+import { CommandRefused } from '../common/errors.ts';
+import type { RequestOptions } from '../common/requests/request.ts';
+import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
+import { copyData } from './data.ts';
+import {
+  checkIdempotencyKey,
+  type DefinedCall,
+  type Envelope,
+  FORMAT,
+  type Outcome,
+  settle,
+} from './envelope.ts';
+import type { Plan } from './plan.ts';
+import { validated } from './standard-schema.ts';
+import { encodeRow } from './tables/row-codec.ts';
+import { hashRow } from './tables/row-hash.ts';
+
+/** A node, a client, or the `machine()` of a service. */
+export interface CallTarget {
+  propose(command: DefinedCall, options?: RequestOptions): Promise<unknown>;
+  read(query: DefinedCall, options?: RequestOptions): Promise<unknown>;
+  subscribe(stream: string, options?: SubscribeOptions): Subscription<unknown>;
+}
+
+export interface IdempotencyOptions {
+  /**
+   * Makes every call with this key, through any server, get the outcome of the first. It has 1 to 255 characters, and is
+   * remembered for `idempotencyMs`.
+   */
+  readonly idempotencyKey?: string | undefined;
+}
+
+/**
+ * Returns a command or query as it travels. The schema runs here, and the log holds its output. In `apply`, a stricter
+ * schema would change how old commands replay.
+ *
+ * @throws CommandRefused if the input or the key is invalid.
+ */
+export function callOf(plan: Plan, name: string, given: unknown, key?: string): DefinedCall {
+  const schema = plan.inputs.get(name);
+  const input = copyData(schema === undefined ? given : validated(schema, name, given), 'input');
+  if (key === undefined) return asCall([FORMAT, name, input]);
+  checkIdempotencyKey(key);
+  const hash = hashCall(name, schema === undefined ? input : dataOr(given, input));
+  return asCall([FORMAT, name, input, copyData(key, 'idempotencyKey'), hash, plan.idempotencyMs]);
+}
+
+function asCall(envelope: Envelope): DefinedCall {
+  return envelope as unknown as DefinedCall;
+}
+
+/** A retry is recognized by what the caller gave, because a schema can add a random default, or change in a deploy. */
+function dataOr(given: unknown, output: unknown): unknown {
+  try {
+    return copyData(given, 'input');
+  } catch (error) {
+    if (error instanceof CommandRefused) return output;
+    throw error;
+  }
+}
+
+function hashCall(name: string, input: unknown): number {
+  return hashRow(name, encodeRow(input, Infinity) as string);
+}
+
+/** Returns an object with a property for each command, query and stream. */
+export function bind(plan: Plan, target: CallTarget): object {
+  if (typeof target?.propose !== 'function' || typeof target.read !== 'function')
+    throw new TypeError('bind: expected a node, a client, or the machine() of a service');
+  // This function is not `async`, which would allocate two more promises for each command.
+  const proposer = (name: string) => (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
+    try {
+      return target.propose(callOf(plan, name, input, options?.idempotencyKey), options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  };
+  const reader = (name: string) => async (input: unknown, options?: RequestOptions) =>
+    settle((await target.read(callOf(plan, name, input), options)) as Outcome);
+  const subscriber = (name: string) => ({
+    subscribe: (options?: SubscribeOptions) => target.subscribe(name, options),
+  });
+  return Object.fromEntries([
+    ...[...plan.commands.keys()].map((name) => [name, proposer(name)]),
+    ...[...plan.queries.keys()].map((name) => [name, reader(name)]),
+    ...Object.keys(plan.events).map((name) => [name, subscriber(name)]),
+  ]);
+}

@@ -1,0 +1,105 @@
+// Decides what a defined state machine accepts as data. The rule is part of the format, because it refuses commands. It
+// accepts only what the default codec carries unchanged, so a node and a client in another process get equal results.
+import { types } from 'node:util';
+import { losesMark } from '../common/codec/value-packer.ts';
+import { fieldOf, invalidValue } from './refusals.ts';
+
+/** This limit also makes a circular value a refusal, and not a stack overflow, which only some replicas might get. */
+export const DEPTH_MAX = 100;
+/** Converting a bigint to text takes more than linear time. */
+const BIGINT_BITS_MAX = 4096;
+
+/**
+ * Returns a deep copy of plain data. The copy has no fields that are `undefined`, and U+FFFD in place of lone surrogates.
+ *
+ * @param root - The name of the value in a refusal.
+ * @throws CommandRefused if a part of the value is not data.
+ */
+export function copyData<Value>(value: Value, root: string): Value {
+  try {
+    return copy(value, 0) as Value;
+  } catch (error) {
+    throw error instanceof NotData ? invalidValue(fieldOf(root, error.path), error.problem) : error;
+  }
+}
+
+/** Collects the path on its way out of the recursion, so that valid data pays nothing for it. */
+class NotData {
+  readonly path: (string | number)[] = [];
+  readonly problem: string;
+  constructor(problem: string) {
+    this.problem = problem;
+  }
+}
+
+function copy(value: unknown, depth: number): unknown {
+  switch (typeof value) {
+    case 'string':
+      if (losesMark(value)) throw new NotData('begins with a byte order mark. Remove it, or use bytes');
+      return value.toWellFormed();
+    case 'object':
+      return value === null ? null : copyObject(value, depth);
+    case 'bigint':
+      if (BigInt.asIntN(BIGINT_BITS_MAX, value) === value) return value;
+      throw new NotData(`has more than ${BIGINT_BITS_MAX} bits`);
+    case 'function':
+    case 'symbol':
+      throw new NotData(`is a ${typeof value}, and not data`);
+    default:
+      return value;
+  }
+}
+
+/** Built-in types are recognized by the shape of their prototypes, so that values from another realm work too (`node:vm`). */
+function copyObject(value: object, depth: number): unknown {
+  if (depth === DEPTH_MAX) throw new NotData(`is circular, or has more than ${DEPTH_MAX} levels`);
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (Array.isArray(value)) {
+    if (Array.isArray(prototype)) return copyArray(value, depth);
+  } else if (prototype === Object.prototype || prototype === null || isRoot(prototype))
+    return copyFields(value as Record<string, unknown>, depth);
+  else if (types.isUint8Array(value))
+    return Buffer.isBuffer(value) ? Buffer.from(new Uint8Array(value).buffer) : new Uint8Array(value);
+  else if (types.isDate(value) && isRoot(Object.getPrototypeOf(prototype))) {
+    if (Number.isNaN(value.getTime())) throw new NotData('is an invalid date');
+    return new Date(value.getTime());
+  }
+  throw new NotData('is an instance of a class. Use a plain object, an array, a Date or bytes');
+}
+
+function isRoot(prototype: object): boolean {
+  return Object.getPrototypeOf(prototype) === null;
+}
+
+function copyArray(items: readonly unknown[], depth: number): unknown[] {
+  const copied: unknown[] = [];
+  try {
+    for (let at = 0; at < items.length; at += 1) {
+      const item = items[at];
+      if (item === undefined && !(at in items)) throw new NotData('is a hole in an array');
+      copied.push(copy(item, depth + 1));
+    }
+  } catch (error) {
+    if (error instanceof NotData) error.path.unshift(copied.length);
+    throw error;
+  }
+  return copied;
+}
+
+function copyFields(fields: Readonly<Record<string, unknown>>, depth: number): object {
+  const copied: Record<string, unknown> = {};
+  let name = '';
+  try {
+    for (name of Object.keys(fields)) {
+      const field = fields[name];
+      if (field === undefined) continue;
+      if (name === '__proto__' || !name.isWellFormed() || losesMark(name))
+        throw new NotData('is not allowed as the name of a field');
+      copied[name] = copy(field, depth + 1);
+    }
+  } catch (error) {
+    if (error instanceof NotData) error.path.unshift(name);
+    throw error;
+  }
+  return copied;
+}

@@ -1,0 +1,137 @@
+import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
+import { definedKey } from '../node/base/defined-hooks.ts';
+import type { StateMachine } from '../node/base/state-machine.ts';
+import { bind, type CallTarget, type IdempotencyOptions } from './calls.ts';
+import type { DefinedCall } from './envelope.ts';
+import type { EventOf, HandlerMeta } from './handler-meta.ts';
+import { DefinedMachine } from './machine.ts';
+import { type Options, type Plan, planOf } from './plan.ts';
+import type { InputOf, OutputOf, Schema } from './standard-schema.ts';
+import type { MigratingTables, ReadonlyTables, StreamDeclaration, Tables } from './tables/declarations.ts';
+
+/** The result of `defineStateMachine`. Its type parameters are the types of the options with those names. */
+export interface Definition<
+  Declared = unknown,
+  Commands = unknown,
+  Queries = unknown,
+  Inputs = unknown,
+  Streams = unknown,
+> {
+  /** Returns a new state machine, for one call of `RaftNode.open` or `RaftHost.open`. */
+  create(): StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
+  /**
+   * Returns an object with a method for each command and query, and with `subscribe` for each stream. A method takes its
+   * input, and then the options of the target's `propose` or `read`.
+   *
+   * @param target - A node, a client, or the `machine()` of a service.
+   */
+  bind<Target extends CallTarget>(
+    target: Target,
+  ): Methods<Commands, Inputs, NonNullable<Parameters<Target['propose']>[1]> & IdempotencyOptions> &
+    Methods<Queries, Inputs, Parameters<Target['read']>[1]> & {
+      readonly [Name in keyof Streams]: {
+        subscribe(options?: SubscribeOptions): Subscription<EventOf<Streams[Name]>>;
+      };
+    };
+  /** Carries the types that `underFaults` needs. It is never set. */
+  readonly '~types'?: {
+    readonly db: ReadonlyTables<Declared>;
+    readonly commands: { readonly [Name in keyof Commands]: CallInput<Name, Commands[Name], Inputs> };
+    readonly queries: { readonly [Name in keyof Queries]: CallInput<Name, Queries[Name], Inputs> };
+  };
+}
+
+/** What a caller passes to a handler: the input of its schema, or else its second parameter. */
+type CallInput<Name, Handler, Inputs> = Name extends keyof Inputs
+  ? InputOf<Inputs[Name]>
+  : Handler extends (...parameters: infer Parameters) => unknown
+    ? Parameters extends readonly [unknown?]
+      ? undefined
+      : Parameters[1]
+    : never;
+
+type Methods<Handlers, Inputs, CallOptions> = {
+  readonly [Name in keyof Handlers]: Method<
+    CallInput<Name, Handlers[Name], Inputs>,
+    CallOptions,
+    Handlers[Name] extends (...parameters: never) => infer Result ? Result : never
+  >;
+};
+
+type Method<Input, CallOptions, Result> = undefined extends Input
+  ? (input?: Input, options?: CallOptions) => Promise<Result>
+  : (input: Input, options?: CallOptions) => Promise<Result>;
+
+/** A handler with a schema gets the type of its input from that. Any other declares it. */
+type Handlers<State, Inputs, Rest extends unknown[]> = {
+  [Name in keyof Inputs]?: (db: State, input: OutputOf<Inputs[Name]>, ...rest: Rest) => unknown;
+  // biome-ignore lint/suspicious/noExplicitAny: with `never`, it would take the place of the schema's type.
+} & Record<string, (db: State, input: any, ...rest: Rest) => unknown>;
+
+/**
+ * Defines a state machine as handlers over tables. See docs/guide/state-machine.md.
+ *
+ * ```ts
+ * const counter = defineStateMachine({
+ *   tables: { total: cell(0) },
+ *   commands: { add: (db, amount: number) => db.total.set(db.total.get() + amount) },
+ *   queries: { total: (db) => db.total.get() },
+ * });
+ * const node = await RaftNode.open({ ...options, stateMachine: counter.create() });
+ * await counter.bind(node).add(5);
+ * ```
+ *
+ * @throws InvalidOptions listing every problem in the options.
+ */
+export function defineStateMachine<
+  Declared extends Record<string, { readonly kind: 'table' | 'cell' }>,
+  Commands extends Handlers<Tables<Declared>, Inputs, [meta: HandlerMeta<TimerName, Streams>]>,
+  Queries extends Handlers<ReadonlyTables<Declared>, Inputs, []>,
+  Inputs extends Record<string, Schema> = Record<never, never>,
+  Streams extends Record<string, StreamDeclaration<unknown>> = Record<never, never>,
+  TimerName extends string = never,
+>(options: {
+  /** All of the state, from `table` and `cell`. */
+  readonly tables: Declared;
+  /** The handlers that change the state. They must be deterministic and synchronous. `CommandRefused` undoes one. */
+  readonly commands: Commands;
+  /** The handlers that read the state. */
+  readonly queries: Queries;
+  /** Schemas, by the name of a command or query. They run in the caller, and the handler gets their output. */
+  readonly inputs?: Inputs;
+  /** The handlers that `timers.set` schedules. They follow the rules of commands. */
+  readonly timers?: Record<
+    TimerName,
+    (db: Tables<Declared>, id: string, meta: HandlerMeta<NoInfer<TimerName>, Streams>) => void
+  >;
+  /** The streams of `emit`, from `stream`. */
+  readonly events?: Streams;
+  /** What each version after `minVersion` changes, by its number. */
+  readonly versions?: Record<
+    number,
+    {
+      /** The commands that it adds. They are refused until it is active. */
+      readonly commands?: readonly NoInfer<keyof Commands>[];
+      /** The commands that it refuses. Their handlers stay until `minVersion` has reached it. */
+      readonly retired?: readonly NoInfer<keyof Commands>[];
+      /** Converts the existing state when the version is activated. It may await only the rows of a table. */
+      migrate?(db: MigratingTables<Declared>): void | Promise<void>;
+    }
+  >;
+  /** The oldest version that this code can run or replay. Default: 1. */
+  readonly minVersion?: number;
+  /** The least time for which an idempotency key is remembered, in milliseconds. Default: 24 hours. */
+  readonly idempotencyMs?: number;
+}): Definition<Declared, Commands, Queries, Inputs, Streams> {
+  const plan = planOf(options as unknown as Options);
+  return Object.freeze({
+    create: () => new DefinedMachine(plan),
+    bind: (target: CallTarget) => bind(plan, target) as never,
+    [definedKey]: plan,
+  });
+}
+
+/** Returns the plan of a definition, or undefined for any other value. */
+export function planOfDefinition(value: unknown): Plan | undefined {
+  return Reflect.get(Object(value), definedKey);
+}

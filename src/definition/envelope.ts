@@ -1,0 +1,62 @@
+// The form in which calls travel. Commands are stored in the log, encoded by the default codec.
+//
+//     a command or query                  [1, name, input]
+//     a command with an idempotency key   [1, name, input, key, hash of the name and input, lifetime in milliseconds]
+//     the answer to a query               [1, answer], or [0, message, details] for a refusal
+//
+// The first number of a call is its format. Replicas refuse any other, so a later format must wait for an activation.
+import { CommandRefused } from '../common/errors.ts';
+import { invalidValue, malformedCall } from './refusals.ts';
+
+declare const brand: unique symbol;
+
+/** A command or query of a defined state machine. Only `bind` makes one, so every input has passed its schema. */
+export interface DefinedCall {
+  readonly [brand]: 'call';
+}
+
+export type Envelope =
+  | readonly [format: typeof FORMAT, name: string, input: unknown]
+  | readonly [format: typeof FORMAT, name: string, input: unknown, key: string, hash: number, keepMs: number];
+
+/** A refusal travels as data, because a client would get a thrown error as `ReadFailed`, without its details. */
+export type Outcome =
+  | readonly [isAnswer: 1, value: unknown]
+  | readonly [isAnswer: 0, message: string, details: unknown];
+
+export const FORMAT = 1;
+export const NAME_PATTERN = /^[A-Za-z]\w{0,63}$/;
+export const IDEMPOTENCY_KEY_LENGTH_MAX = 255;
+/** Ten years. The sum with the log's time stays an exact integer. */
+export const KEEP_MS_MAX = 3650 * 86_400_000;
+
+/**
+ * Checks the shape of a call, which any process may have sent. The caller looks the name up, or checks it.
+ *
+ * @throws CommandRefused
+ */
+export function openEnvelope(call: unknown): Envelope {
+  if (!Array.isArray(call) || call[0] !== FORMAT || typeof call[1] !== 'string') throw malformedCall();
+  if (call.length === 3) return call as unknown as Envelope;
+  const [, , , key, hash, keepMs] = call;
+  const isValid = call.length === 6 && Number.isInteger(hash) && Number.isInteger(keepMs);
+  if (!isValid || keepMs < 1 || keepMs > KEEP_MS_MAX) throw malformedCall();
+  checkIdempotencyKey(key);
+  return call as unknown as Envelope;
+}
+
+/** @throws CommandRefused */
+export function checkIdempotencyKey(key: unknown): void {
+  if (typeof key !== 'string' || key === '' || key.length > IDEMPOTENCY_KEY_LENGTH_MAX)
+    throw invalidValue('idempotencyKey', `must be a string of 1 to ${IDEMPOTENCY_KEY_LENGTH_MAX} characters`);
+}
+
+export function refusalOutcome({ message, details }: CommandRefused): Outcome {
+  return [0, message, details];
+}
+
+/** Returns the value of an outcome, or throws its refusal. */
+export function settle(outcome: Outcome): unknown {
+  if (outcome[0] === 1) return outcome[1];
+  throw new CommandRefused(outcome[1], outcome[2]);
+}

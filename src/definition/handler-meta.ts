@@ -1,0 +1,107 @@
+import type { TimedMeta } from '../node/base/state-machine.ts';
+import type { Index } from '../raft/log/entry.ts';
+import type { Stamp } from '../storage/library-format.ts';
+import { copyData } from './data.ts';
+import { invalidValue } from './refusals.ts';
+import type { StreamDeclaration } from './tables/declarations.ts';
+import { KEY_BYTES_MAX } from './tables/sort-key.ts';
+
+/**
+ * The third parameter of a command or timer. It is equal on every replica, and valid only while the handler runs.
+ *
+ * @typeParam TimerName - The names of the definition's `timers`.
+ * @typeParam Streams - The type of the definition's `events`.
+ */
+export interface HandlerMeta<TimerName extends string = never, Streams = Record<never, never>> {
+  /** The position of the entry in the log. Several timers can fire at one. */
+  readonly index: Index;
+  /** The version that is active at this entry, also in a replay. */
+  readonly version: number;
+  /** The log's time in milliseconds. It is a duration that starts at 0 and never decreases, not a date. */
+  readonly time: number;
+  /** The leader's wall-clock time, and a random seed. */
+  readonly stamp: Stamp;
+  readonly timers: {
+    /** Calls the timer's handler with `id` once, no earlier than `delayMs` from now. It replaces a pending call with that id. */
+    set(timer: TimerName, id: string, delayMs: number): void;
+    cancel(timer: TimerName, id: string): void;
+  };
+  /**
+   * Appends a copy of the event to a stream, and returns its sequence.
+   *
+   * @param options - Subscribers can filter by `keys`.
+   */
+  emit<Name extends keyof Streams>(
+    stream: Name,
+    event: EventOf<Streams[Name]>,
+    options?: { readonly keys?: readonly string[] | undefined },
+  ): number;
+}
+
+export type EventOf<Stream> = Stream extends StreamDeclaration<infer Event> ? Event : never;
+
+export type AnyHandlerMeta = HandlerMeta<string, Record<string, StreamDeclaration<unknown>>>;
+
+const DELAY_MS_MAX = 2 ** 51;
+
+/** Returns the handler and the id in the name of a timer of the node. */
+export function parseTimerName(name: string): readonly [timer: string, id: string] {
+  const colon = name.indexOf(':');
+  return [name.slice(0, colon), name.slice(colon + 1)];
+}
+
+/**
+ * Returns the one `HandlerMeta` of a state machine. Its getters read the call in progress, so a command allocates nothing
+ * for it, and derives a seed only if it reads one.
+ *
+ * An invalid value is refused, because every replica gets the same one. An undeclared name is an error, because other
+ * replicas may run code that declares it.
+ */
+export function handlerMeta(current: () => TimedMeta, isTimer: (name: string) => boolean): AnyHandlerMeta {
+  const nameOf = (timer: string, id: string): string => {
+    if (!isTimer(timer)) throw new TypeError(`the timer ${String(timer)} is not declared in \`timers\``);
+    return `${timer}:${keptText(id, `${timer}.id`)}`;
+  };
+  return Object.freeze<AnyHandlerMeta>({
+    get index() {
+      return current().index;
+    },
+    get version() {
+      return current().version as number;
+    },
+    get time() {
+      return current().time;
+    },
+    get stamp() {
+      const stamp = current().stamp as Stamp;
+      return {
+        time: stamp.time,
+        get seed() {
+          return stamp.seed;
+        },
+      };
+    },
+    timers: Object.freeze({
+      set(timer: string, id: string, delayMs: number): void {
+        const name = nameOf(timer, id);
+        if (typeof delayMs !== 'number' || !(Math.abs(delayMs) <= DELAY_MS_MAX))
+          throw invalidValue(`${timer}.delayMs`, 'must be a number of milliseconds');
+        current().timers.set(name, delayMs);
+      },
+      cancel: (timer: string, id: string): void => current().timers.cancel(nameOf(timer, id)),
+    }),
+    emit(stream, event, options) {
+      const keys = options?.keys ?? [];
+      if (!Array.isArray(keys)) throw invalidValue(`${stream}.keys`, 'must be a list');
+      const kept = Array.from(keys, (key, at) => keptText(key, `${stream}.keys[${at}]`));
+      return current().emit(stream, copyData(event, stream), { keys: kept });
+    },
+  });
+}
+
+/** Returns a copy of a string that the node will keep. The original can be a slice that keeps its whole command alive. */
+function keptText(text: unknown, field: string): string {
+  if (typeof text === 'string' && Buffer.byteLength(text) <= KEY_BYTES_MAX)
+    return Buffer.from(text).toString();
+  throw invalidValue(field, `must be a string of at most ${KEY_BYTES_MAX} bytes`);
+}

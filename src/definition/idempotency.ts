@@ -1,0 +1,115 @@
+import { CommandRefused } from '../common/errors.ts';
+import type { TimedMeta } from '../node/base/state-machine.ts';
+import { TIME_STEP_MS } from '../storage/time-record.ts';
+import { type Outcome, refusalOutcome, settle } from './envelope.ts';
+import { invalidValue, keyReused } from './refusals.ts';
+import { CELL, type Database } from './tables/database.ts';
+import { decodeRow, ROW_BYTES_MAX } from './tables/row-codec.ts';
+import { PREFIX_END } from './tables/sort-key.ts';
+import type { Store, Undo } from './tables/store.ts';
+
+/** The name of the timer that deletes expired records. */
+export const EXPIRY_TIMER = '#expiry';
+
+/** `until` is the log's time at which the record expires. */
+type CallRecord = readonly [key: string, hash: number, until: number, outcome: Outcome];
+
+// These numbers decide what the state holds, so they are part of the format.
+const EXPIRED_PER_RECORD = 2;
+const EXPIRED_PER_TIMER = 1000;
+const EXPIRY_DELAY_MS_MIN = 1000;
+const EXPIRY_DELAY_MS_MAX = 3_600_000;
+
+/**
+ * Gives every attempt with one idempotency key the outcome of the first. That includes a refusal. Otherwise a delayed
+ * attempt could take effect after its caller was told that the retry had been refused.
+ *
+ * The lifetime travels in the command, so replicas with different options agree. Each new record deletes two expired ones,
+ * which bounds their number under any load, and a timer deletes those that are left when the calls end.
+ */
+export class IdempotentCalls {
+  readonly #database: Database;
+  readonly #records: Store;
+  /** Has a row while the timer is pending. */
+  readonly #timer: Store;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.#records = database.add('#calls', {
+      key: ([key]: CallRecord) => key,
+      indexes: { until: ([, , until]: CallRecord) => until },
+    });
+    this.#timer = database.add(EXPIRY_TIMER, CELL);
+  }
+
+  /** Runs `command` atomically, unless the key has a record. @throws CommandRefused, or what `command` throws. */
+  once(
+    { key, hash, keepMs }: { readonly key: string; readonly hash: number; readonly keepMs: number },
+    time: number,
+    command: () => unknown,
+  ): unknown {
+    const earlier = this.#records.get(key) as CallRecord | undefined;
+    if (earlier !== undefined && time < earlier[2]) {
+      if (earlier[1] !== hash) throw keyReused();
+      return settle(earlier[3]);
+    }
+    this.#expire(time, EXPIRED_PER_RECORD);
+    // The difference of two times in the log can exceed the true interval by one step.
+    const head = [key.toWellFormed(), hash, time + keepMs + TIME_STEP_MS] as const;
+    try {
+      return this.#database.atomically((undo) => {
+        const result = command();
+        if (this.#record([...head, [1, result]], undo)) return result;
+        throw tooLarge();
+      });
+    } catch (error) {
+      if (!(error instanceof CommandRefused) || this.#record([...head, refusalOutcome(error)], null))
+        throw error;
+      this.#record([...head, refusalOutcome(tooLarge())], null);
+      throw tooLarge();
+    }
+  }
+
+  /** Called after each accepted command. A refused one can set no timer, so its record waits for the next that is accepted. */
+  startTimer({ time, timers }: TimedMeta): void {
+    if (this.#records.size === 0 || this.#timer.size > 0) return;
+    const [first] = this.#records.treeOf('until').values('', PREFIX_END);
+    const untilMs = (decodeRow(first as string) as CallRecord)[2] - time;
+    const delayMs = Math.min(Math.max(untilMs, EXPIRY_DELAY_MS_MIN), EXPIRY_DELAY_MS_MAX);
+    timers.set(EXPIRY_TIMER, untilMs <= 0 ? 0 : delayMs);
+    this.#timer.put([true], null);
+  }
+
+  onTimer(meta: TimedMeta): void {
+    this.#timer.clear(null);
+    this.#expire(meta.time, EXPIRED_PER_TIMER);
+    this.startTimer(meta);
+  }
+
+  /** Returns false if the record is too large. */
+  #record(record: CallRecord, undo: Undo | null): boolean {
+    try {
+      this.#records.put(record, undo);
+      return true;
+    } catch (error) {
+      if (error instanceof CommandRefused) return false;
+      throw error;
+    }
+  }
+
+  /** Deletes at most `countMax` records, and stops early once they add up to the size of the largest. */
+  #expire(time: number, countMax: number): void {
+    const keys: string[] = [];
+    let bytes = 0;
+    for (const row of this.#records.treeOf('until').values('', this.#records.sortKeyOf(time + 1))) {
+      keys.push((decodeRow(row) as CallRecord)[0]);
+      bytes += row.length;
+      if (keys.length === countMax || bytes >= ROW_BYTES_MAX) break;
+    }
+    for (const key of keys) this.#records.delete(key, null);
+  }
+}
+
+function tooLarge(): CommandRefused {
+  return invalidValue('result', `is too large: with its idempotency key, it may have ${ROW_BYTES_MAX} bytes`);
+}

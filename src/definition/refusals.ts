@@ -1,0 +1,51 @@
+// The refusals that a defined state machine makes by itself. Sessions and idempotency records store them, so their
+// messages and details are part of the format (test/definition/golden.json). They may depend only on the log: not on the
+// name of a class, which a bundler can change, nor on `util.inspect` or Unicode tables, which differ between Node.js versions.
+import { CommandRefused } from '../common/errors.ts';
+
+export type Path = readonly (string | number)[];
+
+const STEPS_SHOWN = 10;
+const CHARACTERS_SHOWN = 64;
+
+/** @param field - The path of the value, such as `bookings.guests[0]`. */
+export function invalidValue(field: string, problem: string): CommandRefused {
+  return new CommandRefused(`${field} ${problem}`, { reason: 'invalid-value', field });
+}
+
+export function unknownCommand(name: string, version: number): CommandRefused {
+  return new CommandRefused(
+    `version ${version} has no command ${name}. If it is new, list it under a later version, as in ` +
+      `\`versions: { ${version + 1}: { commands: ['${name}'] } }\`, deploy that to every member, and activate the version`,
+    { reason: 'unknown-command' },
+  );
+}
+
+export function unknownQuery(name: string): CommandRefused {
+  return new CommandRefused(`this replica has no query ${name}. If it is new, deploy it to every member`, {
+    reason: 'unknown-query',
+  });
+}
+
+export function keyReused(): CommandRefused {
+  return new CommandRefused('the idempotency key was already used for another command or input', {
+    reason: 'key-reused',
+  });
+}
+
+export function malformedCall(): CommandRefused {
+  return new CommandRefused(
+    'this state machine takes only the calls of bind(), from a release of Kontiki that the replicas support',
+    { reason: 'malformed' },
+  );
+}
+
+/** Returns the path of a part of the value `root` in JavaScript syntax, shortened if it is long. */
+export function fieldOf(root: string, path: Path): string {
+  const steps = path.slice(0, STEPS_SHOWN).map((step) => {
+    if (typeof step === 'number') return `[${step}]`;
+    const name = step.slice(0, CHARACTERS_SHOWN);
+    return /^[A-Za-z_$][\w$]*$/.test(name) ? `.${name}` : `[${JSON.stringify(name)}]`;
+  });
+  return `${root}${steps.join('')}${path.length > STEPS_SHOWN ? '...' : ''}`;
+}

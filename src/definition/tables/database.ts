@@ -1,0 +1,144 @@
+import { copyData } from '../data.ts';
+import { invalidValue } from '../refusals.ts';
+import type { Cell, CellDeclaration, Table, TableDeclaration, TableRange } from './declarations.ts';
+import { decodeRow } from './row-codec.ts';
+import { PREFIX_END } from './sort-key.ts';
+import { type Keys, Store, type Undo } from './store.ts';
+
+export type Declaration =
+  | TableDeclaration<never, unknown, Record<string, unknown>>
+  | CellDeclaration<unknown>;
+
+/** Returns a promise if the caller must let the event loop run before its next step. */
+export type Pause = () => Promise<void> | undefined;
+
+/** A cell is a table whose only row is a list of its value. */
+export const CELL: Keys = { key: () => 0, indexes: {} };
+
+type AnyRange = TableRange<unknown> & { readonly index?: string | undefined };
+
+/** All tables of one state machine. It decides when they may change, and takes changes back. */
+export class Database {
+  /** The first argument of every handler. */
+  readonly tables: object;
+  pause: Pause = () => undefined;
+  readonly #stores = new Map<string, Store>();
+  #mode: 'reading' | 'command' | 'migration' = 'reading';
+  #undo: Undo | null = null;
+
+  constructor(declared: ReadonlyMap<string, Declaration>) {
+    const handles = [...declared].map(([name, one]) => [
+      name,
+      one.kind === 'cell' ? this.#cell(this.add(name, CELL), one.initial) : this.#table(this.add(name, one)),
+    ]);
+    this.tables = Object.freeze(Object.fromEntries(handles));
+  }
+
+  /** Adds a table. The names of Kontiki's own begin with `#`, and handlers do not see them. */
+  add(name: string, keys: Keys): Store {
+    const store = new Store(name, keys);
+    this.#stores.set(name, store);
+    return store;
+  }
+
+  store(name: string): Store | undefined {
+    return this.#stores.get(name);
+  }
+
+  /** The tables that have rows, in the order of their names. Only they are state, so a new table needs no version. */
+  filled(): Store[] {
+    const stores = [...this.#stores.values()].filter(({ size }) => size > 0);
+    return stores.sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Runs `work`, which may write. If it throws, its writes are undone. */
+  atomically<Result>(work: (undo: Undo) => Result): Result {
+    const undo: Undo = [];
+    this.#undo = undo;
+    this.#mode = 'command';
+    try {
+      return work(undo);
+    } catch (error) {
+      for (const step of undo.reverse()) step();
+      throw error;
+    } finally {
+      this.#undo = null;
+      this.#mode = 'reading';
+    }
+  }
+
+  /** Like `atomically`, for work that may change every row. It keeps a copy of the tables instead of a step for each write. */
+  async migrate(work: () => Promise<void>, { isTrial }: { readonly isTrial: boolean }): Promise<void> {
+    const copies = [...this.#stores.values()].map((store) => [store, store.freeze()] as const);
+    let isKept = false;
+    this.#mode = 'migration';
+    try {
+      await work();
+      isKept = !isTrial;
+    } finally {
+      this.#mode = 'reading';
+      if (!isKept) for (const [store, content] of copies) store.content = content;
+    }
+  }
+
+  #undoFor(store: Store): Undo | null {
+    if (this.#mode !== 'reading') return this.#undo;
+    throw new TypeError(`only a running command, timer or migration may change ${store.name}`);
+  }
+
+  #table(store: Store): Table<unknown, unknown, never> & AsyncIterable<unknown> {
+    return Object.freeze({
+      get size() {
+        return store.size;
+      },
+      get: (key: unknown) => store.get(key),
+      list: (range?: AnyRange) => list(store, range ?? {}),
+      put: (row: unknown) => {
+        const undo = this.#undoFor(store);
+        if (typeof row !== 'object' || row === null)
+          throw invalidValue(store.name, 'takes only objects as rows');
+        store.put(copyData(row, store.name), undo);
+        return row;
+      },
+      delete: (key: unknown) => store.delete(key, this.#undoFor(store)),
+      clear: () => store.clear(this.#undoFor(store)),
+      [Symbol.asyncIterator]: () => this.#rowsOf(store),
+    });
+  }
+
+  #cell(store: Store, initial: unknown): Cell<unknown> {
+    return Object.freeze({
+      get: () => (store.size === 0 ? copyData(initial, store.name) : (store.get(0) as unknown[])[0]),
+      set: (value: unknown) => {
+        store.put([copyData(value, store.name)], this.#undoFor(store));
+        return value;
+      },
+      clear: () => store.clear(this.#undoFor(store)),
+    });
+  }
+
+  async *#rowsOf(store: Store): AsyncGenerator<unknown> {
+    if (this.#mode !== 'migration')
+      throw new TypeError(`only a migration may use for await on ${store.name}`);
+    for (const row of store.content.rows.clone().values('', PREFIX_END)) {
+      yield decodeRow(row);
+      const pause = this.pause();
+      if (pause !== undefined) await pause;
+    }
+  }
+}
+
+function list(store: Store, { index, prefix, from, to, reverse, limit = Infinity }: AnyRange): unknown[] {
+  if (!(Number.isInteger(limit) || limit === Infinity) || limit < 0)
+    throw invalidValue(`${store.name}.limit`, 'must be an integer that is not negative');
+  const start = prefix === undefined ? '' : store.sortKeyOf(prefix, 'prefix');
+  const end = start + PREFIX_END;
+  const low = from === undefined ? start : store.sortKeyOf(from, 'from');
+  const high = to === undefined ? end : store.sortKeyOf(to, 'to');
+  const rows: unknown[] = [];
+  for (const row of store.treeOf(index).values(low > start ? low : start, high < end ? high : end, reverse)) {
+    if (rows.length === limit) break;
+    rows.push(decodeRow(row));
+  }
+  return rows;
+}

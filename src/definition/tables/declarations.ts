@@ -1,0 +1,155 @@
+// The functions with which a definition declares its state, and the types through which handlers see it.
+import type { StreamOptions } from '../../node/base/timed-hooks.ts';
+import { copyData } from '../data.ts';
+
+/** Numbers sort before strings, strings by their UTF-8 bytes, and lists part by part. */
+export type Key = string | number | readonly [string | number, ...(string | number)[]];
+
+/** The leading parts of a key, as a list. */
+type Prefix<Of> = Of extends readonly [...infer Head, unknown]
+  ? Readonly<Of> | Prefix<Head>
+  : Of extends string | number
+    ? readonly [Of]
+    : never;
+
+/** Selects rows by their keys, or by their keys in an index. All given conditions must hold. */
+export interface TableRange<Of> {
+  /** The leading parts of the key. It matches whole parts, and not the beginning of a string. */
+  readonly prefix?: Prefix<Of> | undefined;
+  /** The lowest key, inclusive. */
+  readonly from?: Of | Prefix<Of> | undefined;
+  /** The end of the range, exclusive. */
+  readonly to?: Of | Prefix<Of> | undefined;
+  /** If true, the rows come in descending order. */
+  readonly reverse?: boolean | undefined;
+  /** The most rows to return. Default: all. */
+  readonly limit?: number | undefined;
+}
+
+/** A table as a query sees it. Every row that it returns is a copy. */
+export interface ReadonlyTable<Row, RowKey, IndexKeys> {
+  readonly size: number;
+  get(key: RowKey): Row | undefined;
+  /** Returns rows in the order of their keys. It reads them all in one go, so give a large table a `limit`. */
+  list(range?: TableRange<RowKey> & { readonly index?: undefined }): Row[];
+  /** Returns rows in the order of an index, and then of their own keys. */
+  list<Name extends keyof IndexKeys>(range: { readonly index: Name } & TableRange<IndexKeys[Name]>): Row[];
+}
+
+/** A table as a command, timer or migration sees it. */
+export interface Table<Row, RowKey, IndexKeys> extends ReadonlyTable<Row, RowKey, IndexKeys> {
+  /** Stores a copy of the row, in place of any row with the same key, and returns `row`. */
+  put(row: Row): Row;
+  /** Returns whether there was such a row. */
+  delete(key: RowKey): boolean;
+  /** Deletes all rows, in constant time. */
+  clear(): void;
+}
+
+/** A single value. `get` returns a copy. */
+export interface Cell<Value> {
+  get(): Value;
+  /** Stores a copy of the value, and returns `value`. */
+  set(value: Value): Value;
+  /** Returns the cell to its initial value. */
+  clear(): void;
+}
+
+/** The result of `table`. */
+export interface TableDeclaration<Row, RowKey, IndexKeys> {
+  readonly kind: 'table';
+  key(row: Row): RowKey;
+  readonly indexes: { readonly [Name in keyof IndexKeys]: (row: Row) => IndexKeys[Name] | undefined };
+}
+
+/** The result of `cell`. */
+export interface CellDeclaration<Value> {
+  readonly kind: 'cell';
+  readonly initial: Value;
+}
+
+/** The result of `stream`. */
+export interface StreamDeclaration<Event> {
+  readonly kind: 'stream';
+  readonly options: StreamOptions;
+  /** Carries the type of the events. It is never set. */
+  readonly event?: Event;
+}
+
+/** The first parameter of a command or timer, given the type of the definition's `tables`. */
+export type Tables<Declared> = {
+  readonly [Name in keyof Declared]: Declared[Name] extends CellDeclaration<infer Value>
+    ? Cell<Value>
+    : Declared[Name] extends TableDeclaration<infer Row, infer RowKey, infer IndexKeys>
+      ? Table<Row, RowKey, IndexKeys>
+      : never;
+};
+
+/** The first parameter of a query, given the type of the definition's `tables`. */
+export type ReadonlyTables<Declared> = {
+  readonly [Name in keyof Declared]: Declared[Name] extends CellDeclaration<infer Value>
+    ? Pick<Cell<Value>, 'get'>
+    : Declared[Name] extends TableDeclaration<infer Row, infer RowKey, infer IndexKeys>
+      ? ReadonlyTable<Row, RowKey, IndexKeys>
+      : never;
+};
+
+/** In a migration, `for await` yields the rows that a table had when the loop began, and lets the event loop run. */
+export type MigratingTables<Declared> = Tables<Declared> & {
+  readonly [Name in keyof Declared]: Declared[Name] extends {
+    readonly kind: 'table';
+    key(row: infer Row): unknown;
+  }
+    ? AsyncIterable<Row>
+    : unknown;
+};
+
+/** Replaces each part of a type that is not data with `never`. */
+type Data<Value> = unknown extends Value
+  ? Value
+  : Value extends string | number | boolean | bigint | null | undefined | Date | Uint8Array
+    ? Value
+    : Value extends ((...parameters: never[]) => unknown) | symbol
+      ? never
+      : Value extends readonly (infer Item)[]
+        ? readonly Data<Item>[]
+        : { [Field in keyof Value]: Data<Value[Field]> };
+
+type OnlyData<Value> = [Value] extends [Data<Value>]
+  ? unknown
+  : 'expected plain objects, arrays, primitives, dates and bytes';
+
+/**
+ * Declares a table, which holds plain objects in the order of their keys.
+ *
+ * ```ts
+ * table((booking: Booking) => booking.id, { byRoom: (booking) => [booking.room, booking.from] })
+ * ```
+ *
+ * @param key - Returns the key of a row. It cannot change once the table has rows.
+ * @param indexes - Each function returns the key of a row in one index. Several rows may have the same one. A row for
+ *   which it returns no key, such as `undefined`, is left out of the index.
+ */
+export function table<
+  Row extends object,
+  RowKey extends Key,
+  IndexKeys extends Record<string, Key> = Record<never, Key>,
+>(
+  key: ((row: Row) => RowKey) & OnlyData<Row>,
+  indexes?: { readonly [Name in keyof IndexKeys]: (row: Row) => IndexKeys[Name] | undefined } & Record<
+    string,
+    (row: Row) => Key | undefined
+  >,
+): TableDeclaration<Row, RowKey, IndexKeys> {
+  return { kind: 'table', key, indexes: indexes ?? ({} as never) };
+}
+
+/** Declares a single value, such as a counter. It is `initial` until a handler sets it. */
+export function cell<Value>(initial: Value): CellDeclaration<Value> {
+  return { kind: 'cell', initial: copyData(initial, 'the initial value of a cell') };
+}
+
+/** Declares a stream of events, as in `stream<Booking>()`. */
+export function stream<Event>(options: StreamOptions = {}): StreamDeclaration<Event> {
+  return { kind: 'stream', options };
+}

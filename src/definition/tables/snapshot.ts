@@ -1,0 +1,119 @@
+// The snapshot of a defined state machine is a list of items (common/items/items.ts), so `decodeItems` can read it:
+//
+//     ['kontiki.tables', 1]
+//     for each table that has rows, in the order of the names: [name, number of rows, hash], and its rows in key order
+//
+// A cell's row is a list of its value. Keys and indexes are not stored: a restore computes them, and so builds a new index.
+// The hash covers the keys, and shows if the code would give a row another one.
+import { FRAME_BYTES, forEachItem, ItemChunks, itemsHeader } from '../../common/items/items.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import type { Database } from './database.ts';
+import { type Encoded, encodeRow } from './row-codec.ts';
+import { PREFIX_END } from './sort-key.ts';
+import type { Content, Store } from './store.ts';
+
+const NAME = 'kontiki.tables';
+const FORMAT = 1;
+
+/** Takes a time that does not depend on the number of rows. The chunks are made as they are read. */
+export function snapshotOf(database: Database): Iterable<Uint8Array> {
+  const tables = database
+    .filled()
+    .map(({ name, content }) => ({ name, rows: content.rows.clone(), hash: content.hash }));
+  return new ItemChunks(() => chunksOf(tables));
+}
+
+/** Returns text that is equal for equal states, in a time that does not depend on the number of rows. */
+export function digestOf(database: Database): string {
+  const tables = database.filled().map(({ name, size, content }) => `${name} ${size} ${content.hash}`);
+  return [`${NAME} ${FORMAT}`, ...tables].join('\n');
+}
+
+type FrozenTable = Pick<Content, 'rows' | 'hash'> & { readonly name: string };
+
+function* chunksOf(tables: readonly FrozenTable[]): Generator<Uint8Array> {
+  yield itemsHeader(tables.reduce((count, { rows }) => count + 1 + rows.size, 1));
+  let frame = encodeRow([NAME, FORMAT]) as Encoded;
+  for (const { name, rows, hash } of tables) {
+    frame += encodeRow([name, rows.size, hash]);
+    for (const row of rows.values('', PREFIX_END)) {
+      if (frame.length >= FRAME_BYTES) {
+        yield bytesOf(frame);
+        frame = '';
+      }
+      frame += row;
+    }
+  }
+  yield bytesOf(frame);
+}
+
+function bytesOf(frame: string): Uint8Array {
+  const bytes = Buffer.allocUnsafe(4 + frame.length);
+  bytes.write(frame, bytes.writeUInt32BE(frame.length), 'latin1');
+  return bytes;
+}
+
+/**
+ * Replaces all rows, in slices. The old ones are dropped first, so that the heap never holds both. A node reads nothing
+ * from a state whose restore has not completed.
+ */
+export async function restore(database: Database, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  for (const store of database.filled()) store.clear(null);
+  let table: RestoredTable | null = null;
+  let isEmpty = true;
+  await forEachItem(chunks, (item) => {
+    if (isEmpty) checkFormat(item);
+    else if (table === null || table.isComplete) table = new RestoredTable(database, item);
+    else table.add(item);
+    isEmpty = false;
+    return database.pause();
+  });
+  if (isEmpty) checkFormat(null);
+}
+
+function checkFormat(item: unknown): void {
+  if (!Array.isArray(item) || item[0] !== NAME)
+    throw new Error('the snapshot was not written by a state machine from defineStateMachine');
+  if (item[1] !== FORMAT)
+    throw new Error(
+      `the snapshot has format ${item[1]} of defineStateMachine, and this Kontiki reads format ${FORMAT}`,
+    );
+}
+
+class RestoredTable {
+  readonly #store: Store;
+  readonly #hash: number;
+  #left: number;
+
+  constructor(database: Database, item: unknown) {
+    const [name, size, hash] = item as [string, number, number];
+    const store = database.store(name);
+    if (store === undefined)
+      throw new Error(
+        `the snapshot has rows of the table ${name}, which this code lacks. Declare the table until a version has cleared it`,
+      );
+    this.#store = store;
+    this.#left = size;
+    this.#hash = hash;
+  }
+
+  get isComplete(): boolean {
+    return this.#left === 0;
+  }
+
+  add(row: unknown): void {
+    const store = this.#store;
+    try {
+      store.put(row, null);
+    } catch (cause) {
+      throw new Error(`the table ${store.name} cannot take one of its stored rows: ${messageOf(cause)}`, {
+        cause,
+      });
+    }
+    this.#left -= 1;
+    if (this.isComplete && store.content.hash !== this.#hash)
+      throw new Error(
+        `the table ${store.name} gives its stored rows other keys than before. Keep its key, and migrate the rows to a new table`,
+      );
+  }
+}

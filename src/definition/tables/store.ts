@@ -1,0 +1,150 @@
+import { messageOf } from '../../platform/thrown-value.ts';
+import { invalidValue } from '../refusals.ts';
+import { decodeRow, type Encoded, encodeRow, ROW_BYTES_MAX } from './row-codec.ts';
+import { hashRow } from './row-hash.ts';
+import { KEY_BYTES_MAX, sortKey } from './sort-key.ts';
+import { Tree } from './tree.ts';
+
+/** The functions that give a row its keys. They are the user's code, and may return anything. */
+export interface Keys {
+  key(row: never): unknown;
+  readonly indexes: Readonly<Record<string, (row: never) => unknown>>;
+}
+
+/** The steps that take back a handler's writes, when they are called in reverse order. They call no code of the user. */
+export type Undo = (() => void)[];
+
+/** All that a table holds. Each tree maps sort keys to encoded rows. */
+export interface Content {
+  readonly rows: Tree;
+  readonly indexes: readonly Tree[];
+  /** The sum of the rows' hashes, as a signed 32-bit integer. It does not depend on the order of the writes. */
+  hash: number;
+}
+
+/** Holds the rows of one table or cell, and keeps its indexes and its hash in step with them. */
+export class Store {
+  readonly name: string;
+  content: Content;
+  readonly #keys: Keys;
+  readonly #indexNames: readonly string[];
+
+  constructor(name: string, keys: Keys) {
+    this.name = name;
+    this.#keys = keys;
+    this.#indexNames = Object.keys(keys.indexes);
+    this.content = this.#empty();
+  }
+
+  get size(): number {
+    return this.content.rows.size;
+  }
+
+  /** Returns a copy that later writes do not affect, in a time that does not depend on the number of rows. */
+  freeze(): Content {
+    const { rows, indexes, hash } = this.content;
+    return { rows: rows.clone(), indexes: indexes.map((index) => index.clone()), hash };
+  }
+
+  /** @throws CommandRefused if `key` is not a key. */
+  sortKeyOf(key: unknown, what = 'key'): string {
+    const text = sortKey(key);
+    if (text !== null && (text !== '' || what !== 'key')) return text;
+    throw invalidValue(`${this.name}.${what}`, 'must be a string, a number or a list of those');
+  }
+
+  get(key: unknown): unknown {
+    const row = this.content.rows.get(this.sortKeyOf(key));
+    return row === undefined ? undefined : decodeRow(row);
+  }
+
+  /** Returns the tree of an index, or that of the rows. */
+  treeOf(index: string | undefined): Tree {
+    const { rows, indexes } = this.content;
+    const tree = index === undefined ? rows : indexes[this.#indexNames.indexOf(index)];
+    // This is no refusal, because other replicas may run code that has the index.
+    if (tree === undefined) throw new TypeError(`the table ${this.name} has no index ${String(index)}`);
+    return tree;
+  }
+
+  /**
+   * Stores a row. Nothing has changed if this throws a refusal, so a handler may catch one.
+   *
+   * @param row - A result of `copyData` or of decoding. Its key is then the one that a restore computes.
+   * @throws CommandRefused if the row or its key is too large, or its key is invalid.
+   */
+  put(row: unknown, undo: Undo | null): void {
+    const encoded = encodeRow(row);
+    if (encoded === null)
+      throw invalidValue(this.name, `cannot store more than ${ROW_BYTES_MAX} bytes in one row`);
+    const key = this.sortKeyOf(this.#keys.key(row as never));
+    if (key.length > KEY_BYTES_MAX)
+      throw invalidValue(`${this.name}.key`, `has more than ${KEY_BYTES_MAX} bytes`);
+    this.#write(key, encoded, undo);
+  }
+
+  delete(key: unknown, undo: Undo | null): boolean {
+    return this.#write(this.sortKeyOf(key), undefined, undo);
+  }
+
+  clear(undo: Undo | null): void {
+    const before = this.content;
+    this.content = this.#empty();
+    undo?.push(() => {
+      this.content = before;
+    });
+  }
+
+  #empty(): Content {
+    return { rows: new Tree(), indexes: this.#indexNames.map(() => new Tree()), hash: 0 };
+  }
+
+  /** Returns whether the key had a row. */
+  #write(key: string, encoded: Encoded | undefined, undo: Undo | null): boolean {
+    const { content } = this;
+    const { rows, indexes, hash } = content;
+    const before = rows.swap(key, encoded);
+    if (before === encoded) return before !== undefined;
+    const removed = before === undefined ? 0 : hashRow(key, before);
+    content.hash = (hash - removed + (encoded === undefined ? 0 : hashRow(key, encoded))) | 0;
+    undo?.push(() => {
+      rows.swap(key, before);
+      content.hash = hash;
+    });
+    if (indexes.length > 0) this.#reindex(key, before, encoded, undo);
+    return before !== undefined;
+  }
+
+  /** The functions of the indexes get the same decoded row when it is added and when it is removed. */
+  #reindex(key: string, before: Encoded | undefined, encoded: Encoded | undefined, undo: Undo | null): void {
+    const [oldRow, row] = [before && decodeRow(before), encoded && decodeRow(encoded)];
+    for (const [at, tree] of this.content.indexes.entries()) {
+      const name = this.#indexNames[at] as string;
+      const from = oldRow === undefined ? null : this.#indexKey(name, oldRow, key);
+      const to = row === undefined ? null : this.#indexKey(name, row, key);
+      if (from !== null && from !== to && swap(tree, from, undefined, undo) === undefined)
+        throw new Error(
+          `the index ${this.name}.${name} gave one row two keys. It may depend only on the row`,
+        );
+      if (to !== null) swap(tree, to, encoded, undo);
+    }
+  }
+
+  /**
+   * An index needs no version, so one replica may have it while another does not. It must therefore never cause a
+   * refusal: its keys have no limit, and a row without a valid one is left out.
+   */
+  #indexKey(name: string, row: unknown, rowKey: string): string | null {
+    try {
+      return sortKey(this.#keys.indexes[name]?.(row as never), rowKey);
+    } catch (cause) {
+      throw new Error(`the index ${this.name}.${name} threw: ${messageOf(cause)}`, { cause });
+    }
+  }
+}
+
+function swap(tree: Tree, key: string, value: Encoded | undefined, undo: Undo | null): Encoded | undefined {
+  const before = tree.swap(key, value);
+  undo?.push(() => tree.swap(key, before));
+  return before;
+}

@@ -1,0 +1,183 @@
+// `npm run check` compiles this file, which has no cast.
+import {
+  cell,
+  type Definition,
+  defineStateMachine,
+  type HandlerMeta,
+  type RaftHost,
+  RaftNode,
+  type ReadonlyTables,
+  stream,
+  type Tables,
+  table,
+} from 'kontiki';
+import { connect } from 'kontiki/client';
+import { type DefinitionUnderFaultsOptions, fc, underFaults } from 'kontiki/lab';
+import { start } from 'kontiki/service';
+import { memoryStorage } from 'kontiki/storage';
+import { memoryNetwork } from 'kontiki/transport';
+import { expect, expectTypeOf, it } from 'vitest';
+import { z } from 'zod';
+import { type Booking, hotel } from './hotel.ts';
+
+const stay = { room: '101', nights: 2 };
+
+it('calls on a node are typed by their schemas and handlers', async () => {
+  const node = await RaftNode.open({
+    id: 'a',
+    bootstrap: { members: [{ id: 'a', address: 'a' }] },
+    storage: memoryStorage(),
+    transport: memoryNetwork().transport('a'),
+    stateMachine: hotel.create(),
+  });
+  const desk = hotel.bind(node);
+  const booking = await desk.hold(stay, { whenNoLeader: 'wait', idempotencyKey: 'k' });
+  expectTypeOf(booking).toEqualTypeOf<Booking>();
+  expectTypeOf(await desk.count()).toEqualTypeOf<number>();
+  expectTypeOf(await desk.byRoom('101', { consistency: 'local' })).toEqualTypeOf<Booking[]>();
+  expect(await desk.cancel(booking.id)).toBe(true);
+  await node.close();
+
+  void (async () => {
+    for await (const { event } of desk.changed.subscribe()) expectTypeOf(event).toEqualTypeOf<Booking>();
+    // @ts-expect-error The schema needs `nights`.
+    desk.hold({ room: '101' });
+    // @ts-expect-error The input is required.
+    desk.pay();
+    // @ts-expect-error A query has no idempotency key.
+    desk.booking('b1', { idempotencyKey: 'k' });
+    // @ts-expect-error The options come second, also without an input.
+    desk.count({ consistency: 'local' });
+    // @ts-expect-error There is no such command.
+    desk.extend('b1');
+    // @ts-expect-error A command cannot be written by hand.
+    node.propose([1, 'cancel', 'b1']);
+  });
+});
+
+void async function otherCallers(host: RaftHost): Promise<void> {
+  const hosted = await host.open('hotel', { stateMachine: hotel.create(), join: { seeds: [] } });
+  const service = await start({ thread: 'main', module: { machine: hotel } });
+  const client = hotel.bind(connect('localhost:7001'));
+  expectTypeOf(await hotel.bind(hosted).hold(stay, { forward: true })).toEqualTypeOf<Booking>();
+  expectTypeOf(await hotel.bind(service.machine()).hold(stay, { timeoutMs: 1 })).toEqualTypeOf<Booking>();
+  expectTypeOf(
+    await client.hold(stay, { priority: 'high', idempotencyKey: undefined }),
+  ).toEqualTypeOf<Booking>();
+  const typed = await start<unknown, { machine: typeof hotel }>();
+  expectTypeOf(await hotel.bind(typed.machine()).count()).toEqualTypeOf<number>();
+  // @ts-expect-error A client does not forward.
+  client.hold(stay, { forward: true });
+  // @ts-expect-error The service has several groups.
+  hotel.bind(service);
+};
+
+type Json = string | number | boolean | null | Json[] | { [name: string]: Json };
+interface Note {
+  id: number;
+  author?: string;
+  body: Json;
+  extra: unknown;
+  at: Date;
+  bytes: Buffer;
+  replies: readonly Note[];
+  span: [number, number];
+}
+
+const tables = {
+  notes: table((note: Note) => note.id, {
+    author: (note) => note.author,
+    day: (note) => [note.author ?? '', note.at.getTime()],
+  }),
+  pairs: table((pair: { a: string; b: number }) => [pair.a, pair.b]),
+  motto: cell<string | null>(null),
+  count: cell(0),
+};
+const events = { noted: stream<Note>() };
+
+function latest(db: ReadonlyTables<typeof tables>, author: string): Note | undefined {
+  return db.notes.list({ index: 'day', prefix: [author], to: [author, 5], reverse: true, limit: 1 })[0];
+}
+
+function add(db: Tables<typeof tables>, note: Note, meta: HandlerMeta<'forget', typeof events>): number {
+  meta.timers.set('forget', String(note.id), 1);
+  latest(db, '');
+  return meta.emit('noted', db.notes.put(note));
+}
+
+const notes = defineStateMachine({
+  tables,
+  events,
+  inputs: { count: z.string().transform(Number) },
+  commands: {
+    add,
+    count(db, amount) {
+      expectTypeOf(amount).toEqualTypeOf<number>();
+      db.pairs.list({ prefix: ['a'], from: ['a', 1] });
+      db.notes.list({ index: 'author', from: 'a' });
+      db.pairs.get(['a', 1]);
+      db.motto.set('');
+      return db.count.set(amount);
+    },
+    reset(db, _input: undefined, { timers, emit }) {
+      // @ts-expect-error The key is a number.
+      db.notes.get('1');
+      // @ts-expect-error The second part of this index is a number.
+      db.notes.list({ index: 'day', prefix: ['ada', 'x'] });
+      // @ts-expect-error There is no such index.
+      db.notes.list({ index: 'typo' });
+      // @ts-expect-error There is no such timer.
+      timers.set('typo', '', 1);
+      // @ts-expect-error The event is no note.
+      emit('noted', 1);
+    },
+  },
+  timers: { forget: (db, id) => db.notes.delete(Number(id)) },
+  queries: {
+    latest,
+    // @ts-expect-error A query cannot write.
+    write: (db) => db.count.set(0),
+  },
+  versions: {
+    2: {
+      commands: ['reset'],
+      async migrate(db) {
+        for await (const note of db.notes) expectTypeOf(note).toEqualTypeOf<Note>();
+      },
+    },
+  },
+}) satisfies Definition;
+
+void function mistakes(): void {
+  // @ts-expect-error There is no such command.
+  defineStateMachine({ tables, commands: { a() {} }, queries: {}, versions: { 2: { retired: ['typo'] } } });
+  // @ts-expect-error A Map is not data.
+  table((row: { id: string; tags: Map<string, number> }) => row.id);
+  // @ts-expect-error A method is not data.
+  table((row: { id: string; total(): number }) => row.id);
+  // @ts-expect-error A date is no key.
+  table((row: { at: Date }) => row.at);
+  // @ts-expect-error A boolean is no key.
+  table((row: { id: string; isDone: boolean }) => row.id, { done: (row) => row.isDone });
+};
+
+const faults = {
+  stateMachine: notes,
+  previous: hotel,
+  commands: { count: fc.string(), reset: fc.constant(undefined) },
+  queries: { latest: fc.string() },
+  invariant: (db) => db.count.get() >= 0,
+} satisfies DefinitionUnderFaultsOptions<typeof notes>;
+
+void function generators(): void {
+  underFaults(faults);
+  underFaults({
+    stateMachine: hotel,
+    commands: { pay: fc.string() },
+    invariant: (db) => db.lastId.get() >= 0,
+  });
+  // @ts-expect-error The generator makes the input of the schema, and not its output.
+  underFaults({ stateMachine: notes, commands: { count: fc.nat() } });
+  // @ts-expect-error There is no such command.
+  underFaults({ stateMachine: notes, commands: { count: fc.string(), typo: fc.nat() } });
+};
