@@ -15,6 +15,7 @@ import { nodeDisk } from '../platform/files/node-disk.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { SERVICE_MEMBER } from '../raft/membership/configuration.ts';
+import { addressesOf, type DirectTarget } from '../sqlite/database/protocol/direct-address.ts';
 import { readMigrations, sqlDatabase } from '../sqlite/index.ts';
 import { listOf } from '../sqlite/migrations/steps/folder.ts';
 import { fileStorage } from '../storage/index.ts';
@@ -73,6 +74,8 @@ export class Member {
   #stopped: StoppedGroups | null = null;
   #isMachineInMemory = false;
   #host: RaftHost | null = null;
+  /** Belongs to the latest SQL database, because a group that is reopened gets a new one. */
+  #addressOf = addressesOf(null);
 
   constructor(port: Port, settings: MemberSettings, module: MemberModule, platform: MemberPlatform) {
     this.#platform = platform;
@@ -93,7 +96,7 @@ export class Member {
       this.#port.on('message', (message: ToMember) => {
         if (message.kind === 'close') resolve();
         else if (message.kind === 'dial') this.#accept(message.group, message.port);
-        else this.#post({ kind: 'answer', id: message.id, answer: this.#answer(message.question) });
+        else this.#onAsked(message.id, message.question);
       }),
     );
     // Listeners on the nodes would miss the events of their opening.
@@ -222,6 +225,7 @@ export class Member {
       const { steps, ...options } = sql ?? {};
       const migrations = steps === undefined ? stepsOf(sql?.migrations) : listOf(steps);
       const database = this.#platform.sqlDatabase({ ...options, directory, migrations });
+      this.#addressOf = addressesOf(database);
       return { versionActivation: 'automatic', ...common, stateMachine: database };
     }
     if (stateMachine === undefined)
@@ -261,7 +265,14 @@ export class Member {
     }
   }
 
-  #answer(question: keyof Answers): Answers[keyof Answers] {
+  #onAsked(id: number, question: keyof Answers): void {
+    const reply = (answer: Answers[keyof Answers]): void => this.#post({ kind: 'answer', id, answer });
+    if (question === 'query-process' || question === 'writer-process')
+      void this.#addressOf(question).then(reply);
+    else reply(this.#answer(question));
+  }
+
+  #answer(question: Exclude<keyof Answers, DirectTarget>): Answers[keyof Answers] {
     const nodes = this.#host?.nodes ?? new Map<string, never>();
     if (question === 'metrics') return [...nodes].map(([group, node]) => [group, node.metrics()] as const);
     return this.#groups.flatMap((group) => {

@@ -1,12 +1,13 @@
 import type { Metrics } from '../metrics/catalogue.ts';
+import type { DirectTarget } from '../sqlite/database/protocol/direct-address.ts';
 import { ChannelEnd } from '../transport/channels/channel-end.ts';
 import type { ChannelOwner, ClientWelcome } from '../transport/client-channel.ts';
 import { clientProtocolVersion } from '../transport/client-handshake.ts';
 import type { ServiceGroup } from './options.ts';
 import type { Port } from './platform.ts';
 
-/** The questions that the application's thread can ask of its member, with their answers. */
-export interface Answers {
+/** The questions that the application's thread can ask of its member, with their answers. A `DirectTarget` asks for its address. */
+export interface Answers extends Readonly<Record<DirectTarget, string | null>> {
   /** Why the member is not ready, for each group that is not. */
   readonly problems: readonly string[];
   /** The problems for which `start` waits. */

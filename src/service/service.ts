@@ -20,6 +20,7 @@ import { nodeRandom } from '../platform/system/node-random.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { sleep } from '../platform/timer.ts';
 import { DirectSqlClient, type SqlClient } from '../sqlite/database/client/client.ts';
+import type { AddressOf } from '../sqlite/database/protocol/direct-address.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
@@ -395,7 +396,9 @@ export class Service<Value = unknown, Module = unknown>
     const progress = { seenIndex: 0 };
     const dial = this.#member.dialChild;
     const options = { platform: this.#platform, ...this.#options.sql?.client };
-    return new DirectSqlClient(this.#connect('sql', {}, progress), options, dial && { dial, progress });
+    const addressOf: AddressOf = (target) => this.#ask(target);
+    const access = dial && { addressOf, dial, progress };
+    return new DirectSqlClient(this.#connect('sql', {}, progress), options, access);
   }
 
   #connect(group: ServiceGroup, codecs: object = {}, progress?: AnyClientSettings['progress']): AnyClient {

@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { connect } from 'kontiki/client';
+import { expect, it, onTestFinished } from 'vitest';
 import { sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
 import { started } from './support.ts';
 
@@ -75,4 +76,12 @@ it('the statements of shared transactions bypass the replica, and an endless one
   const outcomes = await Promise.allSettled([append(), append(1e15), append()]);
   expect(outcomes.map(({ reason }) => reason?.code)).toEqual([undefined, 'SQLITE_INTERRUPT', undefined]);
   expect((await sql.execute('SELECT count(*) AS n FROM t')).rows[0].n).toBe(6);
+});
+
+it('a remote client gets no address of a child process', async () => {
+  const { sql, id, address } = await started({ sql: { driver, migrations } });
+  const remote = connect({ members: [{ id, address }], group: 'sql' });
+  onTestFinished(() => remote.close());
+  await sql.execute('SELECT 1');
+  expect([await remote.read(['direct']), await remote.read(['direct', 'writer'])]).toEqual([null, null]);
 });

@@ -16,6 +16,7 @@ import type { WriterHooks } from '../replica/writer-hooks.ts';
 import { isStep } from './commands/commands.ts';
 import { databaseOptions, type SqlDatabaseOptions } from './commands/options.ts';
 import { warnOfLimitations } from './limitations.ts';
+import { addressHook } from './protocol/direct-address.ts';
 import type { SqlCommand, SqlQuery } from './protocol/protocol.ts';
 import { Queries } from './queries.ts';
 import { type DatabasePlatform, ReplicaState } from './replica-state.ts';
@@ -46,6 +47,7 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
     [hooks]: {
       ...hooksOf(state),
       ...{ [pluginHook]: new DatabasePlugin(migrationHooksOf(state), writerHooksOf(state, options)) },
+      ...{ [addressHook]: state.addressOf },
     },
     get sqliteVersion() {
       return state.status.sqliteVersion;

@@ -24,7 +24,7 @@ export class Queries {
     if (query === null) throw new TypeError('the query is not one of sqlDatabase: use a SqlClient');
     switch (query.kind) {
       case 'direct':
-        return query.isToWriter ? this.#state.permits.accept() : this.#state.pool.acceptDirect();
+        return null;
       case 'direct-outcome':
         return this.#state.permits
           .failureAt(query.address)

@@ -21,6 +21,7 @@ import { queryLimits, type SqlDatabaseOptions, writeLimits } from './commands/op
 import { WriteLock } from './commands/write-lock.ts';
 import { DatabaseWatch } from './database-watch.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
+import type { AddressOf } from './protocol/direct-address.ts';
 import type { CommandFormat, Failure, Ticket } from './protocol/protocol.ts';
 import { refusalAfter } from './protocol/refusals.ts';
 import { QueryPool } from './queries/query-pool.ts';
@@ -262,6 +263,12 @@ export class ReplicaState {
     });
     return failure;
   }
+
+  readonly addressOf: AddressOf = async (target) => {
+    if (this.#phase !== 'open') return null;
+    // The replica reports the failure of its writer by itself.
+    return target === 'writer-process' ? this.permits.accept().catch(() => null) : this.pool.acceptDirect();
+  };
 
   /** See `SpaceHooks.measure`. */
   async measure(): Promise<WriterUsage | null> {

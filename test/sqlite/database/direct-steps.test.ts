@@ -38,7 +38,7 @@ class Caller {
     this.db = new DirectSqlClient(
       { propose: leader.propose.bind(leader), read },
       { sharedCommits: true, timeoutMs: 2000, platform: { clock: thread.clock } },
-      { dial: files.dialFrom(thread), progress: { seenIndex: 0 } },
+      files.accessFrom(thread),
     );
   }
 
@@ -66,6 +66,15 @@ const play = (script: (caller: Caller, cluster: Deployments) => Promise<unknown>
     caller.ordinary.length = 0;
     await script(caller, cluster);
   });
+
+it('no query returns the address of a child process, or cuts the connection of the application', () =>
+  play(async (caller, cluster) => {
+    await cluster.runs();
+    for (const query of [['direct'], ['direct', 'writer']] as const)
+      expect(await cluster.leader.read(query, { consistency: 'local' })).toBe(null);
+    expect(await caller.run(`${COUNT}; ${COUNT}`)).toEqual(['ok']);
+    expect(caller.direct).toContain('answered');
+  }));
 
 it('only the first step of a hold goes through the replica', () =>
   play(async (caller, cluster) => {

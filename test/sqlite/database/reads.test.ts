@@ -69,14 +69,18 @@ describe('concurrent queries', () => {
 
 it('local queries bypass the replica for a short time, and count what they see', async () => {
   const clock = new ManualClock();
-  const read = vi.fn(async (query) => (query[0] === 'direct' ? 'address' : answerEach(query)));
+  const read = vi.fn(async (query) => answerEach(query));
   const [cluster, progress] = [{ propose: vi.fn(), read }, { seenIndex: 5 }];
   const reply = ([, indexMin]) => (indexMin <= 7 ? [[answerTo(['', ['direct']])], [], 7] : [[], [], 0]);
   const dial = (_, owner) => ({
     send: (request) => queueMicrotask(() => owner.onMessage(reply(request))),
     close() {},
   });
-  const db = new SqlClient(cluster, { platform: { clock } }, { dial, progress });
+  const db = new SqlClient(
+    cluster,
+    { platform: { clock } },
+    { addressOf: async () => 'address', dial, progress },
+  );
   const way = async (consistency = 'local') =>
     (await db.execute({ sql: 'SELECT ?', args: ['replica'], consistency })).rows[0].value;
   expect([await way(), await way(), await way(), await way('lease')]).toEqual([

@@ -3,7 +3,7 @@ import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../../src/service/options.ts';
 import type { SqlCluster } from '../../../../src/sqlite/database/client/cluster-link.ts';
-import type { DirectAccess } from '../../../../src/sqlite/database/client/direct-reads.ts';
+import type { DirectAccess } from '../../../../src/sqlite/database/client/direct-line.ts';
 import type { SqlClient, SqlClientOptions } from '../../../../src/sqlite/index.ts';
 import type { Checker } from '../../../checkers/checker.ts';
 import type { FaultHandle, Targets } from '../../../faults/active-fault.ts';

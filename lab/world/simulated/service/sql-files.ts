@@ -10,12 +10,14 @@ import { dirname, join } from 'node:path';
 import { fileSizeOf } from '../../../../src/platform/files/node-file-probes.ts';
 import type { DialChild, Spawn } from '../../../../src/platform/processes.ts';
 import type { Connect } from '../../../../src/sqlite/base/driver.ts';
+import type { DirectAccess } from '../../../../src/sqlite/database/client/direct-line.ts';
 import { DEFAULT_DRIVER, loadDriver } from '../../../../src/sqlite/database/driver-module.ts';
 import {
   type SqlDatabase,
   type SqlDatabaseOptions,
   sqlDatabaseOn,
 } from '../../../../src/sqlite/database/machine.ts';
+import { addressesOf } from '../../../../src/sqlite/database/protocol/direct-address.ts';
 import { serveQueries } from '../../../../src/sqlite/database/queries/answer-queries.ts';
 import { serveWriter } from '../../../../src/sqlite/database/writer/serve-writer.ts';
 import { WRITER_MODULE } from '../../../../src/sqlite/database/writer/writer-link.ts';
@@ -33,6 +35,7 @@ export class SqlFiles {
   /** The latest process that writes the database. Faults kill it, or make its trials fail. */
   writer: SimulatedChild | null = null;
   /** The child processes, by their addresses. */
+  #addressOf = addressesOf(null);
   readonly #children = new Map<string, SimulatedChild>();
   /** See `WalPlatform.checkpointBytes`. */
   checkpointBytes: number | undefined;
@@ -144,11 +147,17 @@ export class SqlFiles {
       { clock: thread.clock, disk: { ...disk, checkIntervalMs }, connect, spawn },
       { ...options, directory },
     );
+    this.#addressOf = addressesOf(database);
     return this.onViolation === null ? database : this.#premises.watch(database, shared, driver);
   }
 
   dialFrom(thread: SimulatedThread): DialChild {
     return (address, owner) => (this.#children.get(address) as SimulatedChild).connect(thread, owner);
+  }
+
+  /** Lets a client of the replica on its own thread reach the child processes, as a member's application does. */
+  accessFrom(thread: SimulatedThread): DirectAccess {
+    return { addressOf: this.#addressOf, dial: this.dialFrom(thread), progress: { seenIndex: 0 } };
   }
 
   /** Leaves the files as the kill of their process found them. */

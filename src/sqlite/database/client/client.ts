@@ -26,7 +26,8 @@ import {
 } from '../protocol/statements.ts';
 import { migrationSteps } from './client-migrations.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
-import { type DirectAccess, DirectReads } from './direct-reads.ts';
+import type { DirectAccess } from './direct-line.ts';
+import { DirectReads } from './direct-reads.ts';
 import { DirectSteps } from './direct-steps.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 import { LockHold } from './lock-hold.ts';
@@ -107,7 +108,7 @@ export class SqlClient {
     this.#reads = new ReadGroups(this.#link, this.#direct);
     this.#writes = new PlainWrites(this.#link, options.busyTimeoutMs ?? BUSY_TIMEOUT_MS);
     this.#shared = options.sharedCommits ? new SharedCommits(this.#link, this.#writes) : null;
-    this.#steps = options.sharedCommits && access ? new DirectSteps(this.#link, access.dial) : null;
+    this.#steps = options.sharedCommits && access ? new DirectSteps(this.#link, access) : null;
     this.#groups = new WriteGroups(this.#link.clock, (statements) =>
       this.#writes.propose((ticket) => ['each', ticket, statements]),
     );

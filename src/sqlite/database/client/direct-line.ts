@@ -1,10 +1,18 @@
+import type { Clock } from '../../../platform/clock.ts';
 import type { DialChild, DirectConnection } from '../../../platform/processes.ts';
-import type { SqlQuery } from '../protocol/protocol.ts';
-import type { ClusterLink } from './cluster-link.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import type { AddressOf, DirectTarget } from '../protocol/direct-address.ts';
+
+/** The means by which the client of a replica in the same process reaches its child processes. */
+export interface DirectAccess {
+  readonly addressOf: AddressOf;
+  readonly dial: DialChild;
+  /** The client's record of the highest index that its calls have seen. */
+  readonly progress: { seenIndex: Index };
+}
 
 export interface LineOwner {
-  /** The query with which the replica gives the address of the process. */
-  readonly query: SqlQuery;
+  readonly target: DirectTarget;
   onMessage(message: never): void;
   /** Called when the line closes, or could not be opened. No message of that connection follows. */
   onClosed(): void;
@@ -16,29 +24,29 @@ const REDIAL_MS = 1000;
 export class DirectLine {
   /** The address of the latest connection. */
   address = '';
-  readonly #link: ClusterLink;
-  readonly #dial: DialChild;
+  readonly #clock: Clock;
+  readonly #access: DirectAccess;
   readonly #owner: LineOwner;
   #connection: DirectConnection | null = null;
   #dialsFrom = Number.NEGATIVE_INFINITY;
   /** Counts the calls of `close`, so that the callbacks of an earlier connection do nothing. */
   #generation = 0;
 
-  constructor(link: ClusterLink, dial: DialChild, owner: LineOwner) {
-    this.#link = link;
-    this.#dial = dial;
+  constructor(clock: Clock, access: DirectAccess, owner: LineOwner) {
+    this.#clock = clock;
+    this.#access = access;
     this.#owner = owner;
   }
 
   /** Returns the connection. If there is none, it returns null, and begins to open one for later calls. */
   use(): DirectConnection | null {
-    if (this.#connection === null && this.#link.clock.now() >= this.#dialsFrom) void this.#open();
+    if (this.#connection === null && this.#clock.now() >= this.#dialsFrom) void this.#open();
     return this.#connection;
   }
 
   close(): void {
     this.#generation += 1;
-    this.#dialsFrom = this.#link.clock.now() + REDIAL_MS;
+    this.#dialsFrom = this.#clock.now() + REDIAL_MS;
     this.#connection?.close();
     this.#connection = null;
     this.#owner.onClosed();
@@ -48,14 +56,11 @@ export class DirectLine {
     const generation = this.#generation;
     const isCurrent = (): boolean => generation === this.#generation;
     this.#dialsFrom = Number.POSITIVE_INFINITY;
-    // The call that caused this one meets the same error, and reports it.
-    const address = await this.#link
-      .read<string | null>(this.#owner.query, { consistency: 'local' })
-      .catch(() => null);
+    const address = await this.#access.addressOf(this.#owner.target);
     if (!isCurrent()) return;
     if (address === null) return this.close();
     this.address = address;
-    this.#connection = this.#dial(address, {
+    this.#connection = this.#access.dial(address, {
       onMessage: (message) => isCurrent() && this.#owner.onMessage(message),
       onClosed: () => isCurrent() && this.close(),
     });

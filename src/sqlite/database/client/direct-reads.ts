@@ -1,17 +1,8 @@
-import type { DialChild } from '../../../platform/processes.ts';
 import { Timer } from '../../../platform/timer.ts';
-import type { Index } from '../../../raft/log/entry.ts';
 import type { EachAnswer, WireStatement } from '../protocol/protocol.ts';
 import type { DirectReply, DirectRequest } from '../queries/messages.ts';
 import type { ClusterLink } from './cluster-link.ts';
-import { DirectLine } from './direct-line.ts';
-
-/** The means by which the client of a replica in the same process reaches its child processes. */
-export interface DirectAccess {
-  readonly dial: DialChild;
-  /** The client's record of the highest index that its calls have seen. */
-  readonly progress: { seenIndex: Index };
-}
+import { type DirectAccess, DirectLine } from './direct-line.ts';
 
 /** For how long after the replica has answered a read others may bypass it. */
 const BYPASS_MS = 50;
@@ -42,8 +33,8 @@ export class DirectReads {
     this.#link = link;
     this.#access = access;
     this.#stallTimer = new Timer(link.clock);
-    this.#line = new DirectLine(link, access.dial, {
-      query: ['direct'],
+    this.#line = new DirectLine(link.clock, access, {
+      target: 'query-process',
       onMessage: (reply: DirectReply) => this.#onReply(reply),
       onClosed: () => this.#onClosed(),
     });

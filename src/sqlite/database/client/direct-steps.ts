@@ -1,10 +1,10 @@
-import type { DialChild, DirectConnection } from '../../../platform/processes.ts';
+import type { DirectConnection } from '../../../platform/processes.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Failure, Ticket, WireStatement } from '../protocol/protocol.ts';
 import { isQuery, SqlError, sizeOfValues } from '../protocol/statements.ts';
 import { type DirectStepReply, PERMIT_MS, type Step, type StepAnswer, stepQuery } from '../protocol/steps.ts';
 import type { ClusterLink } from './cluster-link.ts';
-import { DirectLine } from './direct-line.ts';
+import { type DirectAccess, DirectLine } from './direct-line.ts';
 
 interface Pending {
   readonly isWrite: boolean;
@@ -35,11 +35,11 @@ export class DirectSteps {
   #permit: { readonly ticket: Ticket; readonly endsAt: number } | null = null;
   #pending: Pending | null = null;
 
-  constructor(link: ClusterLink, dial: DialChild) {
+  constructor(link: ClusterLink, access: DirectAccess) {
     this.#link = link;
     this.#slowTimer = new Timer(link.clock);
-    this.#line = new DirectLine(link, dial, {
-      query: ['direct', 'writer'],
+    this.#line = new DirectLine(link.clock, access, {
+      target: 'writer-process',
       onMessage: (reply: DirectStepReply) => this.#takePending()?.resolve(reply),
       onClosed: () => this.#onClosed(),
     });

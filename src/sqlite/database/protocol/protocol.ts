@@ -62,9 +62,8 @@ export type SqlQuery =
   | readonly ['read', Ticket | null, readonly WireStatement[]]
   /** The statements of separate callers. Answers with `EachAnswer`, but release 0.3.0 answers as it does any `read`. */
   | readonly ['read', null, readonly WireStatement[], 'each']
-  /** Answers with the address of a query process for `DirectReads`, or with null. Only a member's own application sends it. */
+  /** These two answer null. Up to release 0.6.0, they gave the address of a child process: see direct-address.ts. */
   | readonly ['direct']
-  /** Likewise, with the address of the writer for `DirectSteps`. */
   | readonly ['direct', 'writer']
   /** Answers once the writer is free: with null, or as `step` would if a step from this address has ended the writer. */
   | readonly [kind: 'direct-outcome', address: string, isWrite: boolean]

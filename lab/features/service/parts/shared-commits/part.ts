@@ -132,7 +132,7 @@ function drive({ run, spec, wall, instances, step, until, newSqlClient }: Servic
     const db = newSqlClient(
       cluster,
       { sharedCommits: true, timeoutMs: 3000, busyTimeoutMs: 2500, platform: worker },
-      files && { dial: files.dialFrom(worker), progress: { seenIndex: 0 } },
+      files?.accessFrom(worker),
     );
     return worker.run(async () => {
       await work(db);

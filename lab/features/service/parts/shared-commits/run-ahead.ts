@@ -97,7 +97,7 @@ function drive({ run, spec, instances, step, until, newSqlClient }: ServiceRun):
     const options = { ...TIMEOUTS, platform: worker };
     const link = new ClusterLink(cluster, worker.clock, TIMEOUTS.timeoutMs);
     const files = instances().find(({ id }) => id === running.service.id)?.sqlFiles;
-    const access = files && { dial: files.dialFrom(worker), progress: { seenIndex: 0 } };
+    const access = files?.accessFrom(worker);
     const clients = [false, true].map((sharedCommits) =>
       newSqlClient(cluster, { ...options, sharedCommits }, access),
     );
