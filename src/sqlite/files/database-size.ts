@@ -3,6 +3,7 @@ import { type DriverConnection, type DriverStatement, prepare } from '../base/dr
 
 /** SQLite's highest limit on the number of pages. */
 const PAGES_MAX = 0xfffffffe;
+const HEADROOM_CHECKPOINTS = 3;
 
 export interface Pages {
   /** The size of all pages, including those of the open transaction. */
@@ -50,6 +51,11 @@ export class DatabaseSize implements Pages {
 
   get usedBytes(): number {
     return this.databaseBytes - this.#pragma('freelist_count') * this.#pageBytes;
+  }
+
+  /** The space that the WAL keeps for ordinary writes. It goes on growing while a snapshot or a digest delays its checkpoint. */
+  get headroomBytes(): number {
+    return HEADROOM_CHECKPOINTS * this.checkpointBytes;
   }
 
   /** Whether the committed WAL is larger than a checkpoint leaves it. */

@@ -140,7 +140,7 @@ export class OwnSpace {
       size.limitCache();
       return {
         ...{ freeBytes, totalBytes: space.totalBytes, fileBytes, walBytes, databaseBytes, usedBytes },
-        ...{ blockedWalBytes, headroomBytes: 3 * size.checkpointBytes, isWalLong, isWalHeld: isHeld },
+        ...{ blockedWalBytes, headroomBytes: size.headroomBytes, isWalLong, isWalHeld: isHeld },
         awaitsVacuum: this.awaitsVacuum,
       };
     } catch {

@@ -1,18 +1,12 @@
 import type { WorkLimits } from '../../../platform/processes.ts';
 import { isOutOfSpace } from '../../base/driver.ts';
 import type { Footprint, Pages } from '../../files/database-size.ts';
-import {
-  beyondBudget,
-  type Demand,
-  inKiB,
-  vacuumPeakOf,
-  whyNotFitting,
-  withRebuildAdvice,
-} from '../../files/write-fit.ts';
+import { beyondBudget, type Demand, inKiB, whyNotFitting, withRebuildAdvice } from '../../files/write-fit.ts';
 import type { SharedRoom } from '../../replica/disk-usage.ts';
 import { isQuery } from '../protocol/statements.ts';
 import { NoRoom } from './no-room.ts';
 import type { OpenDatabase, OwnSpace } from './own-space.ts';
+import { peaksOf } from './trial-demand.ts';
 
 export interface WriteLimits extends WorkLimits {
   readonly room?: SharedRoom | undefined;
@@ -29,6 +23,21 @@ export type Trial =
 
 /** One statement that deletes. It can add a few pages, for example to a full-text index. */
 const DELETION = /^\s*(delete|drop)\b[^;]*(;\s*)?$/i;
+
+/** From its checkpoint until the WAL is reused, a new page is both in the WAL and in the file. */
+const COPIES_OF_NEW_PAGE = 2;
+/** After a delete, the file must still fit beside its next snapshot. */
+const COPIES_AFTER_DELETE = 2;
+/**
+ * A rebuild of every table in a database of size D writes D of new pages to the WAL, and overwrites D of old ones. Its
+ * temporary files can be as large as that WAL (see `peaksOf`). With the file itself, that makes D + 2 D + 2 D.
+ */
+const COPIES_IN_REBUILD = 5;
+/**
+ * `WalSpace` pauses a member once its WAL has less than one checkpoint's size left to grow by. Writes are refused
+ * one such size earlier.
+ */
+const CHECKPOINTS_BEFORE_REFUSAL = 2;
 
 /** Keeps the work that a writer undoes within the room of the cluster. */
 export class TrialSpace {
@@ -57,8 +66,8 @@ export class TrialSpace {
     const budgetBytes = this.#budgetFor(trial, room);
     const spareBytes = Math.min(room.filesBytesMax, this.#own.filesBytesMax) - before.databaseBytes;
     size.undone = null;
-    // A rebuild exceeds the budget until it drops the old table. No write fits whose new pages do not fit twice.
-    size.limit(Math.max(budgetBytes, before.databaseBytes + spareBytes / 2));
+    // A rebuild exceeds the budget until it drops the old table, so work may add as many pages as the disk can take.
+    size.limit(Math.max(budgetBytes, before.databaseBytes + spareBytes / COPIES_OF_NEW_PAGE));
     try {
       const result = work();
       const demand = this.#demandOf(trial, { before, after: size.undone ?? size.footprint, budgetBytes });
@@ -92,8 +101,8 @@ export class TrialSpace {
    */
   estimate(room: SharedRoom | undefined, migration: () => unknown): void {
     const { writer, size } = this.#database.state.database;
-    // On such disks, a rebuild of every table fits.
-    if (room === undefined || 5 * size.databaseBytes + 3 * size.checkpointBytes <= room.filesBytesMax) return;
+    const worstRebuildBytes = COPIES_IN_REBUILD * size.databaseBytes + size.headroomBytes;
+    if (room === undefined || worstRebuildBytes <= room.filesBytesMax) return;
     writer.exec('PRAGMA secure_delete = OFF');
     try {
       this.within(room, { kind: 'estimate' }, migration);
@@ -106,9 +115,12 @@ export class TrialSpace {
   #budgetFor(trial: Trial, room: SharedRoom): number {
     const texts = 'texts' in trial ? trial.texts : [];
     if (texts.length === 0 || !texts.every((text) => DELETION.test(text))) return room.databaseBytesMax;
-    // The triggers of deletes can add any number of rows, and the file must still fit beside its next snapshot.
+    // The triggers of deletes can add any number of rows, so even deletes have a limit.
     const { checkpointBytes } = this.#database.state.database.size;
-    const bytesMax = Math.max(room.databaseBytesMax + checkpointBytes, room.filesBytesMax / 2);
+    const bytesMax = Math.max(
+      room.databaseBytesMax + checkpointBytes,
+      room.filesBytesMax / COPIES_AFTER_DELETE,
+    );
     return Math.min(this.#own.databaseBytesMax, bytesMax);
   }
 
@@ -117,25 +129,14 @@ export class TrialSpace {
     { before, after, budgetBytes }: { before: Footprint; after: Footprint; budgetBytes: number },
   ): Demand {
     const { state } = this.#database;
-    const { fileBytes, checkpointBytes } = state.database.size;
     const { databaseBytes, usedBytes } = after;
-    const addedBytes = Math.max(0, databaseBytes - this.#start.databaseBytes);
-    const spilledBytes = after.writtenBytes === before.writtenBytes ? 0 : after.writtenBytes;
-    const freedBytes = kind === 'estimate' ? Math.max(0, addedBytes + before.usedBytes - usedBytes) : 0;
-    // An estimate has written an unknown part of the pages that it has freed.
-    const walBytes = Math.max(spilledBytes, freedBytes > checkpointBytes ? addedBytes + freedBytes : 0);
-    // The WAL first shares the disk with the journal of the savepoint, which holds the pages that were in use and have
-    // changed. That is gone before the checkpoint copies the new pages.
-    const journalBytes = Math.min(walBytes - addedBytes, this.#start.usedBytes);
     // A transaction that has created a table may yet drop another, so only its commit can be judged.
     const isUnfinished = kind === 'statement' && state.isSchemaChanged;
     return {
       databaseBytes,
       usedBytes,
       mustFitBudget: databaseBytes > Math.max(budgetBytes, before.databaseBytes) && !isUnfinished,
-      peakBytes: walBytes && fileBytes + walBytes + Math.max(journalBytes, databaseBytes - fileBytes),
-      worstPeakBytes: fileBytes + 2 * (spilledBytes + freedBytes),
-      vacuumPeakBytes: vacuumPeakOf(after, checkpointBytes),
+      ...peaksOf({ start: this.#start, before, after, isEstimate: kind === 'estimate' }, state.database.size),
     };
   }
 
@@ -143,8 +144,8 @@ export class TrialSpace {
   #whyBlocked(trial: Trial): string | null {
     const { blockedWalBytes, size } = this.#database.state.database;
     if (blockedWalBytes === 0 || (trial.kind === 'statement' && trial.texts.every(isQuery))) return null;
-    if (size.databaseBytes + blockedWalBytes + 2 * size.checkpointBytes <= this.#own.filesBytesMax)
-      return null;
+    const marginBytes = CHECKPOINTS_BEFORE_REFUSAL * size.checkpointBytes;
+    if (size.databaseBytes + blockedWalBytes + marginBytes <= this.#own.filesBytesMax) return null;
     return (
       `the write-ahead log of ${this.#database.path} has taken ${inKiB(blockedWalBytes)}, and the disk has no room for ` +
       'more: end the long reader that keeps it from its checkpoint, or enlarge the disk'

@@ -8,6 +8,7 @@ export const MIB = 2 ** 20;
 export const PAGE = 4 * KIB;
 export const SCHEMA = [`${FIRST}; CREATE TABLE bulk (id INTEGER PRIMARY KEY, body)`];
 export const FULL = { code: 'SQLITE_FULL' };
+/** Inserts rows that take one page each. */
 export const grow = (pages: number) =>
   `WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ${pages}) INSERT INTO bulk (body) SELECT zeroblob(4000) FROM s`;
 export const rewrite = (pages: number) => `UPDATE bulk SET body = randomblob(4000) WHERE id <= ${pages}`;

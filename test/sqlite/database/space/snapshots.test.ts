@@ -52,10 +52,13 @@ it('no entry waits for a VACUUM that needs the space of a snapshot which the sto
     { reserveBytes: 0 },
   ));
 
+/** The database takes almost 1 MiB. Beside the log and its reserve, the disk holds the file and two snapshots, but no third. */
+const THREE_COPIES = { tablePages: 235, diskMib: 3.9 };
+
 it('a snapshot that a backup reads is kept, takes the place of the next one, and lets inserts in', () =>
-  onSharedDisks([3.9], async (cluster, n1) => {
+  onSharedDisks([THREE_COPIES.diskMib], async (cluster, n1) => {
     const db = cluster.client();
-    await db.execute(grow(235));
+    await db.execute(grow(THREE_COPIES.tablePages));
     const backup = n1.node.backup();
     await backup.next();
     await db.execute(grow(1));
