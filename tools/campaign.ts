@@ -43,6 +43,10 @@ const campaigns = new Map<string, Campaign>(
       description: 'kills, flipped bits and rolling upgrades on real directories',
       steps: [[...allFiles, `--exclude=test/campaigns/{${Object.values(prefixes).flat().join()}}*`]],
     },
+    comparison: {
+      description: 'ordinary workloads on this build and on the last two releases',
+      steps: [['dist/tools/compare-releases/main.js']],
+    },
     sqlite: { description: 'SQLite replicas that are killed under load', steps: [filesOf('sqlite')] },
     sql: { description: 'the SQL database under faults, and beside libSQL', steps: [filesOf('sql')] },
     service: { description: 'the service under faults', steps: [filesOf('service')] },

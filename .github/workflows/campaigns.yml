@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        name: [randomized, fuzzer, clusters, sqlite, sql, service, damage, hosts, etcd, operations]
+        name: [randomized, fuzzer, clusters, comparison, sqlite, sql, service, damage, hosts, etcd, operations]
     runs-on: ubuntu-latest
     timeout-minutes: 240
     steps:

@@ -1,0 +1,179 @@
+import { type Difference, isClearlyFewer, tallyOf } from './differences.ts';
+import type { Outcome } from './run.ts';
+import type { CallerGroup, Workload } from './workload.ts';
+
+/** A difference, with everything that the runs of its workload have shown. */
+export interface Case {
+  readonly workload: Workload;
+  readonly difference: Difference;
+  readonly release: string;
+  readonly ours: Outcome;
+  readonly theirs: Outcome;
+  /** The outcomes of all compared releases, including `theirs`. */
+  readonly outcomes: Readonly<Record<string, Outcome>>;
+}
+
+/** A kind of workload in which a build may do worse than a release. */
+export interface AcceptedKind {
+  readonly name: string;
+  readonly reason: string;
+  /** The release that chose this behaviour. The kind excuses a difference only against an earlier one. */
+  readonly since: string;
+  includes(one: Case): boolean;
+}
+
+export const acceptedKinds: readonly AcceptedKind[] = [
+  {
+    name: 'hand-over',
+    reason:
+      'A leader hands over to a faster or preferred member, once for each time that it has come to lead.',
+    since: '0.7.0',
+    includes: ({ workload, difference: { measure, ours }, outcomes }) =>
+      measure === 'leader changes' &&
+      Object.values(outcomes).every(({ leaderChanges }) => ours - leaderChanges <= handOversMax(workload)),
+  },
+  {
+    name: 'slow leader',
+    reason:
+      'Members that apply faster than a saturated leader get only its pace, so that it still answers its own callers.',
+    since: '0.6.0',
+    includes: ({ workload, difference }) =>
+      difference.measure === 'calls' &&
+      workload.forwards &&
+      mayLeadSlowly(workload) &&
+      isSaturating(workload),
+  },
+  {
+    name: 'outage in a backlog',
+    reason: 'A command that waits on a member, and not in the log, fails if that member drops out.',
+    since: '0.6.0',
+    includes: ({ workload, difference }) =>
+      difference.measure === 'calls' && workload.outages.length > 0 && isSaturating(workload),
+  },
+  {
+    name: 'other shares',
+    reason:
+      'Callers who wait for each answer get another share of a saturated state machine. No more of their calls fail.',
+    since: '0.7.0',
+    includes: (one) => {
+      const { group } = one.difference;
+      const { failed } = tallyOf(one.theirs, group);
+      return (
+        'callers' in (groupOf(one)?.load ?? {}) &&
+        tallyOf(one.ours, group).failed <= failed + 3 &&
+        keepsTheTotal(one)
+      );
+    },
+  },
+  {
+    name: 'one batch ahead',
+    reason:
+      'A caller gets its answer before the commit of its batch, so with larger batches a run ends one call per caller ahead.',
+    since: '0.7.0',
+    includes: ({ workload: { commitMs, paysInCommit, groups }, difference: { measure, ours, theirs } }) =>
+      measure === 'calls' &&
+      (commitMs > 0 || paysInCommit) &&
+      theirs - ours <= groups.reduce((sum, { load }) => sum + ('callers' in load ? load.callers : 0), 0),
+  },
+  {
+    name: 'at the limit',
+    reason:
+      'Calls that need over 80% of their timeout under the release fail as soon as they lose a turn to another member. ' +
+      'All groups together complete at least 85% as many calls.',
+    since: '0.7.0',
+    includes: isAtTheLimit,
+  },
+  {
+    name: 'steady high priority',
+    reason: 'High-priority commands that saturate the state machine leave a share of it to ordinary ones.',
+    since: '0.7.0',
+    includes: (one) =>
+      one.workload.groups.some((group) => 'callers' in group.load && isHighPriority(group)) &&
+      one.release === '0.6.0' &&
+      one.difference.measure === 'calls',
+  },
+  {
+    name: 'no flapping',
+    reason:
+      'Members that are slow only while they lead do not take turns, although each turn began without a backlog.',
+    since: '0.7.0',
+    includes: (one) =>
+      one.theirs.leaderChanges > one.ours.leaderChanges &&
+      hasReads(one.workload) &&
+      one.difference.measure === 'calls',
+  },
+];
+
+export function acceptedKindOf(one: Case): AcceptedKind | undefined {
+  const isEarlierThan = (since: string): boolean =>
+    one.release.localeCompare(since, 'en', { numeric: true }) < 0;
+  return acceptedKinds.find(({ since, includes }) => isEarlierThan(since) && includes(one));
+}
+
+function isAtTheLimit(one: Case): boolean {
+  const { workload, difference, ours, theirs } = one;
+  const { slowest, failed } = tallyOf(theirs, difference.group);
+  // Commands of high priority lose no turns, so they are excused only if the release fails them too.
+  if (difference.measure !== 'calls' || (isHighPriority(groupOf(one)) && failed <= 3)) return false;
+  const lesserShare = busyShareOf(workload, workload.groups.filter(isLesser));
+  return (
+    slowest > 0.8 * (1 - lesserShare) &&
+    tallyOf(ours, null).completed >= 0.85 * tallyOf(theirs, null).completed
+  );
+}
+
+function handOversMax(workload: Workload): number {
+  const { members, outages } = workload;
+  const forSpeed = mayLeadSlowly(workload) ? 1 + outages.length : 0;
+  if (members.every(({ priority }) => priority === 100)) return forSpeed;
+  // A hand-back costs two changes if the next outage hits the same member. After a failure, each member tries only one.
+  const handBacks =
+    outages[0]?.kind === 'cut' ? Math.min(outages.length, members.length - 1) : outages.length;
+  // The preferred member also gets leadership back once it has caught up.
+  return 2 * (forSpeed + handBacks);
+}
+
+/** Returns whether a member can apply more slowly than another, because of its machine or of the reads that it serves. */
+function mayLeadSlowly(workload: Workload): boolean {
+  return workload.members.some(({ slowdown }) => slowdown !== 1) || hasReads(workload);
+}
+
+function hasReads({ groups }: Workload): boolean {
+  return groups.some(({ call }) => call.kind === 'read');
+}
+
+/** Returns whether all groups together can ask more of the slowest member than it can do. */
+function isSaturating(workload: Workload): boolean {
+  const { members, groups, commitMs } = workload;
+  const slowdown = Math.max(...members.map((member) => member.slowdown));
+  return (
+    groups.some(({ load }) => 'callers' in load) ||
+    slowdown * (commitMs / 1000 + busyShareOf(workload, groups)) > 1
+  );
+}
+
+/** Returns the share of a processor that those of these groups take that call at a fixed rate. */
+function busyShareOf({ applyMs }: Workload, groups: readonly CallerGroup[]): number {
+  let busyMs = 0;
+  for (const { load, call } of groups)
+    if ('perSecond' in load)
+      busyMs += load.perSecond * (call.kind === 'read' ? call.costMs : call.weight * applyMs);
+  return busyMs / 1000;
+}
+
+/** The lesser loads begin after the main one, so in order of arrival they would wait behind it. */
+function isLesser({ call, fromMs }: CallerGroup): boolean {
+  return call.kind === 'write' && fromMs > 0;
+}
+
+function isHighPriority(group: CallerGroup | undefined): boolean {
+  return group?.call.kind === 'write' && group.call.priority === 'high';
+}
+
+function groupOf({ workload, difference: { group } }: Case): CallerGroup | undefined {
+  return group === null ? undefined : workload.groups[group];
+}
+
+function keepsTheTotal({ ours, theirs }: Case): boolean {
+  return !isClearlyFewer(tallyOf(ours, null), tallyOf(theirs, null));
+}

@@ -1,0 +1,86 @@
+// The entry point of `npm run campaign comparison`. docs/internals/comparing-releases.md describes it.
+import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
+import type { CliEnvironment } from '../../cli/environment.ts';
+import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
+import { integerOption, invalidOption } from '../../cli/option-values.ts';
+import { packageFolder } from '../../src/tooling/package.ts';
+import { builtRelease, noHistory, type ReleaseName, releaseNames } from '../releases.ts';
+import { refuseInput, runTool } from '../tool.ts';
+import { type AcceptedKind, acceptedKinds } from './accepted.ts';
+import { type Build, loadBuild } from './build.ts';
+import { compare } from './compare.ts';
+import { drawWorkload } from './draw.ts';
+import { describeWorkload } from './workload.ts';
+
+const definition = {
+  name: 'campaign comparison',
+  description:
+    'Run ordinary workloads in virtual time on this build and on the last two releases, and report where it does worse.',
+  parameters: {
+    '--seed <n>': {
+      help: 'the seed of the first workload; the others follow it',
+      default: process.env.KONTIKI_SEED ?? '1',
+    },
+    '--runs <n>': { help: 'the number of workloads, at about 3 s each', default: '1000' },
+    '--release <version>': 'judge this release by the two before it, instead of this build',
+  },
+  help: `
+Exit codes:
+  0  every difference is of an accepted kind
+  1  a workload does worse than under a release
+  2  invalid input, or the repository lacks the releases
+  3  the lab itself failed`,
+} as const satisfies CommandDefinition;
+
+const RUNS_PER_PROGRESS_LINE = 50;
+/** Earlier releases lack parts of the API that the workloads use. */
+const comparable = releaseNames.slice(releaseNames.indexOf('0.4.0'));
+
+await runTool(definition, main);
+
+async function main(args: ArgumentsOf<typeof definition>, env: CliEnvironment): Promise<ExitCode> {
+  const problems: string[] = [];
+  const firstSeed = integerOption('--seed', args.seed, 0, 2 ** 40, problems);
+  const runs = integerOption('--runs', args.runs, 1, 1_000_000, problems);
+  const position =
+    args.release === undefined ? comparable.length : comparable.indexOf(args.release as ReleaseName);
+  if (position < 2) problems.push(invalidOption('--release', args.release, comparable.slice(2).join(' or ')));
+  if (problems.length > 0) return refuseInput(env, definition, problems);
+  const releases = new Map<string, Build>();
+  for (const name of comparable.slice(position - 2, position + 1)) {
+    const folder = await builtRelease(name);
+    if (folder === null) return refuseInput(env, definition, [noHistory]);
+    releases.set(name, await loadBuild(folder));
+  }
+  const build = releases.get(args.release ?? '') ?? (await loadBuild(packageFolder));
+  releases.delete(args.release ?? '');
+  // Most of a surge's cost would be the stacks of its errors.
+  Error.stackTraceLimit = 0;
+  return compareAll({ firstSeed, runs }, build, releases, env);
+}
+
+async function compareAll(
+  { firstSeed, runs }: { readonly firstSeed: number; readonly runs: number },
+  build: Build,
+  releases: ReadonlyMap<string, Build>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  const counts = new Map<AcceptedKind, number>();
+  let worse = 0;
+  for (let done = 1; done <= runs; done += 1) {
+    const workload = drawWorkload(firstSeed + done - 1);
+    const { regressions, accepted } = await compare(workload, build, releases);
+    for (const kind of accepted) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    if (regressions.length > 0) {
+      worse += 1;
+      const lines = [...describeWorkload(workload), ...regressions.map((line) => `WORSE ${line}`)];
+      env.print(`--seed ${workload.seed} --runs 1\n  ${lines.join('\n  ')}\n`);
+    }
+    if (done % RUNS_PER_PROGRESS_LINE === 0 && done < runs) env.printError(`${done} of ${runs} workloads\n`);
+  }
+  for (const kind of acceptedKinds)
+    if (counts.has(kind))
+      env.print(`accepted in ${counts.get(kind)} workloads, ${kind.name}: ${kind.reason}\n`);
+  env.print(`${worse} of ${runs} workloads did worse than under ${[...releases.keys()].join(' or ')}\n`);
+  return worse === 0 ? exitCode.ok : exitCode.violation;
+}

@@ -1,0 +1,63 @@
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { packageFolder as root } from '../src/tooling/package.ts';
+
+/** The commits of the releases with which the current code stays compatible. Two builds carry the number 0.1.0. */
+const releases = {
+  '0.1.0-1': 'fe5a80743b67b0ce26755e26cffa323abc7d3a3e',
+  '0.1.0-2': '0c3e1e1d03ffde7c6e6a0600477957044f091116',
+  '0.2.0': 'a821399a490b482336222b99ecb8c64a3f3efbfd',
+  '0.3.0': '777fe09dc2ca829d99dfa6fba5de6906d91aa8e8',
+  '0.4.0': 'deb73ce0091750f31b0c46ffda6a90312a0edf5b',
+  '0.5.0': 'f99cff90fa9512427fce5ea99ba62070db504429',
+  '0.6.0': '0654528c6eb554de4745bb62c4f995ee69cc677a',
+} as const;
+
+export type ReleaseName = keyof typeof releases;
+
+export const releaseNames = Object.keys(releases) as readonly ReleaseName[];
+
+export const noHistory =
+  'not run: releases are built from the history of this repository, which this copy does not have ' +
+  '(`git fetch --unshallow` gets it)';
+
+/** Git and the linter ignore this folder, and the builds in it find their dependencies in `node_modules`. */
+const cache = join(root, 'node_modules', '.cache', 'kontiki');
+const run = promisify(execFile);
+
+/**
+ * Compiles the sources of a release with the current compiler, unless an earlier call has done so.
+ *
+ * @returns The folder of the release, or null if the repository does not have its commit.
+ */
+export async function builtRelease(name: ReleaseName): Promise<string | null> {
+  const commit = releases[name];
+  const folder = join(cache, commit);
+  if (existsSync(folder)) return folder;
+  await mkdir(cache, { recursive: true });
+  const building = await mkdtemp(`${folder}.`);
+  const git = (...words: string[]): Promise<unknown> =>
+    run('git', words, { cwd: root, env: { ...process.env, GIT_INDEX_FILE: join(building, 'index') } });
+  try {
+    const isThere = await git('cat-file', '-e', commit).then(
+      () => true,
+      () => false,
+    );
+    if (!isThere) return null;
+    await git('read-tree', commit);
+    await git('checkout-index', '--all', `--prefix=${building}/`);
+    const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+    const settings = ['--noCheck', '--declaration', 'false', '--sourceMap', 'false'];
+    await run(process.execPath, [compiler, '-p', join(building, 'tsconfig.build.json'), ...settings]);
+    await rename(building, folder).catch((error: unknown) => {
+      // Another test worker may have finished the same build first.
+      if (!existsSync(folder)) throw error;
+    });
+    return folder;
+  } finally {
+    await rm(building, { recursive: true, force: true });
+  }
+}
