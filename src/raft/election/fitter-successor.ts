@@ -8,7 +8,7 @@ import { compareFitness, fitnessOf, reportOf } from './fitness.ts';
 import { beginLeadershipTransfer, bestTransferTarget } from './leadership-transfer.ts';
 import { isStalled } from './stall.ts';
 import type { FitnessReport, Handicap, ReportedFitness } from './state.ts';
-import { currentBackoffMs, increaseBackoff } from './transfer-backoff.ts';
+import { currentBackoffMs, handBackWaitMs, increaseBackoff } from './transfer-backoff.ts';
 
 /**
  * A leader that has a handicap or a low priority still serves most calls, so it is in no hurry, unlike a stalled one
@@ -74,7 +74,7 @@ function isClearlyFitter(
   if (compareFitness(report, fitnessOf(state)) <= 0 || !report.reachesQuorum) return false;
   // A transfer holds all proposals until the successor has the whole log, so its log must be keeping up.
   if (matchIndex < (last?.commitIndex ?? 0)) return false;
-  // A leader that is behind admits commands only at its own pace, at which an equally slow follower keeps up too.
+  // A leader that is behind gets commands only at its own pace, at which an equally slow follower keeps up too.
   return !(report.isBusy && state.fitness.handicaps.includes('apply-backlog'));
 }
 
@@ -85,9 +85,11 @@ function handOverIfDue(context: Context): void {
   const [handicap] = fitness.handicaps;
   // A transfer would end a membership change or the trial of a migration, and a mere preference is not worth that.
   if (handicap === undefined && (state.change !== null || state.expectsPauses)) return;
-  const waitMs = Math.max(CLEARLY_FITTER_FOR * options.electionTimeoutMaxMs, currentBackoffMs(state));
   const to = bestTransferTarget(state, (progress) => fitterForMs(state, progress) !== null);
-  if (to === null || (fitterForMs(state, to) ?? 0) < waitMs) return;
+  if (to === null) return;
+  const backoffMs = handicap === undefined ? handBackWaitMs(state, to.member.id) : currentBackoffMs(state);
+  const waitMs = Math.max(CLEARLY_FITTER_FOR * options.electionTimeoutMaxMs, backoffMs);
+  if ((fitterForMs(state, to) ?? 0) < waitMs) return;
   increaseBackoff(state);
   // If this transfer fails, the next one waits for the whole backoff.
   fitness.peers = fitness.peers.map((peer) => ({ ...peer, at: now, fitterSince: null }));
