@@ -153,7 +153,7 @@ export const metricCatalogue = {
   raft_proposals_held: {
     kind: 'gauge',
     unit: 'count',
-    help: "Proposals of this leader's own callers and clients that wait because its state machine is far behind its log.",
+    help: "Proposals of this member's callers and clients that wait because the leader's state machine is far behind its log.",
   },
   raft_proposals_succeeded_total: {
     kind: 'counter',

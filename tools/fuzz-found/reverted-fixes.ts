@@ -34,7 +34,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   ],
   'expired-calls-fill-the-queue': [
     'src/node/requests/proposals/proposal-queue.js',
-    'this.outgoing.forgetSettled();',
+    'list.forgetSettled();',
     ';',
   ],
   'heir-misses-its-announcement': [

@@ -18,6 +18,7 @@ export const progressFeature: Feature = {
     },
     'src/node/requests/proposals/proposal-gate.js': {
       'a leader that is behind holds commands back': 'if (admitted < count)',
+      'a member holds one of its own commands': 'this.#parts.queue.held.add(proposal);',
     },
   },
   properties: ({ expect }) => ({ [refusalsChecker]: expect.refusalsHaveCauses === true && refusalsProperty }),

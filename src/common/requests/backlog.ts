@@ -39,6 +39,32 @@ export class Backlog {
   }
 }
 
+/**
+ * Like `Backlog`, for a queue that is served continuously, and whose calls need a known time once they have left it.
+ *
+ * That time is an estimate. Without a margin, half of the calls that are served under overload would still time out. But
+ * a margin also drops calls that would just have succeeded. So it applies only while calls with at least that timeout are
+ * known to be too many, which is for five timeouts after one of them was late without the margin.
+ */
+export class LateCalls {
+  readonly #marginMs: number;
+  #overload = { timeoutMs: 0, until: 0 };
+
+  constructor(marginMs: number) {
+    this.#marginMs = marginMs;
+  }
+
+  drops(call: TimedCall, newest: TimedCall, now: number, afterwardsMs: number): boolean {
+    const { timeoutMs } = call;
+    const isOverloaded = now < this.#overload.until && timeoutMs <= this.#overload.timeoutMs;
+    if (!isOverloaded && isLate(call, now, afterwardsMs))
+      this.#overload = { timeoutMs, until: now + 5 * timeoutMs };
+    else if (!isOverloaded) return false;
+    const neededMs = afterwardsMs + this.#marginMs;
+    return isLate(call, now, neededMs) && !isLate(newest, now, neededMs);
+  }
+}
+
 function isLate({ begunAt, timeoutMs }: TimedCall, now: number, neededMs: number): boolean {
   return begunAt + timeoutMs - now < Math.min(neededMs, timeoutMs / 2);
 }

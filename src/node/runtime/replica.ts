@@ -384,18 +384,17 @@ export class Replica implements ReplicaHandle {
       // Queued proposals were waiting for a leader or for a leadership transfer to end. They can now be
       // proposed, forwarded or refused.
       if (
-        !this.#parts.queue.isEmpty &&
+        this.#parts.queue.queued.length > 0 &&
         mayBeProposed(core.state) &&
-        !running.agreement.holdsProposals &&
         !running.forwarding.holdsProposals &&
-        running.plugin?.admission?.isBusy !== true
+        !running.stages.areBusy
       )
         this.wake();
     } catch (error) {
       this.#parts.lifecycle.stop(error);
       return;
     }
-    this.#settings.observer?.({ kind: 'step', state: core.state });
+    this.#settings.observer?.({ kind: 'step', state: core.state, proposals: this.#parts.queue });
     // A requested stop is deferred to the end of the event-loop turn, so that the last messages are sent and
     // peers learn that they must continue without this replica.
     const cause = this.stopAfterDrain;
@@ -407,7 +406,7 @@ export class Replica implements ReplicaHandle {
     // `takeEffects` can end quiescence, and the timers must then not start from the time of an old input.
     if (core.state.rests) core.tick(this.#now(core));
     if (!isProtocolOnly) {
-      if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(running);
+      if (this.#parts.queue.queued.length > 0) this.#flushProposals(running);
       this.#parts.reads.flush();
     }
     // Subscribers on the followers wait for the events that the leader has just emitted.
@@ -437,7 +436,7 @@ export class Replica implements ReplicaHandle {
   }
 
   #flushProposals(running: RunningBoot): void {
-    const { reserves, forwarding, services, plugin } = running;
+    const { stages, forwarding, services } = running;
     const { core } = running.boot;
     const { stall, role } = core.state;
     // A result would come from the diverged state machine, even if the command were forwarded.
@@ -446,16 +445,16 @@ export class Replica implements ReplicaHandle {
       return;
     }
     if (forwarding.holdsProposals) return;
-    if (plugin?.admission?.holds(core.state.self.id, this.#parts.queue.queued, this.#ownBatch(running)))
+    if (stages.offer(core.state.self.id, this.#parts.queue.queued.all, this.#ownBatch(running)) !== 'passed')
       return;
     this.#parts.queue.flush(
-      (proposals, isHighPriority) => reserves.propose(this.#now(core), core, proposals, isHighPriority),
+      (proposals, isHighPriority) => stages.append(this.#now(core), core, proposals, isHighPriority),
       (refused) => proposalRefusal(refused, core.state),
     );
     if (role !== 'leader') services.schedule(forwarding);
   }
 
-  #ownBatch({ boot: { core }, reserves }: RunningBoot): WaitingBatch {
+  #ownBatch({ boot: { core }, stages }: RunningBoot): WaitingBatch {
     const { queue } = this.#parts;
     return {
       isDivisible: () => true,
@@ -466,7 +465,7 @@ export class Replica implements ReplicaHandle {
         if (core.state.role !== 'leader' || core.state.stall.isolated) return queue.putBack();
         queue.flushTaken(
           proposals.length,
-          () => reserves.propose(this.#now(core), core, proposals, false),
+          () => stages.append(this.#now(core), core, proposals, false),
           (refused) => proposalRefusal(refused, core.state),
         );
       },

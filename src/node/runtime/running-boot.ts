@@ -14,6 +14,7 @@ import { SharedBoots } from '../peers/shared-boots.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
+import { LeaderStages } from '../requests/proposals/leader-stages.ts';
 import { LogReserves } from '../requests/proposals/log-reserves.ts';
 import { ProposalGate } from '../requests/proposals/proposal-gate.ts';
 import type { ProposalQueue } from '../requests/proposals/proposal-queue.ts';
@@ -55,7 +56,7 @@ export class RunningBoot {
   readonly plugin: RunningPlugin | undefined;
   readonly memory: MemoryGuard | null;
   readonly time: TimeKeeper;
-  readonly reserves: LogReserves;
+  readonly stages: LeaderStages;
   readonly gate: ProposalGate;
   readonly boots: SharedBoots;
   readonly startup: ClusterStartup;
@@ -87,7 +88,6 @@ export class RunningBoot {
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.quarantines = new QuarantineList(boot, persistent, clock);
-    this.reserves = new LogReserves(this.time);
     this.boots = new SharedBoots(state, clock, negotiation, actions);
     this.gate = new ProposalGate(state, clock, parts, actions);
     this.plugin = parts.plugin?.start({
@@ -100,15 +100,15 @@ export class RunningBoot {
       stamps: stampKeeper,
     });
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
-    const forwardingParts = {
-      admission: this.plugin?.admission,
-      gate: this.gate,
-      instruments,
-      stamps,
-      negotiation,
+    const reserves = new LogReserves(this.time);
+    this.stages = new LeaderStages({
       agreement,
-      reserves: this.reserves,
-    };
+      admission: this.plugin?.admission,
+      stamps,
+      reserves,
+      instruments,
+    });
+    const forwardingParts = { negotiation, gate: this.gate, stages: this.stages };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
@@ -123,8 +123,8 @@ export class RunningBoot {
       negotiation,
       this.boots,
       new ReadWindow(state, negotiation, actions.input),
-      new FitnessReports(state, clock, { negotiation, pace: this.gate.pace, input: actions.input }),
       this.gate,
+      new FitnessReports(state, clock, { negotiation, gate: this.gate, input: actions.input }),
       this.admission,
       this.forwarding,
       this.repair,

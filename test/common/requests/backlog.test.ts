@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Backlog } from '../../../src/common/requests/backlog.ts';
+import { Backlog, LateCalls } from '../../../src/common/requests/backlog.ts';
 
 it.each([
   {
@@ -33,3 +33,14 @@ it.each([
     expect(backlog.drops(call, newest, now + 1)).toBe(false);
   },
 );
+
+it('leaves a margin only to calls whose timeout has just proved too short', () => {
+  const lateCalls = new LateCalls(300);
+  const drops = (now: number, timeoutMs: number, leftMs: number) =>
+    lateCalls.drops({ begunAt: now + leftMs - timeoutMs, timeoutMs }, { begunAt: now, timeoutMs }, now, 500);
+  expect(drops(0, 2000, 600)).toBe(false);
+  expect(drops(0, 2000, 400)).toBe(true);
+  expect(drops(9000, 2000, 600)).toBe(true);
+  expect(drops(9000, 10_000, 600)).toBe(false);
+  expect(drops(10_000, 2000, 600)).toBe(false);
+});

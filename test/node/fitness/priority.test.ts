@@ -37,7 +37,7 @@ describe('the choice of a successor', () => {
       const other = slow === 'n2' ? 'n3' : 'n2';
       await cluster.lead('n1', { ...equals, [other]: 0 });
       cluster.applyMs[slow] = 20;
-      await cluster.offer(cluster.leader, 300, 2);
+      await cluster.offer(cluster.leader, { perSecond: 300, seconds: 2 });
       expect((await cluster.leader.transferLeadership()).id).toBe(other);
     }),
   );
@@ -46,7 +46,7 @@ describe('the choice of a successor', () => {
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', { n1: 100, n2: 100, n3: 50 });
       await restartWithSlowDisk(cluster, 'n2', 1500);
-      await cluster.offer(cluster.leader, 50, 2);
+      await cluster.offer(cluster.leader, { perSecond: 50, seconds: 2 });
       expect((await cluster.leader.transferLeadership()).id).toBe('n3');
     }));
 
@@ -54,7 +54,7 @@ describe('the choice of a successor', () => {
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', { n1: 100, n2: 100, n3: 0 });
       await restartWithSlowDisk(cluster, 'n2', 60);
-      await cluster.offer(cluster.leader, 500, 2);
+      await cluster.offer(cluster.leader, { perSecond: 500, seconds: 2 });
       expect((await cluster.leader.transferLeadership()).id).toBe('n2');
     }));
 });
@@ -76,6 +76,34 @@ describe('a leader with a low priority', () => {
       ]);
     }));
 
+  it('stops handing back to a preferred member that keeps dropping out, until it has been steady for a minute', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', { n1: 100, n2: 50, n3: 50 });
+      let outagesOfTheLeader = 0;
+      for (let outage = 0; outage < 6; outage += 1) {
+        if (cluster.leader.id === 'n1') outagesOfTheLeader += 1;
+        const heal = cluster.partition([cluster.node('n1')]);
+        await cluster.sleep(3000);
+        heal();
+        await cluster.sleep(10_000);
+      }
+      // The preferred member gets a second chance from each of the others.
+      expect(outagesOfTheLeader).toBeOneOf([2, 3]);
+      await cluster.sleep(60_000);
+      expect(cluster.leader.id).toBe('n1');
+    }));
+
+  it('hands back just as soon after each orderly restart of the preferred member', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', { n1: 100, n2: 50, n3: 0 });
+      for (let restart = 0; restart < 3; restart += 1) {
+        await cluster.stop('n1');
+        await cluster.start('n1', options(100));
+        await cluster.sleep(6000);
+        expect(cluster.leader.id).toBe('n1');
+      }
+    }));
+
   it('stays if an operator has named it, but not once it has fallen behind', () =>
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n2', { ...equals, n1: 0 });
@@ -84,7 +112,7 @@ describe('a leader with a low priority', () => {
       await cluster.sleep(30_000);
       expect(cluster.transfers).toEqual([]);
       cluster.applyMs.n1 = 10;
-      await cluster.offer(cluster.leader, 300, 6);
+      await cluster.offer(cluster.leader, { perSecond: 300, seconds: 6 });
       expect(cluster.transfers).toMatchObject([
         { from: 'n1', reason: 'its state machine is far behind its log' },
       ]);
@@ -160,7 +188,7 @@ describe('a leader with a low priority', () => {
       await cluster.settle();
       cluster.fate = ({ kind }) => (kind === 'TimeoutNow' ? 0 : 1);
       await cluster.start('n1', options(100));
-      const { outcomes } = await cluster.offer(cluster.leader, 2, 120);
+      const { outcomes } = await cluster.offer(cluster.leader, { perSecond: 2, seconds: 120 });
       expect(new Set(await outcomes)).toEqual(new Set(['ok']));
       expect(cluster.transfers.length).toBeGreaterThan(3);
       expect(cluster.transfers.length).toBeLessThan(10);
@@ -171,7 +199,7 @@ describe('reports of fitness', () => {
   it('are not sent among fully fit members', () =>
     SlowCluster.play(async (cluster) => {
       await cluster.bootstrap(['n1', 'n2', 'n3']);
-      await cluster.offer(cluster.leader, 100, 5);
+      await cluster.offer(cluster.leader, { perSecond: 100, seconds: 5 });
       expect(cluster.sent.filter(isAboutFitness)).toEqual([]);
     }));
 

@@ -1,4 +1,4 @@
-import type { RaftNode } from '../../../src/index.ts';
+import type { ProposeOptions, RaftNode } from '../../../src/index.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { Total } from '../nodes.ts';
 
@@ -40,9 +40,7 @@ export class SlowCluster extends VirtualCluster {
   /** Proposes at a steady rate, and resolves with the outcome of each call once all have ended. */
   async offer(
     node: Pick<RaftNode<number, number>, 'propose'>,
-    perSecond: number,
-    seconds: number,
-    timeoutMs = 3000,
+    { perSecond, seconds, timeoutMs = 3000 }: { perSecond: number; seconds: number; timeoutMs?: number },
   ) {
     const calls: Promise<string>[] = [];
     for (let tick = 1; tick <= 50 * seconds; tick += 1) {
@@ -56,6 +54,25 @@ export class SlowCluster extends VirtualCluster {
       await this.sleep(20);
     }
     return { outcomes: Promise.all(calls) };
+  }
+
+  /** Runs callers that each propose after their last answer, and resolves with all outcomes. */
+  async keepCalling(
+    node: Pick<RaftNode<number, number>, 'propose'>,
+    { callers, seconds, ...options }: { callers: number; seconds: number } & ProposeOptions,
+  ): Promise<string[]> {
+    const [outcomes, endsAt] = [[] as string[], this.clock.now() + 1000 * seconds];
+    const call = async () => {
+      while (this.clock.now() < endsAt)
+        outcomes.push(
+          await node.propose(1, options).then(
+            () => 'ok',
+            (error) => this.sleep(50).then(() => error.name),
+          ),
+        );
+    };
+    await Promise.all(Array.from({ length: callers }, call));
+    return outcomes;
   }
 }
 

@@ -21,12 +21,8 @@ describe('a leader that applies more slowly than its followers', () => {
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', equals);
       cluster.applyMs.n1 = 10;
-      await cluster.offer(cluster.followers[0], 300, 5);
-      const { outcomes } = await cluster.offer(
-        cluster.followers.find(({ id }) => id !== 'n1'),
-        300,
-        5,
-      );
+      await cluster.offer(cluster.followers[0], { perSecond: 300, seconds: 5 });
+      const { outcomes } = await cluster.offer(cluster.node('n2'), { perSecond: 300, seconds: 5 });
       expect(countOf(await outcomes, 'ok')).toBe(1500);
       expect(cluster.transfers).toMatchObject([{ from: 'n1' }]);
     }));
@@ -38,7 +34,7 @@ describe('a leader that applies more slowly than its followers', () => {
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', equals);
       cluster.applyMs.n1 = 10;
-      const { outcomes } = await cluster.offer(cluster.leader, perSecond, seconds);
+      const { outcomes } = await cluster.offer(cluster.leader, { perSecond, seconds });
       expect(countOf(await outcomes, 'ok')).toBe(perSecond * seconds);
       await cluster.sleep(10_000);
       expect(cluster.transfers).toEqual([]);
@@ -49,15 +45,55 @@ describe('a leader that applies more slowly than its followers', () => {
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', equals);
       cluster.applyMs.n1 = 10;
-      const { outcomes } = await cluster.offer(withoutForwarding(cluster.leader), 900, 1, 10_000);
+      const { outcomes } = await cluster.offer(withoutForwarding(cluster.leader), {
+        perSecond: 900,
+        seconds: 1,
+        timeoutMs: 10_000,
+      });
       expect(countOf(await outcomes, 'ok')).toBe(900);
+    }));
+
+  it('completes that burst also beside calls whose timeout is too short', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n1 = 20;
+      const leader = withoutForwarding(cluster.leader);
+      const burst = await cluster.offer(leader, { perSecond: 450, seconds: 1, timeoutMs: 10_000 });
+      await cluster.offer(leader, { perSecond: 1, seconds: 8, timeoutMs: 2000 });
+      expect(countOf(await burst.outcomes, 'ok')).toBe(450);
+    }));
+
+  it('has no successor after the first if whichever member leads is slower', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', { n1: 100, n2: 50, n3: 50 });
+      for (const id of cluster.ids)
+        Object.defineProperty(cluster.applyMs, id, {
+          get: () => (cluster.node(id).status().role === 'leader' ? 100 : 0),
+        });
+      await cluster.keepCalling(
+        { propose: (amount) => cluster.leader.propose(amount) },
+        { callers: 30, seconds: 100 },
+      );
+      expect(cluster.transfers).toMatchObject([{ from: 'n1' }]);
+    }));
+
+  it('has a second successor if the first becomes slow much later', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      for (let round = 0; round < 2; round += 1) {
+        cluster.setApplyMs(0);
+        await cluster.sleep(70_000);
+        cluster.applyMs[cluster.leader.id] = 100;
+        await cluster.keepCalling(cluster.leader, { callers: 30, seconds: 6 });
+      }
+      expect(cluster.transfers).toHaveLength(2);
     }));
 
   it('hands over during a lasting surge that may not be forwarded', () =>
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', equals);
       cluster.applyMs.n1 = 10;
-      await cluster.offer(withoutForwarding(cluster.leader), 300, 7);
+      await cluster.offer(withoutForwarding(cluster.leader), { perSecond: 300, seconds: 7 });
       expect(cluster.transfers).toMatchObject([{ from: 'n1' }]);
     }));
 
@@ -65,7 +101,7 @@ describe('a leader that applies more slowly than its followers', () => {
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', equals);
       cluster.applyMs.n1 = 150;
-      const offered = cluster.offer(cluster.leader, 500, 2);
+      const offered = cluster.offer(cluster.leader, { perSecond: 500, seconds: 2 });
       await cluster.sleep(600);
       cluster.applyMs.n1 = 0;
       expect(countOf(await (await offered).outcomes, 'ok')).toBe(1000);
@@ -80,7 +116,11 @@ describe('a leader that applies more slowly than its followers', () => {
       const long = cluster.leader.propose(1);
       await cluster.sleep(100);
       cluster.applyMs.n1 = 0;
-      const { outcomes } = await cluster.offer(cluster.leader, 100, 7, 10_000);
+      const { outcomes } = await cluster.offer(cluster.leader, {
+        perSecond: 100,
+        seconds: 7,
+        timeoutMs: 10_000,
+      });
       expect(cluster.leader.metrics().raft_proposals_held).toBe(0);
       await long;
       expect(countOf(await outcomes, 'ok')).toBe(700);
@@ -91,10 +131,10 @@ describe('a leader that applies more slowly than its followers', () => {
 describe('a slow leader without a fitter follower', () => {
   it.each(['n1', 'n2'])('keeps its rate and its role during a surge on %s, and recovers at once', (id) =>
     amongSlowMembers(async (cluster) => {
-      const surge = await cluster.offer(cluster.node(id), 300, 15);
+      const surge = await cluster.offer(cluster.node(id), { perSecond: 300, seconds: 15 });
       expect(backlogOf(cluster)).toBeLessThan(100);
-      await cluster.offer(cluster.node(id), 20, 4);
-      const after = await cluster.offer(cluster.node(id), 20, 3, 200);
+      await cluster.offer(cluster.node(id), { perSecond: 20, seconds: 4 });
+      const after = await cluster.offer(cluster.node(id), { perSecond: 20, seconds: 3, timeoutMs: 200 });
       expect(countOf(await surge.outcomes, 'ok')).toBeGreaterThan(1500);
       expect(countOf(await surge.outcomes, 'OutcomeUnknown')).toBeLessThan(150);
       expect(countOf(await after.outcomes, 'ok')).toBe(60);
@@ -105,7 +145,7 @@ describe('a slow leader without a fitter follower', () => {
   it('keeps its role if the followers are only a little faster', () =>
     amongSlowMembers(async (cluster) => {
       cluster.applyMs.n1 = 14;
-      await cluster.offer(cluster.leader, 300, 15);
+      await cluster.offer(cluster.leader, { perSecond: 300, seconds: 15 });
       expect(cluster.transfers).toEqual([]);
     }));
 
@@ -113,7 +153,7 @@ describe('a slow leader without a fitter follower', () => {
     amongSlowMembers(async (cluster) => {
       // The leader never learns the follower's features, and the follower finds out through its probe.
       cluster.fate = (message) => (extensionIn(message)?.topic === 'features' ? 0 : 1);
-      await cluster.offer(cluster.node('n2'), 300, 15, 1000);
+      await cluster.offer(cluster.node('n2'), { perSecond: 300, seconds: 15, timeoutMs: 1000 });
       expect(backlogOf(cluster)).toBeLessThan(400);
     }));
 
@@ -134,9 +174,13 @@ describe('a slow leader without a fitter follower', () => {
     { surging: 'n2', quiet: 'n1' },
   ])('serves the few calls of $quiet beside a surge on $surging', ({ surging, quiet }) =>
     amongSlowMembers(async (cluster) => {
-      const surge = cluster.offer(cluster.node(surging), 300, 15);
+      const surge = cluster.offer(cluster.node(surging), { perSecond: 300, seconds: 15 });
       await cluster.sleep(3000);
-      const { outcomes } = await cluster.offer(cluster.node(quiet), 10, 10, 1500);
+      const { outcomes } = await cluster.offer(cluster.node(quiet), {
+        perSecond: 10,
+        seconds: 10,
+        timeoutMs: 1500,
+      });
       expect(countOf(await outcomes, 'ok')).toBe(100);
       await surge;
     }),
@@ -144,9 +188,9 @@ describe('a slow leader without a fitter follower', () => {
 
   it.each(['n1', 'n2'])('holds no high-priority command of %s, and no membership change', (id) =>
     amongSlowMembers(async (cluster) => {
-      const surge = cluster.offer(cluster.node(id), 300, 12, 10_000);
+      const surge = cluster.offer(cluster.node(id), { perSecond: 300, seconds: 12, timeoutMs: 10_000 });
       await cluster.sleep(6000);
-      expect(cluster.leader.metrics().raft_proposals_held > 0).toBe(id === 'n1');
+      expect(cluster.node(id).metrics().raft_proposals_held).toBeGreaterThan(0);
       for (let call = 0; call < 5; call += 1)
         await cluster.node(id).propose(1, { priority: 'high', timeoutMs: 650 });
       await cluster.leader.changeMembership({ demote: ['n3'] }, { timeoutMs: 1500 });
@@ -156,13 +200,13 @@ describe('a slow leader without a fitter follower', () => {
 
   it.each(['n1', 'n2'])('goes on serving a surge on %s after a transfer has failed', (id) =>
     amongSlowMembers(async (cluster) => {
-      await cluster.offer(cluster.node(id), 300, 4);
+      await cluster.offer(cluster.node(id), { perSecond: 300, seconds: 4 });
       cluster.fate = ({ kind }) => (kind === 'TimeoutNow' ? 0 : 1);
       const transfer = cluster.leader.transferLeadership('n3').catch((error) => error.name);
-      await cluster.offer(cluster.node(id), 300, 1.5);
+      await cluster.offer(cluster.node(id), { perSecond: 300, seconds: 1.5 });
       expect(await transfer).toBe('TransferFailed');
       const { appliedIndex } = cluster.leader.status();
-      await cluster.offer(cluster.node(id), 300, 2);
+      await cluster.offer(cluster.node(id), { perSecond: 300, seconds: 2 });
       expect(cluster.leader.status().appliedIndex - appliedIndex).toBeGreaterThan(150);
       expect(backlogOf(cluster)).toBeLessThan(150);
     }),
@@ -180,14 +224,14 @@ describe('a slow leader without a fitter follower', () => {
         controller.abort();
         await cluster.sleep(10);
       }
-      const { outcomes } = await cluster.offer(leader, 20, 3, 500);
+      const { outcomes } = await cluster.offer(leader, { perSecond: 20, seconds: 3, timeoutMs: 500 });
       expect(countOf(await outcomes, 'ok')).toBe(60);
       expect(cluster.transfers).toEqual([]);
     }));
 
   it('admits everything again soon after its commands have become quick', () =>
     amongSlowMembers(async (cluster) => {
-      await cluster.offer(cluster.leader, 1000, 5, 10_000);
+      await cluster.offer(cluster.leader, { perSecond: 1000, seconds: 5, timeoutMs: 10_000 });
       cluster.setApplyMs(0);
       await cluster.sleep(300);
       expect(cluster.leader.metrics().raft_proposals_pending).toBe(0);
@@ -197,7 +241,7 @@ describe('a slow leader without a fitter follower', () => {
     SlowCluster.play(async (cluster) => {
       const { leader } = await cluster.bootstrap(['n1']);
       cluster.setApplyMs(10);
-      const { outcomes } = await cluster.offer(leader, 300, 5, 60_000);
+      const { outcomes } = await cluster.offer(leader, { perSecond: 300, seconds: 5, timeoutMs: 60_000 });
       const held = leader.metrics().raft_proposals_held;
       await leader.close();
       expect(held).toBeGreaterThan(800);
@@ -206,11 +250,36 @@ describe('a slow leader without a fitter follower', () => {
 });
 
 describe('a follower whose state is far behind', () => {
+  it.each(['normal', 'high'] as const)(
+    'campaigns as early as ever if %s commands have left its leader behind too',
+    (priority) =>
+      amongSlowMembers(async (cluster) => {
+        cluster.keepCalling(cluster.node('n2'), { callers: 400, seconds: 3, priority });
+        await cluster.sleep(2000);
+        cluster.isolate('n1');
+        await cluster.sleep(1010);
+        expect(['n2', 'n3'].map((id) => cluster.node(id).status().role)).toContain('leader');
+      }),
+  );
+
+  it('holds nothing while its leader keeps up, so its calls wait only for its own backlog', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n2 = 50;
+      const load = { perSecond: 13, seconds: 20, timeoutMs: 10_000 };
+      const [, { outcomes }] = await Promise.all([
+        cluster.offer(cluster.leader, load),
+        cluster.offer(cluster.node('n2'), load),
+      ]);
+      expect(cluster.node('n2').metrics().raft_proposals_held).toBe(0);
+      expect(countOf(await outcomes, 'ok')).toBe(260);
+    }));
+
   it.each(['n2', 'n3'])('lets the other follower win the election, if it is %s', (slow) =>
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', equals);
       cluster.applyMs[slow] = 20;
-      await (await cluster.offer(cluster.leader, 300, 2)).outcomes;
+      await (await cluster.offer(cluster.leader, { perSecond: 300, seconds: 2 })).outcomes;
       await cluster.sleep(200);
       cluster.isolate('n1');
       await cluster.until(() => ['n2', 'n3'].some((id) => cluster.node(id).status().role === 'leader'));

@@ -362,6 +362,8 @@ it.each([
   const forwarded = new ForwardedProposals(n1.state, {
     propose: (proposals, by) => n1.core.propose(n1.now, proposals, by),
     send: () => {},
+    gate: { admit: (_source, count) => count },
+    stages: { offer: () => 'passed' },
   });
   const { lastIndex } = n1.state.log;
   forwarded.receive(replica(from, 1), {

@@ -95,7 +95,7 @@ describe('the proposals of one event-loop turn', () => {
     const { queue, batches, flush, apply } = setUp();
     const early = queue.propose(bytes(1), {});
     flush('transferring-leadership');
-    expect(queue.isEmpty).toBe(false);
+    expect(queue.queued.length).toBeGreaterThan(0);
     const late = queue.propose(bytes(2), {});
     flush();
     expect(batches).toMatchObject([[{ payload: bytes(1) }, { payload: bytes(2) }]]);
@@ -111,7 +111,7 @@ describe('the proposals of one event-loop turn', () => {
     flush('not-leader');
     await expect(hasty).rejects.toBeInstanceOf(NotLeader);
     queue.refuseQueued(new NotLeader(null));
-    expect(queue.isEmpty).toBe(false);
+    expect(queue.queued.length).toBeGreaterThan(0);
     flush();
     expect(batches).toMatchObject([[{ payload: bytes(2) }]]);
     apply(1, 'one');

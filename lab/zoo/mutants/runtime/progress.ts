@@ -15,7 +15,7 @@ export const progressMutants: readonly Mutant[] = [
       'A leader that applies slowly neither hands over nor holds commands back, so calls time out long after a surge.',
     source: 'Kontiki 0.5.0',
     file: 'src/node/requests/proposals/proposal-gate.js',
-    edits: [{ find: 'const isBehind = ', plant: 'const isBehind = false; ' }],
+    edits: [{ find: 'get isClosed() {', plant: 'get isClosed() { return false;' }],
   },
   {
     name: 'priority-zero-keeps-leading',

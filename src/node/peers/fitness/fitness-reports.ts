@@ -11,8 +11,8 @@ import type { Progress } from '../../../raft/replication/progress.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { BootActions } from '../../base/boot.ts';
 import type { BootService } from '../../base/service.ts';
-import type { ApplyPace } from '../../state/apply-pace.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
+import { type BacklogGate, BacklogHandicap } from './backlog-handicap.ts';
 import {
   encodeReport,
   encodeTerm,
@@ -30,7 +30,7 @@ const BUSY_SHARE = 0.5;
 
 interface FitnessParts {
   readonly negotiation: Negotiation;
-  readonly pace: Pick<ApplyPace, 'busyMs'>;
+  readonly gate: BacklogGate;
   readonly input: BootActions['input'];
 }
 
@@ -46,6 +46,7 @@ export class FitnessReports implements BootService {
   readonly #clock: Clock;
   readonly #parts: FitnessParts;
   readonly #probe: QuorumProbe;
+  readonly #backlog: BacklogHandicap;
   /** The latest unrequested report of this follower. */
   #reported: { readonly term: Term; readonly grade: Grade; repeats: number; dueAt: number } | null = null;
   /** The latest time at which this leader has asked each follower, with the follower's boot. */
@@ -60,12 +61,17 @@ export class FitnessReports implements BootService {
     this.#clock = clock;
     this.#parts = parts;
     this.#probe = new QuorumProbe(state, clock, negotiation);
+    this.#backlog = new BacklogHandicap(state, clock, parts.gate);
     negotiation.handle(REPORT_TOPIC, (from, body) => {
       const parsed = parseReport(body);
       if (parsed === null || parsed.term !== state.hardState.term) return;
-      if (state.role === 'leader')
-        input((now, core) => core.fitnessReported(now, from, parsed.term, parsed.report));
-      else if (state.leader !== null && sameMember(state.leader, from)) this.#answer(from, parsed.report);
+      if (state.role === 'leader') {
+        // The core still ranks a follower that reaches no quorum, but never hands over to it by itself.
+        const report = this.#backlog.mustKeepLeading
+          ? { ...parsed.report, reachesQuorum: false }
+          : parsed.report;
+        input((now, core) => core.fitnessReported(now, from, parsed.term, report));
+      } else if (state.leader !== null && sameMember(state.leader, from)) this.#answer(from, parsed.report);
     });
     negotiation.handle(HEIR_TOPIC, (_from, body) => {
       const term = parseTerm(body);
@@ -77,6 +83,9 @@ export class FitnessReports implements BootService {
   afterDrain(): boolean {
     const state = this.#state;
     if (state.fitness.heir !== this.#announced) this.#announceHeir();
+    const isBehind = this.#backlog.update();
+    if (isBehind !== state.fitness.handicaps.includes('apply-backlog'))
+      this.#parts.input((now, core) => core.setHandicap(now, 'apply-backlog', isBehind));
     const grade = gradeOf(state);
     const isFullyFit = grade === Grade.sound && state.options.electionPriority === FULLY_FIT.priority;
     if (state.role === 'leader') {
@@ -132,16 +141,20 @@ export class FitnessReports implements BootService {
     // An heir that asks, although it claims to be fully fit, has missed the announcement.
     if (fitness.heir?.term === hardState.term && compareFitness(ofLeader, FULLY_FIT) === 0)
       this.#announceHeir();
+    if (ofLeader.grade === Grade.handicapped) this.#backlog.onLeaderHandicapped(this.#isBusy);
     this.#send(leader);
-    this.#lastAnswer = { at: this.#clock.now(), busyMs: this.#parts.pace.busyMs };
+    this.#lastAnswer = { at: this.#clock.now(), busyMs: this.#parts.gate.pace.busyMs };
     if (compareFitness(fitnessOf(this.#state), ofLeader) > 0) this.#probe.probe();
+  }
+
+  get #isBusy(): boolean {
+    const { at, busyMs } = this.#lastAnswer;
+    return this.#parts.gate.pace.busyMs - busyMs > BUSY_SHARE * (this.#clock.now() - at);
   }
 
   #send(to: MemberId): void {
     const state = this.#state;
-    const { at, busyMs } = this.#lastAnswer;
-    const isBusy = this.#parts.pace.busyMs - busyMs > BUSY_SHARE * (this.#clock.now() - at);
-    const report = { ...fitnessOf(state), isBusy, reachesQuorum: this.#probe.reachesQuorum };
+    const report = { ...fitnessOf(state), isBusy: this.#isBusy, reachesQuorum: this.#probe.reachesQuorum };
     this.#parts.negotiation.send(to, REPORT_TOPIC, encodeReport(state.hardState.term, report));
   }
 }

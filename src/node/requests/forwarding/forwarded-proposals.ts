@@ -6,13 +6,13 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import type { AdmissionStage } from '../proposals/admission-stage.ts';
+import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
 import type { PartialAnswer } from './partial-answer.ts';
 
 type Answer = ProposeAnswer | PartialAnswer;
 
-/** A request that has passed the admission stage may have lost the proposals at its end. */
+/** A request that has passed the gate or the admission stage may have lost the proposals at its end. */
 type Request = ProposeRequest & { readonly isReleased?: boolean; readonly isCut?: boolean };
 
 /**
@@ -36,8 +36,8 @@ export interface ForwardedProposalsActions {
   ): ProposeResult | null;
   send(to: ReplicaId, answer: Answer): void;
   takesPartialAnswers(sender: ReplicaId): boolean;
-  readonly admission?: AdmissionStage | null | undefined;
-  readonly gate?: Pick<ProposalGate, 'admit'>;
+  readonly gate: Pick<ProposalGate, 'admit'>;
+  readonly stages: Pick<LeaderStages, 'offer'>;
 }
 
 /**
@@ -99,39 +99,40 @@ export class ForwardedProposals {
   }
 
   #answerTo(from: ReplicaId, request: Request, isHighPriority: boolean): Answer | null {
-    const { requestId, proposals } = request;
+    const { requestId, proposals: offered } = request;
+    const { gate, stages } = this.#actions;
     const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
-    if (proposals.length === 0) return { ...refused, reason: 'not-received' };
-    // To the sender, a request that waits in the admission stage is like one that the network has delayed.
-    const isHeld = this.#actions.admission?.holds(from.id, proposals, {
-      isDivisible: () => this.#actions.takesPartialAnswers(from),
+    if (offered.length === 0) return { ...refused, reason: 'not-received' };
+    // After this refusal, a sender of any release keeps the proposals in its queue, and offers them again.
+    const deferred = { ...refused, reason: 'transferring-leadership' } as const;
+    const isDivisible = (): boolean => this.#actions.takesPartialAnswers(from);
+    const count =
+      isHighPriority || request.isReleased
+        ? offered.length
+        : gate.admit(from.id, offered.length, isDivisible);
+    if (count === 0) return deferred;
+    const proposals = offered.slice(0, count);
+    const stage = stages.offer(from.id, proposals, {
+      isDivisible,
       take: () => proposals,
       release: (released) =>
         this.receive(
           from,
-          { ...request, proposals: released, isReleased: true, isCut: released.length < proposals.length },
+          { ...request, proposals: released, isReleased: true, isCut: released.length < offered.length },
           isHighPriority,
         ),
     });
-    if (isHeld) return null;
-    const count =
-      isHighPriority || request.isReleased ? proposals.length : this.#admit(from, proposals.length);
-    // After this refusal, a sender of any release keeps the proposals in its queue, and offers them again.
-    if (count === 0) return { ...refused, reason: 'transferring-leadership' };
-    const isCut = count < proposals.length;
-    const result = this.#actions.propose(isCut ? proposals.slice(0, count) : proposals, from, isHighPriority);
+    // To the sender, a request that waits in the admission stage is like one that the network has delayed.
+    if (stage !== 'passed') return stage === 'paused' ? deferred : null;
+    const result = this.#actions.propose(proposals, from, isHighPriority);
     if (result === null) return null;
     if (!result.accepted) {
       return { ...refused, reason: result.reason === 'overloaded' ? result.bound : result.reason };
     }
     const first = { index: result.from, term: result.term };
     const answer = { kind: 'ProposeAnswer', requestId, accepted: true, first } as const;
-    return isCut || request.isCut ? { ...answer, count } : answer;
-  }
-
-  #admit(from: ReplicaId, count: number): number {
-    return this.#actions.gate?.admit(from.id, count, () => this.#actions.takesPartialAnswers(from)) ?? count;
+    return count < offered.length || request.isCut ? { ...answer, count } : answer;
   }
 }
 

@@ -107,7 +107,7 @@ export class Forwarder {
   }
 
   get hasWork(): boolean {
-    return this.#inFlight !== null || !this.#outgoing.isEmpty;
+    return this.#inFlight !== null || this.#outgoing.waiting.length > 0;
   }
 
   /** Reacts to leader changes and forwards waiting proposals. Called after each batch of effects while it has work. */
@@ -117,7 +117,7 @@ export class Forwarder {
     const leader = leaderOf(this.#state);
     if (this.#inFlight !== null)
       this.#watchLeader(this.#inFlight, this.#inFlight.term !== term && leader !== null);
-    if (this.#outgoing.isEmpty) return;
+    if (this.#outgoing.waiting.length === 0) return;
     if (leader === null || this.#state.role === 'leader') {
       this.#outgoing.returnToQueue();
       return;
@@ -126,7 +126,7 @@ export class Forwarder {
       this.#leader = unprobedLeader(term);
       if (this.#inFlight === null) this.#timer.stop();
     }
-    const overtakes = this.#isNormalRefused && this.#outgoing.hasHighPriority;
+    const overtakes = this.#isNormalRefused && this.#outgoing.waiting.hasHighPriority;
     if ((!this.#timer.isRunning || overtakes) && !this.#leader.isDeposed) this.#forwardNext();
   }
 

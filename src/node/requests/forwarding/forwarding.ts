@@ -5,12 +5,9 @@ import type { Envelope, Message } from '../../../raft/message.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { Boot, BootActions } from '../../base/boot.ts';
-import type { Instruments } from '../../base/instruments.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
-import type { SessionStamps } from '../../sessions/session-stamps.ts';
-import type { AdmissionStage } from '../proposals/admission-stage.ts';
-import type { LogReserves } from '../proposals/log-reserves.ts';
+import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
@@ -21,13 +18,9 @@ import { encodePartialAnswer, PARTIAL_TOPIC, parsePartialAnswer } from './partia
 import { PRIORITY_TOPIC, parsePriorityRequest } from './priority-request.ts';
 
 interface ForwardingParts {
-  readonly instruments: Pick<Instruments, 'appended'>;
-  readonly stamps: Pick<SessionStamps, 'catchUp'>;
   readonly negotiation: Negotiation;
-  readonly agreement: { readonly holdsProposals: boolean };
-  readonly reserves: LogReserves;
-  readonly admission: AdmissionStage | null | undefined;
   readonly gate: ProposalGate;
+  readonly stages: LeaderStages;
 }
 
 /**
@@ -49,7 +42,7 @@ export class Forwarding implements BootService {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { instruments, stamps, negotiation, agreement, reserves, admission, gate }: ForwardingParts,
+    { negotiation, gate, stages }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -68,16 +61,12 @@ export class Forwarding implements BootService {
         if (!isKnown) negotiation.ask(sender);
         return isKnown && negotiation.supports(sender, PARTIAL_TOPIC);
       },
-      admission,
       gate,
+      stages,
       propose: (proposals, forwardedBy, isHighPriority) => {
-        // This refusal makes the sender try again after a pause.
-        if (agreement.holdsProposals) return { accepted: false, reason: 'transferring-leadership' };
-        if (proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
         let result: ReturnType<Raft['propose']> | null = null;
         actions.input((now, core) => {
-          result = reserves.propose(now, core, proposals, isHighPriority, forwardedBy);
-          if (result.accepted) instruments.appended(proposals.length, result);
+          result = stages.append(now, core, proposals, isHighPriority, forwardedBy);
         });
         return result;
       },

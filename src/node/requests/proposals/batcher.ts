@@ -1,5 +1,6 @@
 import { Backlog, droppedFromBacklog } from '../../../common/requests/backlog.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import type { ProposalList } from './proposal-list.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 const LENGTH_MIN = 16;
@@ -8,20 +9,22 @@ const LENGTH_MIN = 16;
 export class Batcher {
   /** Returns how long an appended command would wait for this member's state machine. */
   applyLagMs = (): number => 0;
+  readonly #held: ProposalList;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #bytesMax: number;
   readonly #backlog = new Backlog();
   /** Adapts to what the leader admits, so that a long queue is not sent and decoded again for each small part. */
   #lengthMax = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, 'now'>, bytesMax: number) {
+  constructor(clock: Pick<Clock, 'now'>, bytesMax: number, held: ProposalList) {
+    this.#held = held;
     this.#clock = clock;
     this.#bytesMax = bytesMax;
   }
 
-  /** Rejects the proposals that can no longer finish in time. */
+  /** Rejects the proposals that can no longer finish in time, if a newer one here or at the gate can. */
   dropLate(waiting: readonly QueuedProposal[]): void {
-    const [now, newest] = [this.#clock.now(), waiting.at(-1) as QueuedProposal];
+    const [now, newest] = [this.#clock.now(), this.#held.all.at(-1) ?? (waiting.at(-1) as QueuedProposal)];
     const lagMs = this.applyLagMs();
     let error: Error | undefined;
     for (const proposal of waiting) {

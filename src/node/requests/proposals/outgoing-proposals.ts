@@ -2,62 +2,30 @@ import type { Index, Term } from '../../../raft/log/entry.ts';
 import type { Instruments } from '../../base/instruments.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
 import type { Batcher } from './batcher.ts';
-import { bytesOf, type QueuedProposal } from './queued-proposal.ts';
+import { ProposalList } from './proposal-list.ts';
+import type { QueuedProposal } from './queued-proposal.ts';
 
-/** Proposals that are waiting to be forwarded to the leader. Those of one priority are in call order. */
+/** Proposals that are waiting to be forwarded to the leader. */
 export class OutgoingProposals {
+  readonly waiting = new ProposalList();
   readonly #batcher: Batcher;
   readonly #pending: PendingRequests;
   readonly #instruments: Instruments;
-  readonly #returnToQueue: (proposals: readonly QueuedProposal[]) => void;
-  #proposals: QueuedProposal[] = [];
-  #bytes = 0;
+  /** The local queue, whose proposals are offered to this replica's own core. */
+  readonly #queued: ProposalList;
+  #inFlight = 0;
   #wasHighPriority = false;
-  /** False only if no waiting proposal has high priority. */
-  #hasHighPriority = false;
 
-  /**
-   * @param returnToQueue - Returns proposals to the local queue, which offers them to this replica's own
-   *   core.
-   */
-  constructor(
-    batcher: Batcher,
-    pending: PendingRequests,
-    instruments: Instruments,
-    returnToQueue: (proposals: readonly QueuedProposal[]) => void,
-  ) {
+  constructor(batcher: Batcher, pending: PendingRequests, instruments: Instruments, queued: ProposalList) {
     this.#batcher = batcher;
     this.#pending = pending;
     this.#instruments = instruments;
-    this.#returnToQueue = returnToQueue;
+    this.#queued = queued;
   }
 
-  get isEmpty(): boolean {
-    return this.#proposals.length === 0;
-  }
-
-  get hasHighPriority(): boolean {
-    return this.#hasHighPriority;
-  }
-
-  /** The total size of the waiting commands, in bytes. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  add(proposal: QueuedProposal): void {
-    this.#bytes += proposal.payload.length;
-    this.#proposals.push(proposal);
-    this.#hasHighPriority ||= proposal.isHighPriority;
-  }
-
-  /** Forgets the oldest proposals if their callers have left. It looks no further, because every refusal calls it. */
-  forgetSettled(): void {
-    const first = this.#proposals.findIndex(({ request }) => !request.settled);
-    const count = first < 0 ? this.#proposals.length : first;
-    if (count === 0) return;
-    this.#bytes -= bytesOf(this.#proposals.slice(0, count));
-    this.#proposals = this.#proposals.slice(count);
+  /** The number of proposals that wait, or whose batch the leader has not answered. */
+  get unanswered(): number {
+    return this.waiting.length + this.#inFlight;
   }
 
   /**
@@ -70,17 +38,15 @@ export class OutgoingProposals {
    * neither can starve the other.
    */
   next(): readonly QueuedProposal[] {
-    this.#batcher.dropLate(this.#proposals);
+    this.#batcher.dropLate(this.waiting.all);
     const normal: QueuedProposal[] = [];
     const high: QueuedProposal[] = [];
-    for (const proposal of this.#proposals)
-      if (!proposal.request.settled) (proposal.isHighPriority ? high : normal).push(proposal);
+    for (const proposal of this.waiting.takeAll()) (proposal.isHighPriority ? high : normal).push(proposal);
     this.#wasHighPriority = high.length > 0 && (normal.length === 0 || !this.#wasHighPriority);
     const due = this.#wasHighPriority ? high : normal;
     const batch = this.#batcher.take(due);
-    this.#proposals = high.concat(normal);
-    this.#hasHighPriority = high.length > 0;
-    this.#bytes = bytesOf(this.#proposals);
+    this.waiting.addFirst(high.concat(normal));
+    this.#inFlight = batch.length;
     if (batch.length > 0) this.#pending.startCachingOutcomes();
     return batch;
   }
@@ -90,6 +56,7 @@ export class OutgoingProposals {
    * answer.
    */
   settled(): void {
+    this.#inFlight = 0;
     this.#pending.stopCachingOutcomes();
   }
 
@@ -118,9 +85,7 @@ export class OutgoingProposals {
    */
   requeue(batch: readonly QueuedProposal[]): void {
     for (const { request } of batch) request.inLog = false;
-    this.#proposals = [...batch, ...this.#proposals];
-    this.#hasHighPriority ||= batch[0]?.isHighPriority === true;
-    this.#bytes = bytesOf(this.#proposals);
+    this.waiting.addFirst(batch);
   }
 
   /**
@@ -128,17 +93,10 @@ export class OutgoingProposals {
    * leader is known.
    */
   returnToQueue(): void {
-    this.#returnToQueue(this.#takeAll());
+    this.#queued.addFirst(this.waiting.takeAll());
   }
 
   refuse(error: Error): void {
-    for (const { request } of this.#takeAll()) request.fail(error);
-  }
-
-  #takeAll(): readonly QueuedProposal[] {
-    const proposals = this.#proposals;
-    this.#proposals = [];
-    this.#bytes = 0;
-    return proposals;
+    for (const { request } of this.waiting.takeAll()) request.fail(error);
   }
 }

@@ -1,40 +1,46 @@
+import { NotLeader } from '../../../common/errors.ts';
+import { droppedFromBacklog, LateCalls } from '../../../common/requests/backlog.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
+import { members } from '../../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { BootActions } from '../../base/boot.ts';
+import { leaderOf } from '../../base/leader.ts';
 import { type BootService, Change } from '../../base/service.ts';
-import { ApplyPace } from '../../state/apply-pace.ts';
+import { ApplyPace, type PacedApplier } from '../../state/apply-pace.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
+import type { QueuedProposal } from './queued-proposal.ts';
 
 interface GateParts {
-  readonly applier: { readonly appliedIndex: Index };
-  readonly queue: Pick<ProposalQueue<unknown, unknown>, 'held' | 'releaseHeld' | 'batcher' | 'isEmpty'>;
+  readonly applier: PacedApplier;
+  readonly queue: ProposalQueue<unknown, unknown>;
 }
 
-/** The commands of one member that have passed the closed gate. */
-interface Source {
-  /** The batches that are not completely applied yet, oldest first. */
-  readonly batches: { readonly lastIndex: Index; readonly count: number }[];
-  askedAt: number;
-  /** When a command last had to wait. The gate stays closed until the queues have drained, or they would flood the log. */
-  heldAt: number;
-}
-
-/** With fewer entries in the log, the state machine would run dry after each one. */
-const WINDOW_MIN = 2;
+/** The leader allows forwarded commands a little more than the highest urgency, because their member saw an older log. */
+const FORWARDED_URGENCY = 1.2;
+/** The members compete for the room that each applied entry makes, so they look for it this often per election timeout. */
+const POLLS_PER_TIMEOUT = 40;
 
 /**
- * Keeps a leader from appending commands faster than it applies them.
+ * Keeps a member from proposing commands faster than the leader applies them.
  *
- * An appended command must be applied, even if its caller has left. Without a limit, a surge would fill the log with
- * such commands, and every later call would time out behind them. So while the leader's state is far behind, the gate is
- * *closed*: the log is kept at half an election timeout of work, and other commands wait in the queue of the member on
- * which they were proposed. A command whose caller leaves is dropped there, and costs nothing.
+ * An appended command must be applied, even if its caller has left. Without a limit, a surge would fill the log with such
+ * commands, and every later call would time out behind them. So while the leader's state is far behind, the members' gates
+ * are *closed*: each holds its own ordinary commands, whose timeouts it knows, and one whose caller leaves costs nothing.
  *
- * The state machine never runs dry because of the gate, so a burst takes as long as it would without it. The members share
- * the window equally. High-priority commands, no-ops, records and membership changes do not pass through the gate.
+ * A command's *urgency* is the share of its timeout that it will have used once it is applied. It passes in two ways:
+ *
+ * - **The log is short.** The limit rises with the urgency, from a quarter of an election timeout of work to half of one. So
+ *   the state machine does not run dry, the most urgent member is served first, and a high-priority command, which is never
+ *   held, finds little work ahead of it.
+ * - **Its member has little in the log.** The member's share rises with the urgency, to 1/(n+1) among n members. So no other
+ *   load starves it. The shares add up to less than the whole, so they cannot keep a log long.
+ *
+ * Members of earlier releases hold nothing, and neither does one that applies faster than the leader. The leader therefore
+ * applies the same rule to the commands that are forwarded to it.
  */
 export class ProposalGate implements BootService {
   readonly watches = Change.cluster;
@@ -44,8 +50,11 @@ export class ProposalGate implements BootService {
   readonly #parts: GateParts;
   readonly #actions: BootActions;
   readonly #timer: Timer;
-  readonly #sources = new Map<NodeId, Source>();
-  #isBehind = false;
+  readonly #lateCalls: LateCalls;
+  /** The batches that have passed the closed gate, each with the index by which it should be applied. */
+  #passed: { readonly source: NodeId; readonly lastIndex: Index; readonly count: number }[] = [];
+  #leaderBehindAt = Number.NEGATIVE_INFINITY;
+  #wasLeader = false;
 
   constructor(state: RaftState, clock: Clock, parts: GateParts, actions: BootActions) {
     this.#state = state;
@@ -53,106 +62,157 @@ export class ProposalGate implements BootService {
     this.#parts = parts;
     this.#actions = actions;
     this.#timer = new Timer(clock);
-    this.pace = new ApplyPace(state, clock, parts.applier, () => this.#update());
+    this.#lateCalls = new LateCalls(state.options.electionTimeoutMaxMs / 3);
+    this.pace = new ApplyPace(state, clock, parts.applier, this.#wake);
     parts.queue.batcher.applyLagMs = () => this.pace.msUntil(state.commitIndex);
   }
 
   get isClosed(): boolean {
-    return this.#isBehind && this.#state.role === 'leader';
+    if (this.#state.stall.isolated) return false;
+    return (
+      this.#parts.queue.held.length > 0 || this.isLeaderBehind || (this.#wasLeader && this.pace.isBehind)
+    );
+  }
+
+  /** Whether the leader has just deferred a forwarded command, or has reported that it is behind. */
+  get isLeaderBehind(): boolean {
+    return Math.abs(this.#clock.now() - this.#leaderBehindAt) < this.#state.options.electionTimeoutMaxMs;
+  }
+
+  onLeaderBehind(): void {
+    this.#leaderBehindAt = this.#clock.now();
+    this.#wake();
+  }
+
+  /** Whether most of the held commands that a hand-over would reject can finish in time without one. */
+  get holdsBurst(): boolean {
+    const { all } = this.#parts.queue.held;
+    let balance = 0;
+    for (const [ahead, proposal] of all.entries())
+      if (!proposal.forwards) balance += this.#canFinish(proposal, ahead) ? 1 : -1;
+    return balance > 0;
   }
 
   /**
-   * Returns how many of a member's ordinary commands may be appended now, and counts them as appended.
+   * Returns how many of a member's forwarded commands may pass now, and counts them as appended.
    *
    * @param isDivisible - If it returns false, the result is either 0 or `count`.
    */
-  admit(id: NodeId, count: number, isDivisible: () => boolean): number {
+  admit(source: NodeId, count: number, isDivisible: () => boolean): number {
     if (!this.isClosed) return count;
-    const source = this.#sources.get(id) ?? { batches: [], askedAt: 0, heldAt: Number.NEGATIVE_INFINITY };
-    source.askedAt = this.#clock.now();
-    this.#sources.set(id, source);
-    // Admitted commands may never reach the log, because their callers leave or the core refuses them. They would then
-    // occupy the window for ever.
-    if (this.#hasNothingPending(id)) source.batches.length = 0;
-    const room = this.#roomOf(source);
+    const room = this.#roomOf(source, FORWARDED_URGENCY);
     const admitted = room >= count || (room > 0 && !isDivisible()) ? count : room;
-    if (admitted < count) source.heldAt = source.askedAt;
-    if (admitted > 0)
-      source.batches.push({ lastIndex: this.#state.log.lastIndex + admitted, count: admitted });
+    if (admitted < count) this.onLeaderBehind();
+    if (admitted > 0) this.#passed.push({ source, lastIndex: this.#lastIndex + admitted, count: admitted });
     return admitted;
   }
 
-  afterDrain(): boolean {
+  afterDrain({ role, options }: RaftState): boolean {
     const { queue } = this.#parts;
-    queue.held.isHolding = this.isClosed;
-    if (queue.held.length === 0) return this.isClosed;
-    const count = this.admit(this.#state.self.id, queue.held.length, () => true);
-    if (count > 0) {
-      queue.releaseHeld(count);
-      this.#actions.wake();
-    }
-    return this.isClosed;
+    if (this.#wasLeader !== (role === 'leader')) this.#onRoleChanged();
+    this.#release(this.isClosed ? this.#dueCount() : queue.held.length);
+    const { isClosed } = this;
+    queue.hold = isClosed ? this.#hold : null;
+    if (isClosed) this.#timer.startIfIdle(options.electionTimeoutMaxMs / POLLS_PER_TIMEOUT, this.#wake);
+    else if (this.#passed.length > 0) this.#passed = [];
+    return isClosed;
   }
 
   stop(): void {
     const { queue } = this.#parts;
-    queue.held.isHolding = false;
+    queue.hold = null;
     queue.releaseHeld(queue.held.length);
     queue.batcher.applyLagMs = () => 0;
   }
 
-  /** The leader's own commands can wait in its queue after they have passed the gate, for example during a transfer. */
-  #hasNothingPending(id: NodeId): boolean {
-    const { applier, queue } = this.#parts;
-    return applier.appliedIndex >= this.#state.log.lastIndex && (id !== this.#state.self.id || queue.isEmpty);
+  /** A leader that has chosen to hand over is slower than its successor, and would only fall further behind by waiting. */
+  #onRoleChanged(): void {
+    const { role, fitness, hardState } = this.#state;
+    const { held } = this.#parts.queue;
+    this.#wasLeader = role === 'leader';
+    this.#leaderBehindAt = Number.NEGATIVE_INFINITY;
+    if (fitness.heir?.term === hardState.term) this.#release(held.length);
+    else for (const proposal of held.takeAll()) this.#hold(proposal);
   }
 
-  #roomOf({ batches }: Source): number {
-    const { log, options } = this.#state;
-    const { appliedIndex } = this.#parts.applier;
-    const window = Math.max(WINDOW_MIN, options.electionTimeoutMaxMs / 2 / this.pace.msPerEntry);
-    // The entries from before the gate closed belong to no source. They must be applied first.
-    if (log.lastIndex - appliedIndex >= 2 * window + this.#sources.size) return 0;
-    while (batches[0] !== undefined && batches[0].lastIndex <= appliedIndex) batches.shift();
-    let pending = 0;
-    for (const { lastIndex, count } of batches) pending += Math.min(count, lastIndex - appliedIndex);
-    const share = Math.ceil(window / this.#sources.size);
-    // Waiting until a quarter of the share is free keeps the appends in batches.
-    return share - pending >= share / 4 ? share - pending : 0;
-  }
+  /** A proposal that cannot reach a leader is refused at once. In the queue, it could overtake the held ones. */
+  readonly #hold = (proposal: QueuedProposal): void => {
+    const leader = leaderOf(this.#state);
+    const mayWait =
+      this.#state.role === 'leader' || (leader === null ? proposal.waitsForLeader : proposal.forwards);
+    if (mayWait) this.#parts.queue.held.add(proposal);
+    else proposal.request.fail(new NotLeader(leader));
+  };
 
-  #update(): void {
-    const { role, options, self, fitness } = this.#state;
-    const now = this.#clock.now();
-    const isRecent = (at: number): boolean => Math.abs(now - at) < options.electionTimeoutMaxMs;
-    const waiting = [...this.#sources].filter(([, { heldAt }]) => isRecent(heldAt)).map(([id]) => id);
-    const isBehind = this.pace.isBehind || (role === 'leader' && waiting.length > 0);
-    if (!isBehind && !this.#isBehind) return;
-    this.#isBehind = isBehind;
-    for (const [id, { askedAt }] of this.#sources)
-      if (!isBehind || !isRecent(askedAt)) this.#sources.delete(id);
-    this.#parts.queue.held.dropLate();
-    const isHandicapped = isBehind && !(waiting.every((id) => id === self.id) && this.#mustFinishBurst(now));
-    if (isHandicapped !== fitness.handicaps.includes('apply-backlog'))
-      this.#actions.input((at, core) => core.setHandicap(at, 'apply-backlog', isHandicapped));
-    // The pace stops sampling when the state machine is idle, and the gate must still open then.
-    if (isBehind) this.#timer.start(2 * this.pace.sampleIntervalMs, () => this.#update());
+  readonly #wake = (): void => {
+    if (!this.isClosed && !this.pace.isBehind && this.#parts.queue.hold === null) return;
     this.#actions.schedule(this);
+    this.#actions.wake();
+  };
+
+  /** The index that the log will reach with this member's commands that have passed. */
+  get #lastIndex(): Index {
+    const { queued, outgoing } = this.#parts.queue;
+    return this.#state.log.lastIndex + queued.length + outgoing.unanswered;
+  }
+
+  /** Drops the held commands that are too late, and returns how many of the others may pass. */
+  #dueCount(): number {
+    const { held, limits, unsettled } = this.#parts.queue;
+    // The callers behind a patient one may all have left.
+    if (held.length > 2 * unsettled) held.addFirst(held.takeAll());
+    const newest = held.all.at(-1);
+    if (newest === undefined) return 0;
+    const [now, waitMs] = [this.#clock.now(), this.pace.msUntil(this.#lastIndex)];
+    for (const proposal of held.all) {
+      if (proposal.request.settled) continue;
+      if (!this.#lateCalls.drops(proposal, newest, now, waitMs)) break;
+      proposal.request.fail(droppedFromBacklog());
+    }
+    held.forgetSettled();
+    const [first] = held.all;
+    if (first === undefined) return 0;
+    // A command with a long timeout must not make way for so long that the ordinary ones behind it fail.
+    const urgency = (now - first.begunAt + waitMs) / Math.min(first.timeoutMs, limits.timeoutMs);
+    let count = Math.min(held.length, this.#roomOf(this.#state.self.id, Math.min(1, urgency)));
+    // Commands that do not fit into memory wait in the log instead, if they can finish in time. So do all those of a
+    // follower that alone is far behind, because the log would grow anyway, and they would only come later.
+    const isAlone = !this.#wasLeader && !this.isLeaderBehind && this.pace.isFarBehind;
+    let excessBytes = held.bytes - (isAlone ? 0 : limits.queuedBytesMax);
+    for (const [ahead, proposal] of held.all.entries()) {
+      if (excessBytes <= 0 || !this.#canFinish(proposal, ahead, 1.1)) break;
+      excessBytes -= proposal.payload.length;
+      count = Math.max(count, ahead + 1);
+    }
+    return count;
+  }
+
+  #canFinish({ begunAt, timeoutMs }: QueuedProposal, ahead: number, safetyFactor = 1): boolean {
+    return (
+      this.#clock.now() + safetyFactor * this.pace.msUntil(this.#lastIndex + ahead + 1) <= begunAt + timeoutMs
+    );
+  }
+
+  #release(count: number): void {
+    if (count === 0) return;
+    this.#passed.push({ source: this.#state.self.id, lastIndex: this.#lastIndex + count, count });
+    this.#parts.queue.releaseHeld(count);
     this.#actions.wake();
   }
 
-  /**
-   * A hand-over rejects the held commands that may not be forwarded. If all held commands can still finish in time, that
-   * would be worse than a slow answer.
-   */
-  #mustFinishBurst(now: number): boolean {
-    const { proposals } = this.#parts.queue.held;
-    const { lastIndex } = this.#state.log;
-    return (
-      proposals.some(({ forwards }) => !forwards) &&
-      proposals.every(
-        ({ begunAt, timeoutMs }, at) => now + this.pace.msUntil(lastIndex + at + 1) <= begunAt + timeoutMs,
-      )
-    );
+  #roomOf(source: NodeId, urgency: number): number {
+    const { appliedIndex } = this.#parts.applier;
+    const backlog = this.#lastIndex - appliedIndex;
+    const windowMs = ((1 + urgency) * this.#state.options.electionTimeoutMaxMs) / 4;
+    const share = (backlog * Math.min(1, urgency)) / (members(currentConfiguration(this.#state)).length + 1);
+    this.#passed = this.#passed.filter(({ lastIndex }) => lastIndex > appliedIndex);
+    let pending = 0;
+    for (const batch of this.#passed)
+      if (batch.source === source) pending += Math.min(batch.count, batch.lastIndex - appliedIndex);
+    // Commands that have passed may never reach the log, and must not keep others out of an empty one.
+    pending = Math.min(pending, backlog);
+    // Among members of equal urgency, the one with less in the log goes first. Otherwise the leader would always win.
+    const window = windowMs / this.pace.msPerEntry - pending / 4;
+    return Math.ceil(Math.max(0, window - backlog, this.pace.entriesMin - backlog, share - pending));
   }
 }

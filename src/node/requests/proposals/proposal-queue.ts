@@ -21,8 +21,8 @@ import type { ReplicaHandle } from '../../base/replica-handle.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
 import { whyProposalsWait } from '../why-no-leader.ts';
 import { Batcher } from './batcher.ts';
-import { HeldProposals } from './held-proposals.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
+import { ProposalList } from './proposal-list.ts';
 import { CountedProposal, type ProposalTally } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
@@ -63,35 +63,32 @@ interface ProposalQueueParts {
 export class ProposalQueue<Command, Result> {
   /** The proposals that are waiting to be forwarded to the leader. */
   readonly outgoing: OutgoingProposals;
-  /** The proposals that a leader holds back while its state is far behind. They do not wait for `flush` yet. */
-  readonly held: HeldProposals;
+  /** The proposals that wait at the `ProposalGate`. */
+  readonly held = new ProposalList();
+  /** The proposals that wait for `flush`. */
+  readonly queued = new ProposalList();
   readonly batcher: Batcher;
-  /** Whether no proposal waits for `flush`. Only this class changes it. */
-  isEmpty = true;
+  readonly limits: ProposalLimits;
+  /** Takes the new proposals of normal priority while the gate is closed. */
+  hold: ((proposal: QueuedProposal) => void) | null = null;
   readonly #clock: Clock;
   readonly #timers: SharedTimer;
-  readonly #limits: ProposalLimits;
   readonly #codec: CommandCodec<Command>;
   readonly #replica: ProposalQueueParts['replica'];
   readonly #pending: PendingRequests;
   readonly #instruments: Instruments;
   readonly #tally: ProposalTally;
-  #proposals: QueuedProposal[] = [];
   /** The batch that `takeBatch` has removed from the front of the queue. */
   #taken: readonly QueuedProposal[] = [];
-  #queuedBytes = 0;
-  /** False only if no queued proposal has high priority. */
-  #hasHighPriority = false;
 
   constructor(parts: ProposalQueueParts, limits: ProposalLimits, codec: CommandCodec<Command>) {
     const { clock, pending, instruments, replica } = parts;
     this.#clock = clock;
-    this.batcher = new Batcher(clock, limits.batchBytesMax);
-    this.held = new HeldProposals(this.batcher);
+    this.batcher = new Batcher(clock, limits.batchBytesMax, this.held);
     this.#codec = codec;
     this.#replica = replica;
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
-    this.#limits = limits;
+    this.limits = limits;
     this.#pending = pending;
     this.#instruments = instruments;
     const giveUp: GiveUp = (inLog, why, interruption) => {
@@ -99,9 +96,7 @@ export class ProposalQueue<Command, Result> {
       return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, interruption);
     };
     this.#tally = { unsettled: 0, instruments, giveUp };
-    this.outgoing = new OutgoingProposals(this.batcher, pending, instruments, (proposals) =>
-      this.#requeueFirst(proposals),
-    );
+    this.outgoing = new OutgoingProposals(this.batcher, pending, instruments, this.queued);
   }
 
   /** The number of proposals whose outcome is still pending. */
@@ -174,7 +169,7 @@ export class ProposalQueue<Command, Result> {
    * @throws ProposalDropped if it exceeds `commandBytesMax`.
    */
   checkSize(payload: Uint8Array): Uint8Array {
-    const { commandBytesMax } = this.#limits;
+    const { commandBytesMax } = this.limits;
     if (payload.length <= commandBytesMax) return payload;
     const error = new ProposalDropped(
       `the command has ${payload.length} bytes, more than commandBytesMax (${commandBytesMax}); propose smaller commands`,
@@ -207,9 +202,9 @@ export class ProposalQueue<Command, Result> {
       caller.reject(refused);
       return caller;
     }
-    const limits = { timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs, signal: options.signal };
+    const limits = { timeoutMs: options.timeoutMs ?? this.limits.timeoutMs, signal: options.signal };
     const request = new Request(this.#timers, limits, new CountedProposal(this.#tally, kind, caller));
-    const forwards = options.forward ?? this.#limits.forward ?? false;
+    const forwards = options.forward ?? this.limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // List the fields explicitly: an object spread would take longer than the rest of this method.
     const proposal = {
@@ -223,14 +218,14 @@ export class ProposalQueue<Command, Result> {
       message,
       request,
     };
-    if (this.held.isHolding && !isHighPriority) this.held.add(proposal);
-    else this.#enqueue(proposal);
+    if (this.hold !== null && !isHighPriority) this.hold(proposal);
+    else this.queued.add(proposal);
     return caller;
   }
 
   /** Lets the first `count` held proposals wait for `flush`. */
   releaseHeld(count: number): void {
-    for (const proposal of this.held.take(count)) this.#enqueue(proposal);
+    for (const proposal of this.held.take(count)) this.queued.add(proposal);
   }
 
   /**
@@ -243,40 +238,22 @@ export class ProposalQueue<Command, Result> {
   flush(propose: Propose, refusal: (refused: Refused) => Error): void {
     // A leader that has just stepped down must forward its proposals in call order.
     this.putBack();
-    const hasHighPriority = this.#hasHighPriority;
-    const queued = this.#takeQueued();
-    if (!hasHighPriority) {
-      this.#proposeAll(queued, false, propose, refusal);
-      return;
+    if (this.queued.hasHighPriority) {
+      const queued = this.queued.takeAll();
+      const high = queued.filter(({ isHighPriority }) => isHighPriority);
+      this.queued.addFirst(queued.filter(({ isHighPriority }) => !isHighPriority));
+      this.#proposeAll(high, true, propose, refusal);
     }
-    const normal = queued.filter(({ isHighPriority }) => !isHighPriority);
-    try {
-      this.#proposeAll(
-        queued.filter(({ isHighPriority }) => isHighPriority),
-        true,
-        propose,
-        refusal,
-      );
-    } catch (error) {
-      // The replica is about to stop, and then rejects the queued proposals.
-      this.#requeueFirst(normal);
-      throw error;
-    }
-    this.#proposeAll(normal, false, propose, refusal);
-  }
-
-  /** The proposals that wait for `flush`. */
-  get queued(): readonly QueuedProposal[] {
-    return this.#proposals;
+    this.#proposeAll(this.queued.takeAll(), false, propose, refusal);
   }
 
   /** Sets the first batch aside for the admission stage, unless one is aside already, and returns it. */
   takeBatch(): readonly QueuedProposal[] {
     if (this.#taken.length > 0) return this.#taken;
-    this.batcher.dropLate(this.#proposals);
-    const queued = this.#takeQueued();
+    this.batcher.dropLate(this.queued.all);
+    const queued = this.queued.takeAll();
     this.#taken = this.batcher.take(queued);
-    this.#requeueFirst(queued);
+    this.queued.addFirst(queued);
     return this.#taken;
   }
 
@@ -287,11 +264,11 @@ export class ProposalQueue<Command, Result> {
     this.#taken = this.#taken.slice(count);
     for (const { request } of admitted) request.inLog = false;
     this.putBack();
-    const later = this.#takeQueued();
+    const later = this.queued.takeAll();
     try {
       this.#proposeAll(admitted, false, propose, refusal);
     } finally {
-      for (const proposal of later) this.#enqueue(proposal);
+      for (const proposal of later) this.queued.add(proposal);
     }
   }
 
@@ -299,7 +276,7 @@ export class ProposalQueue<Command, Result> {
   putBack(): void {
     if (this.#taken.length === 0) return;
     for (const { request } of this.#taken) request.inLog = false;
-    this.#requeueFirst(this.#taken);
+    this.queued.addFirst(this.#taken);
     this.#taken = [];
   }
 
@@ -311,7 +288,7 @@ export class ProposalQueue<Command, Result> {
   ): void {
     let proposals = queued;
     while (proposals.length > 0) {
-      const batch = proposals.slice(0, batchLength(proposals, this.#limits.batchBytesMax));
+      const batch = proposals.slice(0, batchLength(proposals, this.limits.batchBytesMax));
       let result: ProposeResult;
       try {
         result = propose(
@@ -333,7 +310,7 @@ export class ProposalQueue<Command, Result> {
       }
       if (!result.accepted) {
         if (result.reason === 'transferring-leadership') {
-          for (const proposal of proposals) this.#enqueue(proposal);
+          for (const proposal of proposals) this.queued.add(proposal);
           return;
         }
         this.#refuse(proposals, refusal(result));
@@ -348,7 +325,6 @@ export class ProposalQueue<Command, Result> {
     batch: readonly QueuedProposal[],
     { from, term }: { readonly from: Index; readonly term: Term },
   ): void {
-    this.#instruments.appended(batch.length, { from, term });
     let index = from;
     for (const { request, message } of batch) {
       request.inLog = true;
@@ -369,34 +345,22 @@ export class ProposalQueue<Command, Result> {
   rejectQueued(error: Error): void {
     this.outgoing.refuse(error);
     this.releaseHeld(this.held.length);
-    for (const { request } of this.#takeQueued()) request.fail(error);
+    for (const { request } of this.queued.takeAll()) request.fail(error);
   }
 
   /** Rejects the queued proposals while no core is running. Proposals that wait for a leader stay queued. */
   refuseQueued(error: NotLeader): void {
-    this.#refuse(this.#takeQueued(), error);
+    this.#refuse(this.queued.takeAll(), error);
   }
 
   #refuse(proposals: readonly QueuedProposal[], error: Error): void {
     const noLeader = error instanceof NotLeader && error.leader === null;
     const hasOtherLeader = error instanceof NotLeader && error.leader !== null;
     for (const proposal of proposals) {
-      if (noLeader && proposal.waitsForLeader) this.#enqueue(proposal);
-      else if (hasOtherLeader && proposal.forwards) this.outgoing.add(proposal);
+      if (noLeader && proposal.waitsForLeader) this.queued.add(proposal);
+      else if (hasOtherLeader && proposal.forwards) this.outgoing.waiting.add(proposal);
       else proposal.request.fail(error);
     }
-  }
-
-  /**
-   * Returns proposals to the queue. They go to the front to preserve call order, because they were made
-   * before the ones now queued.
-   */
-  #requeueFirst(proposals: readonly QueuedProposal[]): void {
-    const later = this.#proposals;
-    this.#proposals = [];
-    this.#queuedBytes = 0;
-    for (const proposal of proposals) this.#enqueue(proposal);
-    for (const proposal of later) this.#enqueue(proposal);
   }
 
   /** Returns the error that would refuse any proposal with these options, or null. */
@@ -407,45 +371,33 @@ export class ProposalQueue<Command, Result> {
     // registered until its entry, or a conflicting one, is applied.
     const pending = Math.max(this.#tally.unsettled, this.#pending.size);
     const reserve = options.priority === 'high' ? PRIORITY_RESERVE.requests : 0;
-    if (pending < this.#limits.pendingMax + reserve) return null;
+    if (pending < this.limits.pendingMax + reserve) return null;
     return new Overloaded(
       'pending-requests',
       `${pending} requests are pending; wait for some to finish, then retry`,
     );
   }
 
+  /** The gate may hold as many bytes again, so that holding commands back does not refuse those that the log would take. */
   get #waitingBytes(): number {
-    return this.#queuedBytes + this.outgoing.bytes + this.held.bytes;
+    const heldBytes = Math.max(0, this.held.bytes - this.limits.queuedBytesMax);
+    return this.queued.bytes + this.outgoing.waiting.bytes + heldBytes;
   }
 
   #refuseBytes(bytes: number, isHighPriority: boolean): Error | null {
-    const { queuedBytesMax, commandBytesMax } = this.#limits;
+    const { queuedBytesMax, commandBytesMax } = this.limits;
     // The reserve begins above the most that normal proposals can take, which may be one large command.
     const bytesMax = isHighPriority
       ? Math.max(queuedBytesMax, commandBytesMax) + PRIORITY_RESERVE.bytes
       : queuedBytesMax;
-    if (this.#waitingBytes + bytes > bytesMax) this.outgoing.forgetSettled();
+    if (this.#waitingBytes + bytes > bytesMax)
+      for (const list of [this.held, this.queued, this.outgoing.waiting]) list.forgetSettled();
     const queued = this.#waitingBytes;
     if (queued === 0 || queued + bytes <= bytesMax) return null;
     return new Overloaded(
       'queued-bytes',
       `${queued} bytes of commands are already queued; wait for the next event-loop turn, then retry`,
     );
-  }
-
-  #enqueue(proposal: QueuedProposal): void {
-    this.#queuedBytes += proposal.payload.length;
-    this.#proposals.push(proposal);
-    this.#hasHighPriority ||= proposal.isHighPriority;
-    this.isEmpty = false;
-  }
-
-  /** Empties the queue, and returns the proposals that have not settled yet. */
-  #takeQueued(): QueuedProposal[] {
-    this.#queuedBytes = 0;
-    this.#hasHighPriority = false;
-    this.isEmpty = true;
-    return this.#proposals.splice(0).filter(({ request }) => !request.settled);
   }
 }
 

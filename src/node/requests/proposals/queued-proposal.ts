@@ -19,25 +19,16 @@ export interface QueuedProposal {
   readonly message: ProposeMessage | null;
 }
 
-/**
- * Returns how many proposals, from `start` onwards, fit into a batch of `bytesMax`. The first proposal always
- * fits.
- */
-export function batchLength(
-  proposals: readonly Pick<QueuedProposal, 'payload'>[],
-  bytesMax: number,
-  start = 0,
-): number {
+/** Returns how many of the first proposals fit into a batch of `bytesMax`. The first one always fits. */
+export function batchLength(proposals: readonly QueuedProposal[], bytesMax: number): number {
   let bytes = 0;
-  for (let position = start; position < proposals.length; position += 1) {
-    bytes += commandMemoryBytes(proposals[position]?.payload ?? EMPTY);
-    if (position > start && bytes > bytesMax) return position - start;
+  for (let position = 0; position < proposals.length; position += 1) {
+    bytes += commandMemoryBytes((proposals[position] as QueuedProposal).payload);
+    if (position > 0 && bytes > bytesMax) return position;
   }
-  return proposals.length - start;
+  return proposals.length;
 }
 
 export function bytesOf(proposals: readonly QueuedProposal[]): number {
   return proposals.reduce((sum, { payload }) => sum + payload.length, 0);
 }
-
-const EMPTY = new Uint8Array(0);

@@ -6,6 +6,23 @@ import type { RaftState } from '../../../../src/raft/state.ts';
 
 const scenario = parseScenario({ text: 'duration: 1m', file: 'invariants.yaml' });
 
+it('the core-invariants checker reports a queue that has lost count of its bytes', async () => {
+  const checked = new CheckedCluster({
+    scenario,
+    seed: 1,
+    observe: (world) => {
+      if (world.kind === 'replica' && world.observation.kind === 'step')
+        world.observation.proposals.held.bytes = 7;
+    },
+  });
+  checked.cluster.start();
+  await checked.runUntil(5_000, () => false);
+  expect(checked.violation).toMatchObject({
+    checker: 'core-invariants',
+    message: expect.stringContaining('the held commands have 0 bytes, but count as 7'),
+  });
+});
+
 it('the core-invariants checker reports an inconsistent Raft state when that replica next processes an input', async () => {
   const states = new Map<string, RaftState>();
   const checked = new CheckedCluster({

@@ -1,0 +1,52 @@
+import type { NodeId, ReplicaId } from '../../../raft/identity.ts';
+import type { CommandProposal } from '../../../raft/log/proposal.ts';
+import type { ProposeResult, Raft } from '../../../raft/raft.ts';
+import type { Instruments } from '../../base/instruments.ts';
+import type { SessionStamps } from '../../sessions/session-stamps.ts';
+import type { AdmissionStage, Proposed, WaitingBatch } from './admission-stage.ts';
+import type { LogReserves } from './log-reserves.ts';
+
+interface StageParts {
+  readonly agreement: { readonly holdsProposals: boolean };
+  readonly admission: AdmissionStage | null | undefined;
+  readonly stamps: Pick<SessionStamps, 'catchUp'>;
+  readonly reserves: LogReserves;
+  readonly instruments: Pick<Instruments, 'appended'>;
+}
+
+/** What a command passes on the leader after its `ProposalGate`, whether it is the leader's own or a forwarded one. */
+export class LeaderStages {
+  readonly #parts: StageParts;
+
+  constructor(parts: StageParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether any command would have to wait now. */
+  get areBusy(): boolean {
+    return this.#parts.agreement.holdsProposals || this.#parts.admission?.isBusy === true;
+  }
+
+  /** Proposals that an activation has `paused` must be offered again. If they are `held`, `batch.release` is called later. */
+  offer(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): 'paused' | 'held' | 'passed' {
+    const { agreement, admission } = this.#parts;
+    if (agreement.holdsProposals) return 'paused';
+    return admission?.holds(source, proposals, batch) ? 'held' : 'passed';
+  }
+
+  /** Like `core.propose`, for proposals that have passed or were released. */
+  append(
+    now: number,
+    core: Raft,
+    proposals: readonly CommandProposal[],
+    isHighPriority: boolean,
+    forwardedBy?: ReplicaId,
+  ): ProposeResult {
+    const { stamps, reserves, instruments } = this.#parts;
+    // The leader's own session entries got their time when they were created.
+    if (forwardedBy !== undefined && proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
+    const result = reserves.propose(now, core, proposals, isHighPriority, forwardedBy);
+    if (result.accepted) instruments.appended(proposals.length, result);
+    return result;
+  }
+}

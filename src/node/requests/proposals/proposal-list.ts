@@ -1,0 +1,44 @@
+import { bytesOf, type QueuedProposal } from './queued-proposal.ts';
+
+/** The proposals that wait in one place, with their total size. Those of one priority are in call order. */
+export class ProposalList {
+  /** Only this class changes the three fields. */
+  all: QueuedProposal[] = [];
+  bytes = 0;
+  /** False only if no proposal has high priority. */
+  hasHighPriority = false;
+
+  get length(): number {
+    return this.all.length;
+  }
+
+  add(proposal: QueuedProposal): void {
+    this.all.push(proposal);
+    this.bytes += proposal.payload.length;
+    this.hasHighPriority ||= proposal.isHighPriority;
+  }
+
+  /** Returns proposals to the front, because they were made before those that are waiting. */
+  addFirst(proposals: readonly QueuedProposal[]): void {
+    for (const proposal of [...proposals, ...this.takeAll()]) this.add(proposal);
+  }
+
+  take(count: number): QueuedProposal[] {
+    const taken = this.all.splice(0, count);
+    this.bytes -= bytesOf(taken);
+    return taken;
+  }
+
+  /** Empties the list, and returns the proposals whose callers are still waiting. */
+  takeAll(): QueuedProposal[] {
+    this.bytes = 0;
+    this.hasHighPriority = false;
+    return this.all.splice(0).filter(({ request }) => !request.settled);
+  }
+
+  /** Forgets the oldest proposals if their callers have left. It looks no further, because every refusal calls it. */
+  forgetSettled(): void {
+    const first = this.all.findIndex(({ request }) => !request.settled);
+    this.take(first < 0 ? this.length : first);
+  }
+}

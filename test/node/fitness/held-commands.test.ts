@@ -1,0 +1,141 @@
+import { describe, expect, it } from 'vitest';
+import { hooks } from '../../../src/index.ts';
+import { CommitCost } from '../../../src/node/state/commit-cost.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import { countOf, equals, SlowCluster } from './slow-cluster.ts';
+
+/** Runs the script on three members that each apply 50 commands per second. */
+const amongSlowMembers = (script: (cluster: SlowCluster) => Promise<void>) =>
+  SlowCluster.play(async (cluster) => {
+    await cluster.lead('n1', equals);
+    cluster.setApplyMs(20);
+    await script(cluster);
+  });
+
+describe('members that hold their commands', () => {
+  it.each([
+    { n1: 300, n2: 25, n3: 25 },
+    { n1: 25, n2: 300, n3: 25 },
+    { n1: 117, n2: 117, n3: 117 },
+  ])('fail no call of the callers %j, who would each wait 7 s of their 10 in order of arrival', (callersOf) =>
+    amongSlowMembers(async (cluster) => {
+      const outcomes = await Promise.all(
+        Object.entries(callersOf).map(([id, callers]) =>
+          cluster.keepCalling(cluster.node(id), { callers, seconds: 15 }),
+        ),
+      );
+      expect(new Set(outcomes.flat())).toEqual(new Set(['ok']));
+    }),
+  );
+
+  it('share the state machine about equally if each of them could fill it', () =>
+    amongSlowMembers(async (cluster) => {
+      const surges = await Promise.all(
+        cluster.nodes.map((node) => cluster.offer(node, { perSecond: 50, seconds: 15 })),
+      );
+      const served = await Promise.all(surges.map(async ({ outcomes }) => countOf(await outcomes, 'ok')));
+      expect(Math.min(...served)).toBeGreaterThan(0.8 * Math.max(...served));
+    }));
+
+  it.each(['n1', 'n2'])('serve ordinary commands on %s beside steady work of high priority', (id) =>
+    amongSlowMembers(async (cluster) => {
+      cluster.keepCalling(cluster.leader, { callers: 75, seconds: 15, priority: 'high' });
+      await cluster.sleep(2000);
+      const { outcomes } = await cluster.offer(cluster.node(id), {
+        perSecond: 2,
+        seconds: 8,
+        timeoutMs: 5000,
+      });
+      expect(countOf(await outcomes, 'ok')).toBe(16);
+    }),
+  );
+
+  // The leader's own commands can wait in its log. A follower keeps them all, up to twice the limit.
+  it.each([
+    { id: 'n1', queuedMax: 50 },
+    { id: 'n2', queuedMax: 170 },
+  ])(
+    'take an import of 450 commands on $id that fits its timeout, although only $queuedMax may be queued',
+    ({ id, queuedMax }) =>
+      VirtualCluster.play(async (cluster) => {
+        const document = new Uint8Array(10_000);
+        const stateMachine = { apply: () => cluster.sleep(20), query: () => 0 };
+        await cluster.bootstrap(['n1', 'n2', 'n3'], {
+          stateMachine,
+          forwardProposals: true,
+          raft: { uncommittedBytesMax: queuedMax * document.length, messageBytesMax: 50_000 },
+        });
+        expect(cluster.leader.id).toBe('n1');
+        const calls: Promise<unknown>[] = [];
+        for (let tick = 0; tick < 150; tick += 1) {
+          for (let call = 0; call < 3; call += 1) calls.push(cluster.node(id).propose(document));
+          await cluster.sleep(20);
+        }
+        expect(await Promise.all(calls)).toHaveLength(450);
+      }),
+  );
+
+  it('do not flood the log when a leader that held many returns from a partition', () =>
+    amongSlowMembers(async (cluster) => {
+      const { leader } = cluster;
+      const surge = cluster.offer(leader, { perSecond: 150, seconds: 9, timeoutMs: 10_000 });
+      await cluster.sleep(3000);
+      const heal = cluster.partition([leader]);
+      await cluster.sleep(3000);
+      heal();
+      await surge;
+      await cluster.leader.propose(1, { priority: 'high', timeoutMs: 1500 });
+    }));
+
+  it('refuse a call on a follower at once if it may not be forwarded', () =>
+    amongSlowMembers(async (cluster) => {
+      const follower = cluster.node('n2');
+      await cluster.offer(follower, { perSecond: 150, seconds: 3, timeoutMs: 10_000 });
+      expect(follower.metrics().raft_proposals_held).toBeGreaterThan(100);
+      const calledAt = cluster.clock.now();
+      await expect(follower.propose(1, { forward: false })).rejects.toMatchObject({
+        name: 'NotLeader',
+        leader: { id: 'n1' },
+      });
+      expect(cluster.clock.now()).toBe(calledAt);
+    }));
+});
+
+it('a persistent state machine that is behind gets large batches again if its commit has a fixed cost', () =>
+  VirtualCluster.play(async (cluster) => {
+    const persistence = {
+      open: () => null,
+      commit: () => cluster.sleep(600),
+      sync() {},
+      discard() {},
+      close() {},
+    };
+    const stateMachine = {
+      apply: () => 0,
+      query: () => 0,
+      snapshot: () => [],
+      restore() {},
+      [hooks]: { persistence },
+    };
+    const { leader } = await cluster.bootstrap(['n1'], { stateMachine });
+    const calls: Promise<unknown>[] = [];
+    let held = 0;
+    // Commits of single commands make each command seem to cost 600 ms.
+    for (const perTick of [...Array(10).fill(1), 5, 5, 5, ...Array(10).fill(50)]) {
+      for (let call = 0; call < perTick; call += 1) calls.push(leader.propose(1, { timeoutMs: 5000 }));
+      await cluster.sleep(perTick === 1 ? 550 : 300);
+      held += leader.metrics().raft_proposals_held;
+    }
+    expect(held).toBeGreaterThan(0);
+    expect(await Promise.all(calls)).toHaveLength(525);
+  }));
+
+it.each([
+  { cost: 'is fixed', msOf: () => 600, entriesMin: 400 },
+  { cost: 'is half fixed', msOf: (entries: number) => 300 + 3 * entries, entriesMin: 100 },
+  { cost: 'grows with its entries', msOf: (entries: number) => 6 * entries, entriesMin: 2 },
+])('a commit whose cost $cost needs batches of $entriesMin entries', ({ msOf, entriesMin }) => {
+  const cost = new CommitCost();
+  for (const entries of [50, 100]) cost.onBatch(entries, msOf(entries));
+  expect(cost.entriesMin).toBe(entriesMin);
+});
