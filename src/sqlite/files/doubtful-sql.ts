@@ -63,7 +63,11 @@ function undoSectionIn(sql: string): string | null {
     const comments = sql.slice(at, at + next.start);
     const isMadeAbove = (name: string): boolean => (created.get(name) ?? at) < at;
     // A word such as "irreversible" can also warn of a live undo, which may restore rows before it drops anything.
-    if (deniesUndo(comments)) return dropsIn(sql.slice(at, end), () => true).some(isMadeAbove);
+    // Its rebuild of a table removes a column with the table.
+    const hasPartMadeAbove = (name: string): boolean =>
+      [...created].some(([made, start]) => start < at && made.startsWith(`${name}.`));
+    if (deniesUndo(comments))
+      return removalsIn(sql.slice(at, end)).some((name) => isMadeAbove(name) || hasPartMadeAbove(name));
     // An undo can be commented out only in part. Its rest then drops something that the step has made.
     if (holdsUndo(comments)) return dropsIn(sql.slice(at, end), mayPrecedeDrop).some(isMadeAbove);
     return hasStatements(sql.slice(0, at));
@@ -133,14 +137,36 @@ function holdsUndo(comments: string): boolean {
   return [...text.matchAll(STATEMENT)].some(({ index }) => /^[A-Z]{2}|^.*;/.test(text.slice(index)));
 }
 
-/** Maps each table, index, view, trigger and column that the text creates or adds to the offset of its first such statement. */
+/** Maps each table, index, view, trigger and column that the text creates or adds, under each of its names, to the offset of its first such statement. */
 function creationsIn(sql: string): Map<string, number> {
   const created = new Map<string, number>();
   for (const statement of statementsOf(sql)) {
     const name = objectOf(statement, 'create', 'add');
     if (name !== null && !created.has(name)) created.set(name, statement.start);
+    // A rebuild creates a table or a column under a temporary name.
+    const [from, to] = renameIn(statement) ?? ['', ''];
+    if (created.has(from) && !created.has(to)) created.set(to, statement.start);
   }
   return created;
+}
+
+/** Returns the old and the new name of the table or the column that a statement renames. */
+function renameIn({ tokens }: ParsedStatement): readonly [string, string] | null {
+  const words = tokens.map(({ text }) => text).filter((text) => !BEFORE_NAME.test(text));
+  const [verb, table = '', action, ...rest] = words;
+  if (verb !== 'alter' || action !== 'rename') return null;
+  return rest[0] === 'to' ? [table, rest[1] ?? ''] : [`${table}.${rest[0]}`, `${table}.${rest[2]}`];
+}
+
+/** Returns the objects that a text drops, and the tables that it empties. */
+function removalsIn(sql: string): string[] {
+  const emptied = [...statementsOf(sql)].flatMap(({ tokens }) => {
+    const [verb, , table, next = ';'] = tokens
+      .map(({ text }) => text)
+      .filter((text) => !BEFORE_NAME.test(text));
+    return verb === 'delete' && table !== undefined && next === ';' ? table : [];
+  });
+  return [...dropsIn(sql, () => true), ...emptied];
 }
 
 /** Returns the objects that a text drops, up to its first other statement that is not skipped. */
