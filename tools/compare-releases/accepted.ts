@@ -46,9 +46,22 @@ export const acceptedKinds: readonly AcceptedKind[] = [
   {
     name: 'outage in a backlog',
     reason: 'A command that waits on a member, and not in the log, fails if that member drops out.',
-    since: '0.6.0',
+    since: '0.7.0',
+    includes: ({ workload, difference: { measure, ours, theirs }, release }) =>
+      measure === 'calls' &&
+      workload.outages.length > 0 &&
+      isSaturating(workload) &&
+      // The log of 0.6.0 is longer by less than a second of work.
+      (release !== '0.6.0' || theirs - ours <= busiestSecond(workload)),
+  },
+  {
+    name: 'import beyond memory',
+    reason:
+      'A member holds 64 MiB of commands. The leader appends its further ones, which delays those of high priority. ' +
+      'A follower queues as much again, and refuses the rest.',
+    since: '0.7.0',
     includes: ({ workload, difference }) =>
-      difference.measure === 'calls' && workload.outages.length > 0 && isSaturating(workload),
+      difference.measure === 'calls' && workload.groups.some((group) => bytesOf(group) > 2 ** 26),
   },
   {
     name: 'other shares',
@@ -71,9 +84,7 @@ export const acceptedKinds: readonly AcceptedKind[] = [
       'A caller gets its answer before the commit of its batch, so with larger batches a run ends one call per caller ahead.',
     since: '0.7.0',
     includes: ({ workload: { commitMs, paysInCommit, groups }, difference: { measure, ours, theirs } }) =>
-      measure === 'calls' &&
-      (commitMs > 0 || paysInCommit) &&
-      theirs - ours <= groups.reduce((sum, { load }) => sum + ('callers' in load ? load.callers : 0), 0),
+      measure === 'calls' && (commitMs > 0 || paysInCommit) && theirs - ours <= callersOf(groups),
   },
   {
     name: 'at the limit',
@@ -90,7 +101,8 @@ export const acceptedKinds: readonly AcceptedKind[] = [
     includes: (one) =>
       one.workload.groups.some((group) => 'callers' in group.load && isHighPriority(group)) &&
       one.release === '0.6.0' &&
-      one.difference.measure === 'calls',
+      one.difference.measure === 'calls' &&
+      (one.difference.group === null || isHighPriority(groupOf(one))),
   },
   {
     name: 'no flapping',
@@ -107,7 +119,23 @@ export const acceptedKinds: readonly AcceptedKind[] = [
 export function acceptedKindOf(one: Case): AcceptedKind | undefined {
   const isEarlierThan = (since: string): boolean =>
     one.release.localeCompare(since, 'en', { numeric: true }) < 0;
+  if (one.difference.measure === 'calls' && !keepsTheFloors(one)) return undefined;
   return acceptedKinds.find(({ since, includes }) => isEarlierThan(since) && includes(one));
+}
+
+/**
+ * No kind excuses a collapse. Against the worse of the releases, all groups together must complete 85% as many calls, and
+ * each group half as many. A group of a few calls may lose ten.
+ */
+function keepsTheFloors({ difference, ours, outcomes }: Case): boolean {
+  const completed = (outcome: Outcome, group: number | null): number => tallyOf(outcome, group).completed;
+  const fewest = (group: number | null): number =>
+    Math.min(...Object.values(outcomes).map((one) => completed(one, group)));
+  const { group } = difference;
+  return (
+    completed(ours, null) >= 0.85 * fewest(null) &&
+    completed(ours, group) >= Math.min(fewest(group) / 2, fewest(group) - 10)
+  );
 }
 
 function isAtTheLimit(one: Case): boolean {
@@ -168,6 +196,21 @@ function isLesser({ call, fromMs }: CallerGroup): boolean {
 
 function isHighPriority(group: CallerGroup | undefined): boolean {
   return group?.call.kind === 'write' && group.call.priority === 'high';
+}
+
+/** Returns the most calls that are served in a second, or in one commit if that is longer. */
+function busiestSecond({ applyMs, groups }: Workload): number {
+  return applyMs > 0 ? 1000 / applyMs : 2 * callersOf(groups);
+}
+
+function callersOf(groups: readonly CallerGroup[]): number {
+  return groups.reduce((sum, { load }) => sum + ('callers' in load ? load.callers : 0), 0);
+}
+
+function bytesOf({ call, load, fromMs, toMs }: CallerGroup): number {
+  return call.kind === 'write' && 'perSecond' in load
+    ? (call.bytes * load.perSecond * (toMs - fromMs)) / 1000
+    : 0;
 }
 
 function groupOf({ workload, difference: { group } }: Case): CallerGroup | undefined {

@@ -4,7 +4,7 @@ import type { CallerGroup, Member, Outage, Workload, Write } from './workload.ts
 const DURATION_MS = 30_000;
 const DEFAULT_TIMEOUT_MS = 10_000;
 /** The bytes that a workload may propose in one group. Every member keeps them in memory. */
-const GROUP_BYTES_MAX = 160_000_000;
+const GROUP_BYTES_MAX = 200_000_000;
 
 /** A commit takes up to 1,024 commands, so even the slowest sustains twice this rate. Higher rates make runs slow. */
 const COMMITTED_PER_SECOND = 250;
@@ -49,7 +49,7 @@ class WorkloadDraw {
       applyMs: this.#applyMs,
       commitMs: this.#commitMs,
       paysInCommit: this.#commitMs === 0 && this.#random.chance(120),
-      latencyMs: this.#pick(1, 1, 1, 10, 40),
+      latencyMs: this.#pick(1, 1, 1, 1, 10, 40, 75),
       forwards: this.#forwards,
       groups: isFlaky
         ? [{ ...this.#atRate(0), load: { perSecond: 5 }, toMs: 120_000 }]
@@ -60,13 +60,23 @@ class WorkloadDraw {
 
   #drawMembers(): Member[] {
     const length = this.#pick(3, 3, 3, 5);
-    const speeds = this.#pick('equal', 'equal', 'equal', 'slow leader', 'slow leader', 'slow follower');
+    const speeds = this.#pick(
+      'equal',
+      'equal',
+      'equal',
+      'equal',
+      'slow leader',
+      'slow leader',
+      'slow follower',
+      'three speeds',
+    );
     const factor = this.#pick(1.25, 4, 10);
     const lowPriority = this.#pick(100, 100, 100, 50, 0);
     return Array.from({ length }, (_, at) => {
       const priority = at === 0 ? 100 : lowPriority;
       let slowdown = 1;
       if (speeds === 'slow leader' && at > 0) slowdown = 1 / factor;
+      if (speeds === 'three speeds') slowdown = [1, 0.4][at] ?? 0.1;
       if (speeds === 'slow follower' && at === 1) slowdown = factor;
       return { id: `n${at + 1}`, slowdown, priority };
     });
