@@ -317,9 +317,9 @@ export class Raft {
     if (this.#beginAwake(now)) setHandicap(this.state, handicap, isPresent);
   }
 
-  /** Delivers the report that a follower has made to the leader of `term`. A leader may then begin a transfer. */
-  fitnessReported(now: number, from: ReplicaId, term: Term, report: FitnessReport): void {
-    if (this.#begin(now)) onFitnessReported(this.#context, from, term, report);
+  /** Delivers the report that a follower has made to the leader of `term`. A leader may then begin a transfer, unless it `mustStay`. */
+  fitnessReported(now: number, from: ReplicaId, term: Term, report: FitnessReport, mustStay = false): void {
+    if (this.#begin(now)) onFitnessReported(this.#context, from, term, report, mustStay);
   }
 
   /** Reports that a leader, and not an operator, has chosen this replica to lead `term`. */

@@ -124,7 +124,12 @@ export class RunningBoot {
       this.boots,
       new ReadWindow(state, negotiation, actions.input),
       this.gate,
-      new FitnessReports(state, clock, { negotiation, gate: this.gate, input: actions.input }),
+      new FitnessReports(state, clock, {
+        negotiation,
+        gate: this.gate,
+        held: parts.queue.held,
+        input: actions.input,
+      }),
       this.admission,
       this.forwarding,
       this.repair,

@@ -62,14 +62,20 @@ export class ApplyPace {
     this.#commitCost = applier.persistent === null ? null : new CommitCost();
   }
 
-  /** Whether the state machine needs more than an election timeout to catch up now. */
-  get isFarBehind(): boolean {
-    return this.isBehind && this.msUntil(this.#state.commitIndex) > this.#state.options.electionTimeoutMaxMs;
+  /** Returns whether the state machine is behind, and needs more than this many election timeouts to catch up. */
+  isBehindBy(timeouts: number): boolean {
+    const { commitIndex, options } = this.#state;
+    const hasQueue = commitIndex - this.#applier.appliedIndex > this.entriesMin;
+    return this.isBehind && hasQueue && this.msUntil(commitIndex) > timeouts * options.electionTimeoutMaxMs;
   }
 
   /** The fewest entries that must wait for the state machine so that it keeps its pace: one in progress, and the next batch. */
   get entriesMin(): number {
     return 1 + (this.#commitCost?.entriesMin ?? 1);
+  }
+
+  get appliedIndex(): Index {
+    return this.#applier.appliedIndex;
   }
 
   /** The total time for which committed entries have been waiting for the state machine. */

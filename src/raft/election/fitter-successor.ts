@@ -39,6 +39,7 @@ export function onFitnessReported(
   from: ReplicaId,
   term: Term,
   report: FitnessReport,
+  mustStay: boolean,
 ): void {
   const { state } = context;
   const progress = progressOf(state, from);
@@ -52,7 +53,7 @@ export function onFitnessReported(
     ...fitness.peers.filter((peer) => !sameMember(peer.from, from) && progressOf(state, peer.from)),
     { from, report, at: now, commitIndex, fitterSince },
   ];
-  handOverIfDue(context);
+  if (!mustStay) handOverIfDue(context);
 }
 
 /** Returns whether the leader may soon hand over. Its group must not quiesce meanwhile, because reports would stop. */

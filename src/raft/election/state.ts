@@ -90,7 +90,7 @@ export interface Fitness {
 
 /** What a follower reports to its leader. */
 export interface FitnessReport extends Fitness {
-  /** Whether committed entries have been waiting for its state machine for most of the time. */
+  /** Whether committed entries have been waiting for its state machine for most of the time. A leader reports whether many are waiting. */
   readonly isBusy: boolean;
   /** Whether a quorum has recently answered the follower itself. Without one, its campaign would only depose the leader. */
   readonly reachesQuorum: boolean;

@@ -87,6 +87,17 @@ describe('members that hold their commands', () => {
       await cluster.leader.propose(1, { priority: 'high', timeoutMs: 1500 });
     }));
 
+  it('allow for a slow link, so that most of what a surging follower forwards is answered in time', () =>
+    amongSlowMembers(async (cluster) => {
+      cluster.fate = () => cluster.sleep(100);
+      const { outcomes } = await cluster.offer(cluster.node('n2'), {
+        perSecond: 100,
+        seconds: 20,
+        timeoutMs: 5000,
+      });
+      expect(countOf(await outcomes, 'ok')).toBeGreaterThan(850);
+    }));
+
   it('refuse a call on a follower at once if it may not be forwarded', () =>
     amongSlowMembers(async (cluster) => {
       const follower = cluster.node('n2');

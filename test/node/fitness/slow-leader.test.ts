@@ -77,12 +77,23 @@ describe('a leader that applies more slowly than its followers', () => {
       expect(cluster.transfers).toMatchObject([{ from: 'n1' }]);
     }));
 
-  it('has a second successor if the first becomes slow much later', () =>
+  it('has a second successor at once if the first is faster, but too slow as well', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', { n1: 100, n2: 100, n3: 50 });
+      Object.assign(cluster.applyMs, { n1: 200, n2: 80, n3: 10 });
+      await cluster.keepCalling(
+        { propose: (amount) => cluster.leader.propose(amount) },
+        { callers: 30, seconds: 15 },
+      );
+      expect(cluster.transfers.map(({ to }) => to)).toEqual(['n2', 'n3']);
+    }));
+
+  it('has a second successor if the first becomes slow later', () =>
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', equals);
       for (let round = 0; round < 2; round += 1) {
         cluster.setApplyMs(0);
-        await cluster.sleep(70_000);
+        await cluster.sleep(10_000);
         cluster.applyMs[cluster.leader.id] = 100;
         await cluster.keepCalling(cluster.leader, { callers: 30, seconds: 6 });
       }
@@ -261,6 +272,15 @@ describe('a follower whose state is far behind', () => {
         expect(['n2', 'n3'].map((id) => cluster.node(id).status().role)).toContain('leader');
       }),
   );
+
+  it('is passed over by a closing leader that has a short backlog itself', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      Object.assign(cluster.applyMs, { n1: 20, n2: 200, n3: 18 });
+      await cluster.offer(cluster.leader, { perSecond: 100, seconds: 6 });
+      await cluster.stop('n1');
+      expect(cluster.transfers.map(({ to }) => to)).toEqual(['n3']);
+    }));
 
   it('holds nothing while its leader keeps up, so its calls wait only for its own backlog', () =>
     SlowCluster.play(async (cluster) => {

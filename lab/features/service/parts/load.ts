@@ -70,7 +70,7 @@ export const loadPart: ServicePart = {
     },
     'src/node/requests/proposals/proposal-queue.js': {
       'a write is appended after its caller has left': [
-        'const later = this.queued.takeAll();',
+        'this.#proposeAll(admitted, false, propose, refusal);',
         'admitted.some((one) => one.request.settled)',
       ],
     },

@@ -1,7 +1,7 @@
 import { backoffMs } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { compareFitness, FULLY_FIT, fitnessOf, gradeOf } from '../../../raft/election/fitness.ts';
-import { type Fitness, Grade } from '../../../raft/election/state.ts';
+import { type FitnessReport, Grade } from '../../../raft/election/state.ts';
 import { type MemberId, type NodeId, type ReplicaId, sameMember } from '../../../raft/identity.ts';
 import type { Term } from '../../../raft/log/entry.ts';
 import { isVoter, members } from '../../../raft/membership/configuration.ts';
@@ -12,7 +12,7 @@ import type { RaftState } from '../../../raft/state.ts';
 import type { BootActions } from '../../base/boot.ts';
 import type { BootService } from '../../base/service.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
-import { type BacklogGate, BacklogHandicap } from './backlog-handicap.ts';
+import { type BacklogGate, BacklogHandicap, type HeldCommands } from './backlog-handicap.ts';
 import {
   encodeReport,
   encodeTerm,
@@ -31,6 +31,7 @@ const BUSY_SHARE = 0.5;
 interface FitnessParts {
   readonly negotiation: Negotiation;
   readonly gate: BacklogGate;
+  readonly held: HeldCommands;
   readonly input: BootActions['input'];
 }
 
@@ -61,17 +62,15 @@ export class FitnessReports implements BootService {
     this.#clock = clock;
     this.#parts = parts;
     this.#probe = new QuorumProbe(state, clock, negotiation);
-    this.#backlog = new BacklogHandicap(state, clock, parts.gate);
+    this.#backlog = new BacklogHandicap(state, clock, parts.gate, parts.held);
     negotiation.handle(REPORT_TOPIC, (from, body) => {
       const parsed = parseReport(body);
       if (parsed === null || parsed.term !== state.hardState.term) return;
-      if (state.role === 'leader') {
-        // The core still ranks a follower that reaches no quorum, but never hands over to it by itself.
-        const report = this.#backlog.mustKeepLeading
-          ? { ...parsed.report, reachesQuorum: false }
-          : parsed.report;
-        input((now, core) => core.fitnessReported(now, from, parsed.term, report));
-      } else if (state.leader !== null && sameMember(state.leader, from)) this.#answer(from, parsed.report);
+      if (state.role === 'leader')
+        input((now, core) =>
+          core.fitnessReported(now, from, parsed.term, parsed.report, this.#backlog.mustStay),
+        );
+      else if (state.leader !== null && sameMember(state.leader, from)) this.#answer(from, parsed.report);
     });
     negotiation.handle(HEIR_TOPIC, (_from, body) => {
       const term = parseTerm(body);
@@ -136,18 +135,20 @@ export class FitnessReports implements BootService {
     this.#send(leader);
   }
 
-  #answer(leader: ReplicaId, ofLeader: Fitness): void {
+  #answer(leader: ReplicaId, ofLeader: FitnessReport): void {
     const { fitness, hardState } = this.#state;
     // An heir that asks, although it claims to be fully fit, has missed the announcement.
     if (fitness.heir?.term === hardState.term && compareFitness(ofLeader, FULLY_FIT) === 0)
       this.#announceHeir();
-    if (ofLeader.grade === Grade.handicapped) this.#backlog.onLeaderHandicapped(this.#isBusy);
+    if (ofLeader.grade === Grade.handicapped) this.#backlog.onLeaderHandicapped(ofLeader, this.#isBusy);
     this.#send(leader);
     this.#lastAnswer = { at: this.#clock.now(), busyMs: this.#parts.gate.pace.busyMs };
     if (compareFitness(fitnessOf(this.#state), ofLeader) > 0) this.#probe.probe();
   }
 
+  /** A leader's report says with this whether its log is long. */
   get #isBusy(): boolean {
+    if (this.#state.role === 'leader') return this.#backlog.isLong;
     const { at, busyMs } = this.#lastAnswer;
     return this.#parts.gate.pace.busyMs - busyMs > BUSY_SHARE * (this.#clock.now() - at);
   }

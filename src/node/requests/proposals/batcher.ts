@@ -9,6 +9,9 @@ const LENGTH_MIN = 16;
 export class Batcher {
   /** Returns how long an appended command would wait for this member's state machine. */
   applyLagMs = (): number => 0;
+  /** How long the leader takes to admit a batch. The faster of the last two counts. */
+  answerMs = 0;
+  #latest = { takenAt: 0, answerMs: 0 };
   readonly #held: ProposalList;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #bytesMax: number;
@@ -38,10 +41,13 @@ export class Batcher {
   take(waiting: QueuedProposal[]): QueuedProposal[] {
     const batch = waiting.splice(0, Math.min(batchLength(waiting, this.#bytesMax), this.#lengthMax));
     for (const { request } of batch) request.inLog = true;
+    this.#latest.takenAt = this.#clock.now();
     return batch;
   }
 
   onAdmitted(admitted: number, offered: number): void {
+    const answerMs = Math.max(0, this.#clock.now() - this.#latest.takenAt);
+    [this.answerMs, this.#latest.answerMs] = [Math.min(answerMs, this.#latest.answerMs), answerMs];
     const isCut = admitted < offered;
     this.#backlog.onTurnEnded(this.#clock.now(), isCut || offered >= this.#lengthMax);
     this.#lengthMax = 2 * (isCut ? Math.max(admitted, LENGTH_MIN) : this.#lengthMax);

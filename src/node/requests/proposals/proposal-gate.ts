@@ -1,5 +1,5 @@
 import { NotLeader } from '../../../common/errors.ts';
-import { droppedFromBacklog, LateCalls } from '../../../common/requests/backlog.ts';
+import { droppedFromBacklog, LateCalls, type TimedCall } from '../../../common/requests/backlog.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { NodeId } from '../../../raft/identity.ts';
@@ -70,12 +70,12 @@ export class ProposalGate implements BootService {
   get isClosed(): boolean {
     if (this.#state.stall.isolated) return false;
     return (
-      this.#parts.queue.held.length > 0 || this.isLeaderBehind || (this.#wasLeader && this.pace.isBehind)
+      this.#parts.queue.held.length > 0 || this.#isLeaderBehind || (this.#wasLeader && this.pace.isBehind)
     );
   }
 
   /** Whether the leader has just deferred a forwarded command, or has reported that it is behind. */
-  get isLeaderBehind(): boolean {
+  get #isLeaderBehind(): boolean {
     return Math.abs(this.#clock.now() - this.#leaderBehindAt) < this.#state.options.electionTimeoutMaxMs;
   }
 
@@ -84,13 +84,10 @@ export class ProposalGate implements BootService {
     this.#wake();
   }
 
-  /** Whether most of the held commands that a hand-over would reject can finish in time without one. */
-  get holdsBurst(): boolean {
-    const { all } = this.#parts.queue.held;
-    let balance = 0;
-    for (const [ahead, proposal] of all.entries())
-      if (!proposal.forwards) balance += this.#canFinish(proposal, ahead) ? 1 : -1;
-    return balance > 0;
+  /** Returns whether a held command can finish in time, if so many others go before it. */
+  canFinish({ begunAt, timeoutMs }: TimedCall, ahead: number, safetyFactor = 1): boolean {
+    const neededMs = this.#linksMs + this.pace.msUntil(this.#lastIndex + ahead + 1);
+    return this.#clock.now() + safetyFactor * neededMs <= begunAt + timeoutMs;
   }
 
   /**
@@ -163,7 +160,7 @@ export class ProposalGate implements BootService {
     if (held.length > 2 * unsettled) held.addFirst(held.takeAll());
     const newest = held.all.at(-1);
     if (newest === undefined) return 0;
-    const [now, waitMs] = [this.#clock.now(), this.pace.msUntil(this.#lastIndex)];
+    const [now, waitMs] = [this.#clock.now(), this.#linksMs + this.pace.msUntil(this.#lastIndex)];
     for (const proposal of held.all) {
       if (proposal.request.settled) continue;
       if (!this.#lateCalls.drops(proposal, newest, now, waitMs)) break;
@@ -177,20 +174,19 @@ export class ProposalGate implements BootService {
     let count = Math.min(held.length, this.#roomOf(this.#state.self.id, Math.min(1, urgency)));
     // Commands that do not fit into memory wait in the log instead, if they can finish in time. So do all those of a
     // follower that alone is far behind, because the log would grow anyway, and they would only come later.
-    const isAlone = !this.#wasLeader && !this.isLeaderBehind && this.pace.isFarBehind;
+    const isAlone = !this.#wasLeader && !this.#isLeaderBehind && this.pace.isBehindBy(1);
     let excessBytes = held.bytes - (isAlone ? 0 : limits.queuedBytesMax);
     for (const [ahead, proposal] of held.all.entries()) {
-      if (excessBytes <= 0 || !this.#canFinish(proposal, ahead, 1.1)) break;
+      if (excessBytes <= 0 || !this.canFinish(proposal, ahead, 1.1)) break;
       excessBytes -= proposal.payload.length;
       count = Math.max(count, ahead + 1);
     }
     return count;
   }
 
-  #canFinish({ begunAt, timeoutMs }: QueuedProposal, ahead: number, safetyFactor = 1): boolean {
-    return (
-      this.#clock.now() + safetyFactor * this.pace.msUntil(this.#lastIndex + ahead + 1) <= begunAt + timeoutMs
-    );
+  /** A follower's command also waits for the batch in flight, for its own way to the leader, and for the commit. */
+  get #linksMs(): number {
+    return this.#wasLeader ? 0 : 2 * this.#parts.queue.batcher.answerMs;
   }
 
   #release(count: number): void {
@@ -201,10 +197,11 @@ export class ProposalGate implements BootService {
   }
 
   #roomOf(source: NodeId, urgency: number): number {
-    const { appliedIndex } = this.#parts.applier;
+    const { appliedIndex } = this.pace;
     const backlog = this.#lastIndex - appliedIndex;
-    const windowMs = ((1 + urgency) * this.#state.options.electionTimeoutMaxMs) / 4;
-    const share = (backlog * Math.min(1, urgency)) / (members(currentConfiguration(this.#state)).length + 1);
+    const windowMs = this.#linksMs + ((1 + urgency) * this.#state.options.electionTimeoutMaxMs) / 4;
+    const counted = Math.min(backlog, this.#parts.queue.limits.timeoutMs / this.pace.msPerEntry);
+    const share = (counted * Math.min(1, urgency)) / (members(currentConfiguration(this.#state)).length + 1);
     this.#passed = this.#passed.filter(({ lastIndex }) => lastIndex > appliedIndex);
     let pending = 0;
     for (const batch of this.#passed)

@@ -264,12 +264,7 @@ export class ProposalQueue<Command, Result> {
     this.#taken = this.#taken.slice(count);
     for (const { request } of admitted) request.inLog = false;
     this.putBack();
-    const later = this.queued.takeAll();
-    try {
-      this.#proposeAll(admitted, false, propose, refusal);
-    } finally {
-      for (const proposal of later) this.queued.add(proposal);
-    }
+    this.#proposeAll(admitted, false, propose, refusal);
   }
 
   /** Undoes `takeBatch`. */
@@ -309,11 +304,8 @@ export class ProposalQueue<Command, Result> {
         throw error;
       }
       if (!result.accepted) {
-        if (result.reason === 'transferring-leadership') {
-          for (const proposal of proposals) this.queued.add(proposal);
-          return;
-        }
-        this.#refuse(proposals, refusal(result));
+        if (result.reason === 'transferring-leadership') this.queued.addFirst(proposals);
+        else this.#refuse(proposals, refusal(result));
         return;
       }
       this.#register(batch, result);
@@ -344,8 +336,7 @@ export class ProposalQueue<Command, Result> {
   /** Rejects all queued proposals, even those that would otherwise be forwarded or wait for a leader. */
   rejectQueued(error: Error): void {
     this.outgoing.refuse(error);
-    this.releaseHeld(this.held.length);
-    for (const { request } of this.queued.takeAll()) request.fail(error);
+    for (const { request } of [...this.queued.takeAll(), ...this.held.takeAll()]) request.fail(error);
   }
 
   /** Rejects the queued proposals while no core is running. Proposals that wait for a leader stay queued. */
@@ -356,10 +347,10 @@ export class ProposalQueue<Command, Result> {
   #refuse(proposals: readonly QueuedProposal[], error: Error): void {
     const noLeader = error instanceof NotLeader && error.leader === null;
     const hasOtherLeader = error instanceof NotLeader && error.leader !== null;
+    if (noLeader) this.queued.addFirst(proposals.filter(({ waitsForLeader }) => waitsForLeader));
     for (const proposal of proposals) {
-      if (noLeader && proposal.waitsForLeader) this.queued.add(proposal);
-      else if (hasOtherLeader && proposal.forwards) this.outgoing.waiting.add(proposal);
-      else proposal.request.fail(error);
+      if (hasOtherLeader && proposal.forwards) this.outgoing.waiting.add(proposal);
+      else if (!(noLeader && proposal.waitsForLeader)) proposal.request.fail(error);
     }
   }
 
