@@ -26,6 +26,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     '(from > state.log.floorIndex &&',
     '(true &&',
   ],
+  'deposed-leader-wins-again': ['src/raft/election/check-quorum.js', 'if (isAnsweredLate &&', 'if (false &&'],
   'due-snapshot-lost-at-restart': ['src/node/state/snapshots/snapshot-taker.js', 'this.#count(at, 0);', ';'],
   'host-keeps-a-rolled-back-log': [
     'lab/features/hosts/host-checks.js',

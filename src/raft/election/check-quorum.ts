@@ -1,5 +1,10 @@
 import type { Context } from '../context.ts';
+import { type MemberId, sameMember } from '../identity.ts';
 import { revertJointToOldVoters } from '../membership/active-change.ts';
+import { currentConfiguration } from '../membership/membership.ts';
+import { isQuorum } from '../membership/quorum.ts';
+import { knownBoot } from '../replication/boots.ts';
+import type { RaftState } from '../state.ts';
 import { becomeFollower } from './roles.ts';
 
 /**
@@ -17,5 +22,18 @@ import { becomeFollower } from './roles.ts';
  */
 export function onQuorumTimeout(context: Context): void {
   if (revertJointToOldVoters(context)) return;
-  becomeFollower(context, context.state.hardState.term, 'no quorum acknowledged its heartbeats');
+  const { state } = context;
+  const isAnsweredLate = isQuorum(currentConfiguration(state), (member) => isStillHeard(state, member));
+  becomeFollower(context, state.hardState.term, 'no quorum acknowledged its heartbeats');
+  // Links that deliver late can carry an election, but not a leader's traffic. This replica's timer starts before those
+  // of its followers, so it would tend to win and to fail again. It lets their longest timeout pass first.
+  if (isAnsweredLate && state.timers.election !== null)
+    state.timers.election += state.options.electionTimeoutMaxMs;
+}
+
+/** After a cut, a member has been silent for nearly the whole timeout. Behind a long queue, its messages keep arriving. */
+function isStillHeard(state: RaftState, member: MemberId): boolean {
+  if (sameMember(member, state.self)) return true;
+  const heardAt = knownBoot(state, member)?.heardAt ?? null;
+  return heardAt !== null && 2 * (state.now - heardAt) < state.options.electionTimeoutMinMs;
 }

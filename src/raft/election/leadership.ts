@@ -3,6 +3,7 @@ import { InvariantViolation } from '../invariant-violation.ts';
 import { appendNoop } from '../log/proposals.ts';
 import { resetReadsOnElection } from '../reads/waiting-reads.ts';
 import { syncPeersWithConfiguration } from '../replication/peers.ts';
+import { fullHeadStartMs } from './election-timer.ts';
 import { setLeader, setRole } from './roles.ts';
 import { watchStall } from './stall.ts';
 
@@ -19,6 +20,9 @@ export function becomeLeader(context: Context): void {
   }
   state.votes = [];
   state.timers.election = null;
+  // The followers restore their delays when they hear from this leader. If it kept its reduced one, it would win every
+  // later election too, even if it is deposed each time because its links are saturated.
+  state.headStartMs = fullHeadStartMs(state.options);
   state.settledIndex = state.commitIndex;
   // Set `termStartIndex` first, because reads and staleness bounds use it to wait until an entry of this term
   // is committed. The calls below can send a heartbeat round, which a sole voter confirms at the moment it

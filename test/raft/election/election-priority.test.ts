@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { Envelope } from '../../../src/raft/message.ts';
 import { Cluster } from '../cluster.ts';
 
 const ids = ['n1', 'n2', 'n3'];
@@ -49,7 +50,37 @@ describe('election priority', () => {
     cluster.resume('n1');
     cluster.resume('n2');
     cluster.run(3000);
-    expect(headStart()).toBe(cluster.core('n3').state.role === 'leader' ? 0 : 1000);
+    expect(headStart()).toBe(1000);
+  });
+
+  test('among members of one low priority, a leader that loses its quorum has no advantage in the next election', () => {
+    const reelections = seeds.filter((seed) => {
+      const cluster = withPriorities({ n1: 0, n2: 0, n3: 0 }, seed);
+      for (let time = 0; time < 4; time += 1) cluster.fireTimer('n1');
+      cluster.network = [];
+      cluster.ledBy('n1', 3000);
+      while (leaderOf(cluster) === 'n1') cluster.run(10, ({ to }) => to.id !== 'n1');
+      cluster.run(5000);
+      return leaderOf(cluster) === 'n1';
+    });
+    expect(reelections.length).toBeLessThan(seeds.length * 0.7);
+  });
+
+  test.each([
+    ['arrive late', true],
+    ['are lost', false],
+  ])('a leader whose responses %s lets the others campaign first: %s', (_, isLate) => {
+    const reelections = seeds.filter((seed) => {
+      const cluster = new Cluster(ids, { seed }).ledBy('n1', 300);
+      const queue: Envelope[] = [];
+      while (leaderOf(cluster) === 'n1') {
+        cluster.run(200, (envelope) => envelope.to.id !== 'n1' || queue.push(envelope) === 0);
+        if (isLate) for (const envelope of queue.splice(0, 2)) cluster.deliver(envelope);
+      }
+      cluster.run(5000);
+      return leaderOf(cluster) === 'n1';
+    });
+    expect(reelections.length === 0).toBe(isLate);
   });
 
   test('a leader that steps down is not re-elected before the other voters can campaign', () => {

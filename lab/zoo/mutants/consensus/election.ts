@@ -35,7 +35,7 @@ export const electionMutants: readonly Mutant[] = [
     file: 'src/raft/election/check-quorum.js',
     edits: [
       {
-        find: "    becomeFollower(context, context.state.hardState.term, 'no quorum acknowledged its heartbeats');\n",
+        find: "    becomeFollower(context, state.hardState.term, 'no quorum acknowledged its heartbeats');\n",
         plant: '    context.state.timers.quorum = null;\n',
       },
     ],
