@@ -100,9 +100,10 @@ transport:
 
 # Commands, session records and client messages keep their bytes, and each metric is catalogued.
 common:
-  owns: [src/common, src/metrics, src/tooling, test/common, test/metrics, test/tooling]
+  owns: [src/common, src/metrics, src/tooling, test/common, test/memory, test/metrics, test/tooling]
   tests:
     - test/common
+    - test/memory
     - test/metrics
     - test/tooling
 

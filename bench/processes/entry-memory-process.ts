@@ -1,6 +1,7 @@
 // A child process that measures the memory used per entry when a log caches a million entries. It must run
 // with --expose-gc, and reports to its parent over IPC.
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
+import { ReceivedEntries } from '../../src/node/runtime/received-entries.ts';
 import type { Entry } from '../../src/raft/log/entry.ts';
 import { entryMemoryBytes } from '../../src/raft/log/entry-size.ts';
 import { append, type LogState } from '../../src/raft/log/log.ts';
@@ -31,6 +32,7 @@ const log: LogState = {
 const codec = msgpackCodec<Uint8Array>();
 const value = new Uint8Array(valueBytes);
 const reader = new FrameReader(defaultFrameBytesMax);
+const receivedEntries = new ReceivedEntries();
 const before = residentBytesAfterGc(gc);
 while (log.lastIndex < ENTRIES) {
   const proposed = Array.from({ length: Math.max(1, perMessage) }, (_, at) =>
@@ -47,8 +49,7 @@ function commandAt(index: number): Entry {
 }
 
 /**
- * Encodes and decodes the entries, so that their payloads are views into a received message, as on a
- * follower.
+ * Encodes and decodes the entries, so that their payloads are stored as on a follower.
  */
 function received(entries: readonly Entry[]): readonly Entry[] {
   const incarnation = '0'.repeat(16);
@@ -73,7 +74,7 @@ function received(entries: readonly Entry[]): readonly Entry[] {
   sealFrame(frame);
   // Copy the frame, because a socket allocates separate memory for each buffer that it delivers.
   reader.push(new Uint8Array(frame));
-  const { message } = decodeEnvelope(reader.next() ?? new Uint8Array(0));
+  const { message } = receivedEntries.detach(decodeEnvelope(reader.next() ?? new Uint8Array(0)));
   return message.kind === 'AppendEntries' ? message.entries : [];
 }
 

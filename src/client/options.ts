@@ -1,4 +1,5 @@
 import { type CommandCodec, remoteCodec } from '../common/codec/command-codec.ts';
+import { logMemory } from '../common/codec/log-memory.ts';
 import { InvalidOptions } from '../common/errors.ts';
 import { aCodec, anId, aPositiveInteger, validateMembers, validateMethods } from '../common/option-checks.ts';
 import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
@@ -145,9 +146,10 @@ export function clientSettings<Command, Result, Query, Answer>(
     members,
     group: options.group ?? 'default',
     codecs: {
-      command: remoteCodec('codec', options.codec),
+      // A call keeps its bytes while it waits. In Node's pool, they would keep those of the process's other clients too.
+      command: remoteCodec('codec', options.codec, logMemory()),
       result: remoteCodec('resultCodec', options.resultCodec),
-      query: remoteCodec('queryCodec', options.queryCodec),
+      query: remoteCodec('queryCodec', options.queryCodec, logMemory()),
       answer: remoteCodec('answerCodec', options.answerCodec),
     },
     requestTimeoutMs: options.requestTimeoutMs ?? 10_000,

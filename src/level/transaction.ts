@@ -2,6 +2,7 @@ import type { AbstractSnapshot } from 'abstract-level';
 import { blameValue, refuseIfBlamed } from '../common/apply-outcome.ts';
 import { ValueRefused } from '../common/errors.ts';
 import { bufferOf } from '../platform/bytes/buffer-of.ts';
+import { ownCopy } from '../platform/bytes/own-copy.ts';
 import { codeOf, isError } from '../platform/thrown-value.ts';
 import type { CheckedDatabase } from './checked-database.ts';
 import type { KeySpan } from './layout.ts';
@@ -236,5 +237,5 @@ function blaming<T>(convert: () => T): T {
 
 /** Decodes a copy, so that the caller cannot change an uncommitted value through the result. */
 function decode<T>(encoding: Encoding<T>, bytes: Buffer): T {
-  return encoding.decode(encoding.format === 'utf8' ? bytes.toString() : Buffer.from(bytes));
+  return encoding.decode(encoding.format === 'utf8' ? bytes.toString() : ownCopy(bytes));
 }

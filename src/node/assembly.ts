@@ -82,7 +82,10 @@ export class NodeParts<Command, Result, Query, Answer> {
     const { id, group = 'default', transport, stateMachine, observer = null } = options;
     const platform = options[platformKey(options)];
     const clock = bindClockToAsyncContext(platform?.clock);
-    const codec = options.codec === undefined ? logCodec<Command>() : userCodec('codec', options.codec);
+    const codec =
+      options.codec === undefined
+        ? logCodec<Command>(() => this.queue.dropped)
+        : userCodec('codec', options.codec);
     const limits = {
       timeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
       pendingMax: options.pendingRequestsMax ?? PENDING_REQUESTS_MAX,

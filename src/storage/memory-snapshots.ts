@@ -1,4 +1,6 @@
+import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import { sha256 } from '../platform/bytes/digest.ts';
+import { ownCopy } from '../platform/bytes/own-copy.ts';
 import type { Index } from '../raft/log/entry.ts';
 import { sameSnapshot } from '../raft/log/snapshot.ts';
 import type { SnapshotMeta, SnapshotStorage } from './contract.ts';
@@ -74,7 +76,7 @@ export class MemorySnapshots {
           size += chunk.length;
           refuseLongerContent(size, expected);
           digest.update(chunk);
-          parts.push({ offset: size - chunk.length, bytes: Buffer.from(chunk) });
+          parts.push({ offset: size - chunk.length, bytes: ownCopy(bufferOf(chunk)) });
         }
         throwIfFailed();
         const meta: SnapshotMeta = { index, term, configuration, size, digest: digest.finish() };

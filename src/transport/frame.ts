@@ -37,7 +37,7 @@ export function sealFrame(frame: Uint8Array, rest: readonly Uint8Array[] = []): 
  * Splits a byte stream into frames, regardless of chunk boundaries. Call `push` with a chunk, then call
  * `next` until it returns null.
  *
- * A frame that lies within one chunk is not copied, unless the chunk is small. A frame that spans chunks is
+ * A frame that lies within one chunk is not copied. A frame that spans chunks is
  * assembled in a buffer that grows as bytes arrive, so each byte is copied a bounded number of times and a
  * claimed length alone never causes an allocation. The reader holds at most one chunk and one buffer sized by
  * `capacityFor`.
@@ -49,11 +49,6 @@ export class FrameReader {
   /** The start of a frame that was incomplete at the end of the previous chunk. */
   #partial: Uint8Array = EMPTY;
   #partialBytes = 0;
-  /**
-   * The unused remainder of a larger buffer (slab) into which small chunks of received bytes are copied, so
-   * that they do not each need an allocation.
-   */
-  #slab: Uint8Array = EMPTY;
 
   constructor(bodyBytesMax: number) {
     this.bodyBytesMax = bodyBytesMax;
@@ -66,23 +61,7 @@ export class FrameReader {
   push(chunk: Uint8Array): void {
     // Convert the chunk to a plain Uint8Array. Decoded entry payloads are views of it, and they must not be
     // Buffers, because `Buffer.slice` shares memory where callers of `slice` expect a copy.
-    this.#chunk =
-      chunk.length > SMALL_BYTES_MAX
-        ? new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
-        : this.#copyToSlab(chunk);
-  }
-
-  /**
-   * Copies a small chunk of received bytes into a shared buffer. Entries in the Raft log are views of these
-   * chunks and may keep them alive for a long time, and a separate buffer for each would double their memory
-   * use.
-   */
-  #copyToSlab(chunk: Uint8Array): Uint8Array {
-    if (this.#slab.length < chunk.length) this.#slab = new Uint8Array(SLAB_BYTES);
-    const copy = this.#slab.subarray(0, chunk.length);
-    copy.set(chunk);
-    this.#slab = this.#slab.subarray(chunk.length);
-    return copy;
+    this.#chunk = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
   }
 
   /**
@@ -154,8 +133,6 @@ export class FrameReader {
 }
 
 const EMPTY = new Uint8Array(0);
-const SMALL_BYTES_MAX = 512;
-const SLAB_BYTES = 4096;
 
 /**
  * Returns the buffer size for a partly received frame: twice the bytes received so far or, once 8 KiB have

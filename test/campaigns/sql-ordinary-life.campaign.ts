@@ -38,8 +38,10 @@ it.skipIf(!hasNamespaces).each(Object.keys(DRIVERS))(
     const program = fileURLToPath(new URL('ordinary-life/life.mjs', import.meta.url));
     const words = ['-rm', process.execPath, '--no-warnings', program, JSON.stringify(settings)];
     const { stdout, stderr } = await promisify(execFile)('unshare', words, { maxBuffer: 2 ** 26 });
-    const { figures, ...findings } = JSON.parse(stdout);
+    const { figures, warnings, ...findings } = JSON.parse(stdout);
     console.log(name, JSON.stringify(figures));
+    for (const { count, during, text } of warnings)
+      console.log(`${count} x during ${during.join(', ')}: ${text}`);
     expect(findings, stderr).toEqual({
       failedCalls: [],
       exits: [],

@@ -66,16 +66,6 @@ describe('the frames that delimit messages on a TCP stream', () => {
     expect(reader.next()).toBeNull();
   });
 
-  it('are copied into one shared buffer if they arrive in small separate chunks', () => {
-    const reader = new FrameReader(100);
-    const bodies = Array.from({ length: 100 }, (_, i) => {
-      reader.push(encodeFrame(pattern(i + 1)));
-      return reader.next();
-    });
-    expect(bodies).toEqual(bodies.map((_, i) => pattern(i + 1)));
-    expect(new Set(bodies.map((body) => body?.buffer)).size).toBeLessThan(5);
-  });
-
   it('do not change, once the reader has returned them, when more bytes arrive', () => {
     const first = encodeFrame(pattern(50));
     const reader = new FrameReader(100);

@@ -1,11 +1,12 @@
-import { Packr, Unpackr } from 'msgpackr';
+import { Packr } from 'msgpackr';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { formatValue } from '../../raft/option-validation.ts';
+import type { Allocate } from '../../transport/wire/byte-writer.ts';
 import { hasCircularReference } from './circular-reference.ts';
 import { logMemory } from './log-memory.ts';
-import { checkPacked } from './packed-check.ts';
 import { appliedRegExpRefusal } from './regexp-refusal.ts';
 import { unpackedBytes, ValuePacker } from './value-packer.ts';
+import { unpackValue } from './value-unpacker.ts';
 
 /** Converts commands, or other values, to and from bytes. The default is `msgpackCodec`. */
 export interface CommandCodec<Command> {
@@ -42,14 +43,16 @@ export function msgpackCodec<Command>(): CommandCodec<Command> {
 /**
  * Returns the default codec for the commands of one log. To save memory, it places small encoded commands
  * side by side in shared buffers.
+ *
+ * @param dropped - See `logMemory`.
  */
-export function logCodec<Command>(): CommandCodec<Command> {
-  return codecWith(new ValuePacker(logMemory()));
+export function logCodec<Command>(dropped?: () => number): CommandCodec<Command> {
+  return codecWith(new ValuePacker(logMemory(dropped)));
 }
 
-/** Returns the codec for the events of `meta.emit`. Like `logCodec`, it places small values in shared buffers. */
-export function eventCodec(): CommandCodec<unknown> {
-  return codecWith(new ValuePacker(logMemory(), appliedRegExpRefusal));
+/** Returns the codec for the events of `meta.emit`. */
+export function eventCodec(allocate?: Allocate): CommandCodec<unknown> {
+  return codecWith(new ValuePacker(allocate, appliedRegExpRefusal));
 }
 
 /** A codec for the results that sessions store. */
@@ -79,27 +82,12 @@ export function packLossy(value: unknown): Uint8Array {
 
 const lossyPackr = new Packr({ useRecords: false, moreTypes: true, copyBuffers: true });
 
-function codecWith<Value>(packer: ValuePacker): CommandCodec<Value> {
-  // Copy buffers when decoding. Otherwise a decoded value would alias bytes that remain in the log or in a
-  // session's cached results, and a caller that modified the value would corrupt them.
-  const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });
+function codecWith<Value>(packer: ValuePacker, isUntrusted = false): CommandCodec<Value> {
   return {
     encode: (value) => packer.pack(value),
-    decode: (bytes) => (unpackedBytes(bytes) ?? unpack(unpackr, bytes)) as Value,
+    decode: (bytes) => (unpackedBytes(bytes) ?? unpackValue(bytes, isUntrusted)) as Value,
   };
 }
-
-/**
- * Decodes small values through one reused scratch buffer. msgpackr does setup work for every buffer that it
- * has not seen before, which takes longer than decoding a small value.
- */
-function unpack(unpackr: Unpackr, bytes: Uint8Array): unknown {
-  if (bytes.length > scratchBuffer.length) return unpackr.unpack(bufferOf(bytes));
-  scratchBuffer.set(bytes);
-  return unpackr.unpack(scratchBuffer, bytes.length);
-}
-
-const scratchBuffer = Buffer.alloc(4096);
 
 /**
  * Returns the default codec for bytes received from another process. Its `decode` validates the bytes first,
@@ -107,14 +95,7 @@ const scratchBuffer = Buffer.alloc(4096);
  */
 export function untrustedMsgpackCodec<Value>(): CommandCodec<Value> {
   // The encoded bytes are sent and released quickly, so they can use Node's shared buffer pool.
-  const codec = codecWith<Value>(new ValuePacker(Buffer.allocUnsafe));
-  return {
-    encode: codec.encode,
-    decode: (bytes) => {
-      checkPacked(bytes);
-      return codec.decode(bytes);
-    },
-  };
+  return codecWith(new ValuePacker(Buffer.allocUnsafe), true);
 }
 
 /**
@@ -147,10 +128,15 @@ export function userCodec<Value>(
   };
 }
 
-/** Returns the codec for values that pass between a client and a node: the user's, or else the default. */
+/**
+ * Returns the codec for values that pass between a client and a node: the user's, or else the default.
+ *
+ * @param allocate - Replaces Node's pool, for bytes that are not released at once.
+ */
 export function remoteCodec<Value>(
   name: Parameters<typeof userCodec>[0],
   codec: CommandCodec<Value> | undefined,
+  allocate: Allocate = Buffer.allocUnsafe,
 ): CommandCodec<Value> {
-  return codec === undefined ? untrustedMsgpackCodec() : userCodec(name, codec);
+  return codec === undefined ? codecWith(new ValuePacker(allocate), true) : userCodec(name, codec);
 }

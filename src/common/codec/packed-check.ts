@@ -80,7 +80,7 @@ class PackedReader {
   }
 }
 
-function isArrayTag(tag: number): boolean {
+export function isArrayTag(tag: number): boolean {
   return (tag >= 0x90 && tag < 0xa0) || tag === 0xdc || tag === 0xdd;
 }
 
@@ -88,8 +88,8 @@ function isArrayTag(tag: number): boolean {
  * The MessagePack extension types that msgpackr writes as a marker before an ordinary value, to say that the
  * value is to be decoded as a Set, RegExp or Error.
  */
-const PREFIX_EXTENSIONS: readonly number[] = [0x73, 0x78, 0x65];
+export const PREFIX_EXTENSIONS: readonly number[] = [0x73, 0x78, 0x65];
 /**
  * The MessagePack extension types that contain their own data: undefined, big integer, typed array and Date.
  */
-const SELF_CONTAINED_EXTENSIONS: readonly number[] = [0x00, 0x42, 0x74, 0xff];
+export const SELF_CONTAINED_EXTENSIONS: readonly number[] = [0x00, 0x42, 0x74, 0xff];

@@ -76,6 +76,11 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
     return this.#start === null ? null : { cluster: this.#start.cluster, sequence: this.#consumed };
   }
 
+  /** Whether a reader is waiting for the next event. */
+  get hasReader(): boolean {
+    return this.#readers.length > 0;
+  }
+
   ready(): Promise<Cursor> {
     if (this.#start !== null) return Promise.resolve(this.#start);
     if (this.#isEnded) return Promise.reject(this.#whyNotReady());

@@ -15,6 +15,7 @@ import { LostDirectory } from '../storage/lost-directory.ts';
 import { StorageReopening } from '../storage/storage-reopening.ts';
 import { type FreshStart, openBoot } from './open-boot.ts';
 import { quiescentReplica } from './quiescent-replica.ts';
+import { ReceivedEntries } from './received-entries.ts';
 import type { Replica, ReplicaParts, ReplicaSettings } from './replica.ts';
 import { RunningBoot } from './running-boot.ts';
 
@@ -65,9 +66,10 @@ export class Lifecycle {
     try {
       const problems = startupProblems(this.#settings, boot.core.state);
       if (problems.length > 0) throw new InvalidOptions(problems);
+      const received = new ReceivedEntries();
       const local: LocalEndpoint & ElectionTimeouts = {
         identity: { ...boot.self, clusterId: boot.instance.identity.clusterId },
-        receive: (envelope) => this.#replica.receive(envelope),
+        receive: (envelope) => this.#replica.receive(received.detach(envelope)),
         observe: (event) => this.#parts.emit('transport', event),
         peerLost: (peer) => this.#replica.input((now, core) => core.peerLost(now, peer)),
         mayServeLater: () => false,

@@ -63,7 +63,18 @@ function onOutcome(machine, { name, result, error, code, begunAt, endedAt }) {
     failedCalls.push(`${name} on ${machine.id} during ${activity}, after ${endedAt - begunAt} ms: ${error}`);
 }
 
-const settings = { root, driver, endpoints, databaseMiB: DATABASE_MIB, onOutcome };
+/** The warnings and errors of all instances, by their text without its numbers. */
+const warnings = new Map();
+
+function onLine(machine, line) {
+  console.error(`${new Date().toISOString()} ${machine.id}: ${line}`);
+  if (!/^kontiki (warn|error)/.test(line)) return;
+  const kind = line.replaceAll(root, '').replace(/\d[\d.,]*/g, '#');
+  const { text = line, count = 0, during = [] } = warnings.get(kind) ?? {};
+  warnings.set(kind, { text, count: count + 1, during: [...new Set([...during, activity])] });
+}
+
+const settings = { root, driver, endpoints, databaseMiB: DATABASE_MIB, onOutcome, onLine };
 const machines = ['n1', 'n2', 'n3'].map((id) => new Machine(id, settings));
 const onAll = (name, value) => Promise.all(machines.map((machine) => machine.call(name, value)));
 const leader = async () => machines[(await onAll('metrics')).findIndex((one) => one.raft_is_leader === 1)];
@@ -179,5 +190,6 @@ const findings = {
     documentedMiB: DATABASE_MIB,
   },
 };
+begin('the end');
 await Promise.all(machines.map((machine) => machine.stop()));
-console.log(JSON.stringify(findings));
+console.log(JSON.stringify({ ...findings, warnings: [...warnings.values()] }));

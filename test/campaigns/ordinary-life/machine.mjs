@@ -2,6 +2,7 @@ import { execFileSync, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 
 export const MIB = 2 ** 20;
 const READER = `const loaded = require(process.argv[1]);
@@ -19,7 +20,10 @@ export class Machine {
   #callers = [];
   #diskMiB = 0;
 
-  /** @param settings.onOutcome - Called with the outcome of each valid call. */
+  /**
+   * @param settings.onOutcome - Called with the outcome of each valid call.
+   * @param settings.onLine - Called with each line that the service logs.
+   */
   constructor(id, settings) {
     this.id = id;
     this.#settings = settings;
@@ -64,7 +68,7 @@ export class Machine {
 
   /** Resolves once the service has started. */
   start(migrations) {
-    const { endpoints, driver, onOutcome } = this.#settings;
+    const { endpoints, driver, onOutcome, onLine } = this.#settings;
     const options = {
       id: this.id,
       endpoints,
@@ -73,8 +77,9 @@ export class Machine {
       sql: { driver, migrations },
     };
     const child = fork(new URL('instance.mjs', import.meta.url), [JSON.stringify(options)], {
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
+    createInterface({ input: child.stderr }).on('line', (line) => onLine(this, line));
     const callers = [];
     this.#child = child;
     this.#callers = callers;

@@ -193,9 +193,7 @@ export const upgradeMutants: readonly Mutant[] = [
     description: 'The timers and events of a refused call take effect.',
     source: 'docs/reference/state-machines.md#timers-and-events',
     file: TIMED_STATE,
-    edits: [
-      { find: 'this.#endCall();\n        throw error;', plant: 'this.#onSucceeded();\n        throw error;' },
-    ],
+    edits: [{ find: '#onFailed = (error) => {', plant: '#onFailed = (error) => { this.#onSucceeded();' }],
   },
   {
     name: 'refused-timer-is-not-reported',

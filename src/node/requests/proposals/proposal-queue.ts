@@ -95,13 +95,18 @@ export class ProposalQueue<Command, Result> {
       const reason = whyProposalsWait(replica);
       return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, interruption);
     };
-    this.#tally = { unsettled: 0, instruments, giveUp };
+    this.#tally = { unsettled: 0, dropped: 0, instruments, giveUp };
     this.outgoing = new OutgoingProposals(this.batcher, pending, instruments, this.queued);
   }
 
   /** The number of proposals whose outcome is still pending. */
   get unsettled(): number {
     return this.#tally.unsettled;
+  }
+
+  /** Counts the proposals whose bytes were released early (see `logMemory`). */
+  get dropped(): number {
+    return this.#tally.dropped;
   }
 
   /** Implements `RaftNode.propose`, and rejects with the same errors. */
@@ -199,6 +204,7 @@ export class ProposalQueue<Command, Result> {
       this.#refuseBytes(payload.length, isHighPriority);
     if (refused !== null) {
       this.#instruments.requestRefused('proposal', refused);
+      this.#tally.dropped += 1;
       caller.reject(refused);
       return caller;
     }

@@ -1,4 +1,4 @@
-import type { KontikiError } from '../../../common/errors.ts';
+import { CommandRefused, type KontikiError } from '../../../common/errors.ts';
 import type { Caller } from '../../../common/requests/caller.ts';
 import type { GiveUp, Interruption, RequestOwner } from '../../../common/requests/request.ts';
 import { refusalError, type SessionOutcome } from '../../../common/sessions/session-outcome.ts';
@@ -9,6 +9,8 @@ import type { QueuedProposal } from './queued-proposal.ts';
 export interface ProposalTally {
   /** The number of proposals whose outcome is still pending. */
   unsettled: number;
+  /** The number of proposals that have failed after they were encoded, and so are probably in no log. */
+  dropped: number;
   readonly instruments: Instruments;
   readonly giveUp: GiveUp;
 }
@@ -44,6 +46,7 @@ export class CountedProposal implements RequestOwner<unknown> {
   }
 
   onFailed(error: unknown): void {
+    if (!(error instanceof CommandRefused)) this.#tally.dropped += 1;
     this.#end({ error });
     this.#caller.reject(error);
   }

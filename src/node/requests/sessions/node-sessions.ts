@@ -90,7 +90,7 @@ export class NodeSessions<Command, Result> {
     // Commands are packed into shared buffers only with the default codec. A custom codec may expose the
     // encoded bytes to user code, which could transfer the underlying ArrayBuffer and so detach the other
     // commands in it.
-    this.#memory = options.codec === undefined ? logMemory() : Buffer.alloc;
+    this.#memory = options.codec === undefined ? logMemory(() => queue.dropped) : Buffer.alloc;
     this.#firstAttempts = new FirstAttempts(clock, codec, replica, plugin?.isSubstitute);
     this.applied = new AppliedSessions(
       results,
@@ -128,8 +128,16 @@ export class NodeSessions<Command, Result> {
    * `RaftNode.propose`.
    */
   attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
-    const payload = encodeSessionRecord(record, this.stamps.stamp(), this.#memory);
+    this.attemptEncoded(this.encode(record), options, caller);
+  }
+
+  /** The second half of `attempt`, for a caller that keeps the payload in place of the record. */
+  attemptEncoded(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     this.#queue.proposeSession(payload, options, caller);
+  }
+
+  encode(record: Unstamped): Uint8Array {
+    return encodeSessionRecord(record, this.stamps.stamp(), this.#memory);
   }
 
   /** @throws The same errors as `RaftNode.session`. */

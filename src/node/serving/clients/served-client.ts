@@ -300,8 +300,8 @@ export class ServedClient implements ChannelOwner {
       );
       return;
     }
-    const record = { kind: 'command', id, sequence, lowestUnanswered, command } as const;
-    node.sessions.attempt(record, options, new ServedCommand(this, node, record, accepted));
+    const payload = node.sessions.encode({ kind: 'command', id, sequence, lowestUnanswered, command });
+    node.sessions.attemptEncoded(payload, options, new ServedCommand(this, node, payload, accepted));
   }
 
   #sendOutcome(id: number, outcome: RequestOutcome, isHighPriority = false): void {

@@ -2,7 +2,7 @@ import { failed, type RequestOutcome } from '../../../common/client-protocol/cli
 import { NotLeader, ProposalDropped } from '../../../common/errors.ts';
 import type { Caller } from '../../../common/requests/caller.ts';
 import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
-import type { Unstamped } from '../../../common/sessions/session-record.ts';
+import { parseSessionRecord, type Unstamped } from '../../../common/sessions/session-record.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** A client request that the replica has accepted and not yet answered. */
@@ -21,18 +21,22 @@ interface RequestFinisher {
 export class ServedCommand implements Caller<SessionOutcome> {
   readonly #client: RequestFinisher;
   readonly #node: ServingNode;
-  readonly #record: Unstamped;
+  /** The entry's payload. The request's own bytes would keep a whole read of the socket alive. */
+  readonly #payload: Uint8Array;
   readonly #accepted: AcceptedRequest;
 
-  constructor(client: RequestFinisher, node: ServingNode, record: Unstamped, accepted: AcceptedRequest) {
+  constructor(client: RequestFinisher, node: ServingNode, payload: Uint8Array, accepted: AcceptedRequest) {
     this.#client = client;
     this.#node = node;
-    this.#record = record;
+    this.#payload = payload;
     this.#accepted = accepted;
   }
 
   resolve(outcome: SessionOutcome): void {
-    const checked = this.#node.sessions.checkRetry(this.#record, outcome);
+    const checked =
+      outcome.kind === 'executed'
+        ? outcome
+        : this.#node.sessions.checkRetry(parseSessionRecord(this.#payload) as Unstamped, outcome);
     if (checked instanceof Promise) this.#finishAfter(checked);
     else this.#finish(outcomeOf(checked));
   }

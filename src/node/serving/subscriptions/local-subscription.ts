@@ -1,6 +1,7 @@
 import { msgpackCodec } from '../../../common/codec/command-codec.ts';
 import { Closed } from '../../../common/errors.ts';
 import { BufferedSubscription } from '../../../common/subscriptions/buffered-subscription.ts';
+import type { EncodedEvent } from '../../../common/subscriptions/credit.ts';
 import { EventDecoder } from '../../../common/subscriptions/event-decoder.ts';
 import type { SubscribeOptions, Subscription } from '../../../common/subscriptions/subscription.ts';
 import { whyNoLeader } from '../../requests/why-no-leader.ts';
@@ -39,7 +40,9 @@ export function subscribeLocally<Event>(
       while (listed?.hasShipment === true) {
         const { events, sequence } = listed.take();
         hub.delivered += events.length;
-        subscription.receive(events, sequence);
+        // An event shares a buffer with its neighbours, which a filter may omit and a slow reader would keep alive.
+        const mayOutlive = options.keys !== undefined && !subscription.hasReader;
+        subscription.receive(mayOutlive ? events.map(detached) : events, sequence);
       }
     },
     onFailed: (_subscriber, error) =>
@@ -75,3 +78,8 @@ export function subscribeLocally<Event>(
   start(subscriber);
   return subscription;
 }
+
+const detached = ({ sequence, bytes }: EncodedEvent): EncodedEvent => ({
+  sequence,
+  bytes: new Uint8Array(bytes),
+});

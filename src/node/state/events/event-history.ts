@@ -1,3 +1,5 @@
+import { logMemory } from '../../../common/codec/log-memory.ts';
+
 /** An event as the history stores it. It is never modified. */
 export interface StoredEvent {
   readonly sequence: number;
@@ -29,6 +31,9 @@ export type HistoryListener = (change: 'appended' | 'restored') => void;
  * equal indexes. Sequences increase, but may skip numbers. The object lives as long as the node does.
  */
 export class EventHistory {
+  /** Allocates the bytes of this stream's events. A quiet stream's events outlive those of a busy one. */
+  readonly allocate = logMemory(() => this.#dropped);
+  #dropped = 0;
   #limits = defaultHistoryLimits;
   /** The retained events start at `#start`. Earlier slots are empty, and are removed in bulk. */
   #events: (StoredEvent | undefined)[] = [];
@@ -99,6 +104,11 @@ export class EventHistory {
     this.#bytes += bytesOf(event);
     this.#trim(onDiscarded);
     for (const listener of this.#listeners) listener('appended');
+  }
+
+  /** Records that an event was allocated, but will not be appended because its command has failed. */
+  noteDropped(): void {
+    this.#dropped += 1;
   }
 
   setLimits(limits: HistoryLimits, onDiscarded?: (event: StoredEvent) => void): void {

@@ -1,4 +1,6 @@
 import { StateDamaged, StateMachineFailed } from '../../../common/errors.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
+import { ownCopy } from '../../../platform/bytes/own-copy.ts';
 import type { Slices } from '../../../platform/slices.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import type { ClusterId } from '../../../raft/identity.ts';
@@ -32,7 +34,7 @@ export async function readStoredState(persistence: Persistence, slices: Slices):
     const records = new Map<string, Uint8Array>();
     // The bytes are copied, because the state machine may reuse its buffer.
     for await (const [key, bytes] of stored.records) {
-      records.set(key, isInstance(bytes, Uint8Array) ? Buffer.from(bytes) : bytes);
+      records.set(key, isInstance(bytes, Uint8Array) ? ownCopy(bufferOf(bytes)) : bytes);
       if (slices.isOver()) await slices.next();
     }
     const { index, term, cluster } = stored.position;

@@ -12,7 +12,7 @@ import { definedHooksOf, remedyOf } from '../../base/defined-hooks.ts';
 import type { ApplyMeta, StateMachine, StateMachineHooks, TimedMeta } from '../../base/state-machine.ts';
 import type { EmitOptions, TimerRefused, Timers } from '../../base/timed-hooks.ts';
 import type { AppliedVersions } from '../applied-versions.ts';
-import type { StoredEvent } from '../events/event-history.ts';
+import type { EventHistory, StoredEvent } from '../events/event-history.ts';
 import { EventTable } from '../events/event-table.ts';
 import { hasTimedHooks } from './hook-validation.ts';
 import { TimerTable } from './timer-table.ts';
@@ -55,7 +55,9 @@ export class TimedState {
   readonly refused: TimerRefused[] = [];
   readonly #hooks: StateMachineHooks;
   readonly #versions: Pick<AppliedVersions, 'active' | 'metaOf'>;
-  readonly #codec = eventCodec();
+  /** The history of the event that is being encoded. */
+  #emitting: EventHistory | null = null;
+  readonly #codec = eventCodec((length) => (this.#emitting as EventHistory).allocate(length));
   /** The changes of the call in progress, or null between calls. */
   #changes: Change[] | null = null;
   /** The result of the time record that is being applied. */
@@ -200,7 +202,8 @@ export class TimedState {
   };
 
   readonly #onFailed = (error: unknown): never => {
-    this.#endCall();
+    for (const change of this.#endCall())
+      if (change.kind === 'emit') this.events.history(change.stream)?.noteDropped();
     throw error;
   };
 
@@ -256,11 +259,12 @@ export class TimedState {
     if (given !== undefined && !Array.isArray(given))
       throw blameValue(new TypeError(`meta.emit: expected a list of keys, found ${formatValue(given)}`));
     const keys = given === undefined ? NO_KEYS : [...given].map(keyOf);
-    changes.push({ kind: 'emit', stream, event: { sequence, keys, bytes: this.#encode(event) } });
+    changes.push({ kind: 'emit', stream, event: { sequence, keys, bytes: this.#encode(event, history) } });
     return sequence;
   };
 
-  #encode(event: unknown): Uint8Array {
+  #encode(event: unknown, history: EventHistory): Uint8Array {
+    this.#emitting = history;
     try {
       return this.#codec.encode(event);
     } catch (error) {
