@@ -18,6 +18,7 @@ function setUp(pendingMax = 10) {
     {
       clock,
       pending,
+      applier: { appliedIndex: 0, midCommand: false },
       instruments: new Instruments({ id: 'n1', group: 'default' }, clock),
       replica: { running: null, refuseWhenStopped() {}, wake() {} },
     },

@@ -53,6 +53,8 @@ interface ProposalQueueParts {
   readonly clock: Clock;
   readonly pending: PendingRequests;
   readonly instruments: Instruments;
+  /** Assigned after the queue is constructed. */
+  readonly applier: ReturnType<ProposalTally['applied']>;
   readonly replica: Pick<ReplicaHandle, 'running' | 'refuseWhenStopped' | 'wake'>;
 }
 
@@ -95,7 +97,7 @@ export class ProposalQueue<Command, Result> {
       const reason = whyProposalsWait(replica);
       return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, interruption);
     };
-    this.#tally = { unsettled: 0, dropped: 0, instruments, giveUp };
+    this.#tally = { unsettled: 0, dropped: 0, instruments, giveUp, applied: () => parts.applier };
     this.outgoing = new OutgoingProposals(this.batcher, pending, instruments, this.queued);
   }
 

@@ -2,7 +2,9 @@ import { CommandRefused, type KontikiError } from '../../../common/errors.ts';
 import type { Caller } from '../../../common/requests/caller.ts';
 import type { GiveUp, Interruption, RequestOwner } from '../../../common/requests/request.ts';
 import { refusalError, type SessionOutcome } from '../../../common/sessions/session-outcome.ts';
+import type { Index } from '../../../raft/log/entry.ts';
 import type { Instruments } from '../../base/instruments.ts';
+import type { Applier } from '../../state/applier.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
 
 /** The counter and callbacks that all proposals of one node share. */
@@ -12,6 +14,7 @@ export interface ProposalTally {
   /** The number of proposals that have failed after they were encoded, and so are probably in no log. */
   dropped: number;
   readonly instruments: Instruments;
+  applied(): Pick<Applier<unknown, unknown>, 'appliedIndex' | 'midCommand'>;
   readonly giveUp: GiveUp;
 }
 
@@ -24,6 +27,7 @@ export class CountedProposal implements RequestOwner<unknown> {
   readonly #kind: QueuedProposal['kind'];
   readonly #caller: Caller<unknown>;
   readonly #beganAt: number;
+  readonly #appliedAtStart: Index;
 
   constructor(tally: ProposalTally, kind: QueuedProposal['kind'], caller: Caller<unknown>) {
     tally.unsettled += 1;
@@ -31,10 +35,13 @@ export class CountedProposal implements RequestOwner<unknown> {
     this.#kind = kind;
     this.#caller = caller;
     this.#beganAt = tally.instruments.requestBegan('proposal');
+    this.#appliedAtStart = tally.applied().appliedIndex;
   }
 
   giveUp(inLog: boolean, why: string, interruption: Interruption): KontikiError {
-    return this.#tally.giveUp(inLog, why, interruption);
+    const { appliedIndex, midCommand } = this.#tally.applied();
+    const isStuck = midCommand && appliedIndex === this.#appliedAtStart;
+    return this.#tally.giveUp(inLog, isStuck ? `${why}; ${STILL_APPLYING}` : why, interruption);
   }
 
   onSucceeded(value: unknown): void {
@@ -56,3 +63,7 @@ export class CountedProposal implements RequestOwner<unknown> {
     this.#tally.instruments.requestEnded('proposal', this.#beganAt, failure);
   }
 }
+
+const STILL_APPLYING =
+  'this replica is still applying an earlier command or restoring a snapshot. If apply() awaits a call to its own node, ' +
+  'neither can finish';
