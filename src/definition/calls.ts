@@ -2,7 +2,7 @@
 import { CommandRefused } from '../common/errors.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
-import { copyData } from './data.ts';
+import { asData, copyData } from './data.ts';
 import {
   checkIdempotencyKey,
   type DefinedCall,
@@ -13,8 +13,7 @@ import {
 } from './envelope.ts';
 import type { Plan } from './plan.ts';
 import { validated } from './standard-schema.ts';
-import { encodeRow } from './tables/row-codec.ts';
-import { hashRow } from './tables/row-hash.ts';
+import { hashData } from './tables/row-writer.ts';
 
 /** A node, a client, or the `machine()` of a service. */
 export interface CallTarget {
@@ -42,7 +41,7 @@ export function callOf(plan: Plan, name: string, given: unknown, key?: string): 
   const input = copyData(schema === undefined ? given : validated(schema, name, given), 'input');
   if (key === undefined) return asCall([FORMAT, name, input]);
   checkIdempotencyKey(key);
-  const hash = hashCall(name, schema === undefined ? input : dataOr(given, input));
+  const hash = hashData([name, schema === undefined ? input : dataOr(given, input)]);
   return asCall([FORMAT, name, input, copyData(key, 'idempotencyKey'), hash, plan.idempotencyMs]);
 }
 
@@ -53,15 +52,11 @@ function asCall(envelope: Envelope): DefinedCall {
 /** A retry is recognized by what the caller gave, because a schema can add a random default, or change in a deploy. */
 function dataOr(given: unknown, output: unknown): unknown {
   try {
-    return copyData(given, 'input');
+    return asData(given, 'input');
   } catch (error) {
     if (error instanceof CommandRefused) return output;
     throw error;
   }
-}
-
-function hashCall(name: string, input: unknown): number {
-  return hashRow(name, encodeRow(input, Infinity) as string);
 }
 
 /** Returns an object with a property for each command, query and stream. */

@@ -23,6 +23,29 @@ export function copyData<Value>(value: Value, root: string): Value {
   }
 }
 
+/** Like `copyData`, for a value that goes straight to `encodeRow`. It returns the value itself if that gives the same bytes. */
+export function asData<Value>(value: Value, root: string): Value {
+  return isSimple(value, 0) ? value : copyData(value, root);
+}
+
+/** Recognizes the most common data without allocating. It may return false for any value. */
+function isSimple(value: unknown, depth: number): boolean {
+  if (typeof value === 'string') return isPlainText(value);
+  if (typeof value !== 'object') return typeof value === 'number' || typeof value === 'boolean';
+  if (value === null) return true;
+  if (depth === DEPTH_MAX || Array.isArray(value) || Object.getPrototypeOf(value) !== Object.prototype)
+    return false;
+  for (const name in value)
+    if (name === '__proto__' || !isPlainText(name) || !isSimple(value[name as never], depth + 1))
+      return false;
+  return true;
+}
+
+/** Whether the codec carries a string unchanged. The first test saves a call. */
+function isPlainText(text: string): boolean {
+  return (text.charCodeAt(0) !== 0xfeff || !losesMark(text)) && text.isWellFormed();
+}
+
 /** Collects the path on its way out of the recursion, so that valid data pays nothing for it. */
 class NotData {
   readonly path: (string | number)[] = [];
@@ -35,6 +58,7 @@ class NotData {
 function copy(value: unknown, depth: number): unknown {
   switch (typeof value) {
     case 'string':
+      if (isPlainText(value)) return value;
       if (losesMark(value)) throw new NotData('begins with a byte order mark. Remove it, or use bytes');
       return value.toWellFormed();
     case 'object':
@@ -93,7 +117,7 @@ function copyFields(fields: Readonly<Record<string, unknown>>, depth: number): o
     for (name of Object.keys(fields)) {
       const field = fields[name];
       if (field === undefined) continue;
-      if (name === '__proto__' || !name.isWellFormed() || losesMark(name))
+      if (name === '__proto__' || !isPlainText(name))
         throw new NotData('is not allowed as the name of a field');
       copied[name] = copy(field, depth + 1);
     }

@@ -62,6 +62,9 @@ type Method<Input, CallOptions, Result> = undefined extends Input
   ? (input?: Input, options?: CallOptions) => Promise<Result>
   : (input: Input, options?: CallOptions) => Promise<Result>;
 
+/** Like `NoInfer`, which TypeScript has only since 5.4. */
+type NoInference<Type> = [Type][Type extends unknown ? 0 : never];
+
 /** A handler with a schema gets the type of its input from that. Any other declares it. */
 type Handlers<State, Inputs, Rest extends unknown[]> = {
   [Name in keyof Inputs]?: (db: State, input: OutputOf<Inputs[Name]>, ...rest: Rest) => unknown;
@@ -102,7 +105,7 @@ export function defineStateMachine<
   /** The handlers that `timers.set` schedules. They follow the rules of commands. */
   readonly timers?: Record<
     TimerName,
-    (db: Tables<Declared>, id: string, meta: HandlerMeta<NoInfer<TimerName>, Streams>) => void
+    (db: Tables<Declared>, id: string, meta: HandlerMeta<NoInference<TimerName>, Streams>) => void
   >;
   /** The streams of `emit`, from `stream`. */
   readonly events?: Streams;
@@ -111,9 +114,9 @@ export function defineStateMachine<
     number,
     {
       /** The commands that it adds. They are refused until it is active. */
-      readonly commands?: readonly NoInfer<keyof Commands>[];
+      readonly commands?: readonly NoInference<keyof Commands>[];
       /** The commands that it refuses. Their handlers stay until `minVersion` has reached it. */
-      readonly retired?: readonly NoInfer<keyof Commands>[];
+      readonly retired?: readonly NoInference<keyof Commands>[];
       /** Converts the existing state when the version is activated. It may await only the rows of a table. */
       migrate?(db: MigratingTables<Declared>): void | Promise<void>;
     }

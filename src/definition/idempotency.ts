@@ -4,7 +4,8 @@ import { TIME_STEP_MS } from '../storage/time-record.ts';
 import { type Outcome, refusalOutcome, settle } from './envelope.ts';
 import { invalidValue, keyReused } from './refusals.ts';
 import { CELL, type Database } from './tables/database.ts';
-import { decodeRow, ROW_BYTES_MAX } from './tables/row-codec.ts';
+import { decodeRow } from './tables/row-reader.ts';
+import { ROW_BYTES_MAX } from './tables/row-writer.ts';
 import { PREFIX_END } from './tables/sort-key.ts';
 import type { Store, Undo } from './tables/store.ts';
 

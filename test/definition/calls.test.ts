@@ -206,6 +206,24 @@ describe('an error that is no refusal', () => {
     }),
   );
 
+  it('shows in the log and the metrics, as refusals do', () =>
+    withCluster(good, async (cluster) => {
+      const lines: string[] = [];
+      const write = (_fields: object, text: string) => void lines.push(text);
+      const logger = { child: () => logger, debug() {}, info() {}, warn: write, error: write, fatal: write };
+      const faulty = release((_db, amount) => amount.toFixed());
+      const node = await cluster.start('n1', { stateMachine: faulty.create(), logger });
+      node.on('stopped', () => {});
+      await refusal(node.propose(null));
+      expect(node.metrics()).toMatchObject({
+        raft_running: 1,
+        raft_proposals_failed_total: [{ labels: { reason: 'command-refused' }, value: 1 }],
+      });
+      await good.bind(cluster.node('n2')).add(null);
+      await cluster.until(() => node.metrics().raft_running === 0);
+      expect(lines.join('\n')).toContain('the command add threw');
+    }));
+
   it('fails only its read if it comes from a query, which cannot write', () =>
     withCluster(good, async (cluster) => {
       const calls = good.bind(cluster.leader);

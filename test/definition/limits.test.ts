@@ -52,6 +52,17 @@ it.each([
   expect(restored.digest).toBe(replica.digest);
 });
 
+it('a field with a symbol as its name is dropped from an input, a row and an event', async () => {
+  const tagged = () => ({ id: 1, [Symbol('tag')]: 2 });
+  const tagging = defineStateMachine({
+    tables: { rows: table((row) => row.id) },
+    events: { seen: stream() },
+    commands: { tag: (db, input, { emit }) => [input, db.rows.put(tagged()), emit('seen', tagged())] },
+    queries: {},
+  });
+  expect((await LoneReplica.start(tagging)).call('tag', tagged())).toStrictEqual([{ id: 1 }, { id: 1 }, 1]);
+});
+
 it('a cluster runs 1,000 commands with names of 64 characters, and one more is refused', () => {
   const names = Array.from({ length: 1001 }, (_, at) => `c${at}`.padEnd(64, '_'));
   const define = (count: number) =>

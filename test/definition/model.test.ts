@@ -2,9 +2,10 @@ import { deepStrictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
 import { CommandRefused, cell, decodeItems, defineStateMachine, encodeItems, table } from 'kontiki';
 import { expect, it } from 'vitest';
-import { copyData } from '../../src/definition/data.ts';
-import { decodeRow, encodeRow } from '../../src/definition/tables/row-codec.ts';
-import { hashRow } from '../../src/definition/tables/row-hash.ts';
+import { asData, copyData } from '../../src/definition/data.ts';
+import { finish, mix } from '../../src/definition/tables/hash.ts';
+import { decodeRow } from '../../src/definition/tables/row-reader.ts';
+import { encodeRow, hashData, hashOf, itemOf } from '../../src/definition/tables/row-writer.ts';
 import { Tree } from '../../src/definition/tables/tree.ts';
 import { runs } from '../runs.ts';
 import { LoneReplica } from './lone-replica.ts';
@@ -187,7 +188,9 @@ it('a row has the bytes of an item of encodeItems, and comes back exactly', asyn
     const value = copyData(given, 'value');
     const row = encodeRow(value);
     const [header, frame] = encodeItems([value]);
-    expect(row).toBe(Buffer.from(frame.subarray(4)).toString('latin1'));
+    expect(hashOf(row)).toBe(hashData(value));
+    deepStrictEqual(asData(given, 'value'), value);
+    expect(itemOf(row)).toBe(Buffer.from(frame.subarray(4)).toString('latin1'));
     deepStrictEqual(decodeRow(row), value);
     deepStrictEqual(await decodeItems([header, frame]), [value]);
   });
@@ -195,8 +198,8 @@ it('a row has the bytes of an item of encodeItems, and comes back exactly', asyn
 });
 
 it('the hash of a row ignores the order of its fields, and nothing else', () => {
-  const hashOf = (row: unknown, rowKey = 'k') => hashRow(rowKey, encodeRow(row));
-  expect(hashOf({ a: 1, b: { c: [2], d: 'x' } })).toBe(hashOf({ b: { d: 'x', c: [2] }, a: 1 }));
+  const hashIn = (row: unknown, keyHash = 1) => finish(mix(keyHash, hashData(row)));
+  expect(hashIn({ a: 1, b: { c: [2], d: 'x' } })).toBe(hashIn({ b: { d: 'x', c: [2] }, a: 1 }));
   const rows = [
     0,
     -0,
@@ -220,11 +223,8 @@ it('the hash of a row ignores the order of its fields, and nothing else', () => 
     { b: { a: 1 } },
     {},
   ];
-  expect(new Set([...all.map((row) => hashOf(row)), hashOf({}, 'l')]).size).toBe(all.length + 1);
+  expect(new Set([...all.map((row) => hashIn(row)), hashIn({}, 2)]).size).toBe(all.length + 1);
   // Moving an amount from one row to another must change the sum.
-  const sums = Array.from(
-    { length: 5000 },
-    (_, n) => (hashOf({ n }, 'a') + hashOf({ n: 5000 - n }, 'b')) | 0,
-  );
+  const sums = Array.from({ length: 5000 }, (_, n) => (hashIn({ n }, 1) + hashIn({ n: 5000 - n }, 2)) | 0);
   expect(new Set(sums).size).toBe(sums.length);
 });

@@ -1,5 +1,5 @@
 import { cell, defineStateMachine, encodeItems, hooks, table } from 'kontiki';
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { deploy, failedStart, withCluster } from './cluster.ts';
 
@@ -20,6 +20,11 @@ const release = (changes = {}) => defineStateMachine({ ...first, ...changes });
 const v1 = release();
 const unlisted = release({ commands: { ...first.commands, double } });
 const v2 = release({ commands: { ...first.commands, double }, versions: { 2: { commands: ['double'] } } });
+
+beforeEach(() => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  return () => warnings.mockRestore();
+});
 
 const verdictOf = async (cluster: VirtualCluster) => (await cluster.leader.checkConsistency()).verdict;
 const snapshotAll = async (cluster: VirtualCluster) => {
@@ -50,6 +55,19 @@ describe('a new command', () => {
       expect(await v2.bind(cluster.node('n1')).total()).toBe(6);
     }),
   );
+
+  it('that is not listed causes a warning at the start of its first replica, and a listed one does not', () =>
+    withCluster(v1, async (cluster) => {
+      await deploy(cluster, v2, ['n1']);
+      expect(process.emitWarning).not.toHaveBeenCalled();
+      await deploy(cluster, unlisted, ['n1']);
+      expect(vi.mocked(process.emitWarning).mock.calls).toEqual([
+        [
+          expect.stringContaining('version 1 has no command double'),
+          expect.objectContaining({ code: 'KONTIKI_COMMAND_UNLISTED' }),
+        ],
+      ]);
+    }));
 
   it('is not activated while a member has other commands in that version', () =>
     withCluster(v1, async (cluster) => {

@@ -1,7 +1,7 @@
-import { copyData } from '../data.ts';
+import { asData, copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration, TableRange } from './declarations.ts';
-import { decodeRow } from './row-codec.ts';
+import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
 import { type Keys, Store, type Undo } from './store.ts';
 
@@ -97,7 +97,7 @@ export class Database {
         const undo = this.#undoFor(store);
         if (typeof row !== 'object' || row === null)
           throw invalidValue(store.name, 'takes only objects as rows');
-        store.put(copyData(row, store.name), undo);
+        store.put(asData(row, store.name), undo);
         return row;
       },
       delete: (key: unknown) => store.delete(key, this.#undoFor(store)),
@@ -110,7 +110,7 @@ export class Database {
     return Object.freeze({
       get: () => (store.size === 0 ? copyData(initial, store.name) : (store.get(0) as unknown[])[0]),
       set: (value: unknown) => {
-        store.put([copyData(value, store.name)], this.#undoFor(store));
+        store.put([asData(value, store.name)], this.#undoFor(store));
         return value;
       },
       clear: () => store.clear(this.#undoFor(store)),

@@ -8,7 +8,7 @@
 import { FRAME_BYTES, forEachItem, ItemChunks, itemsHeader } from '../../common/items/items.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Database } from './database.ts';
-import { type Encoded, encodeRow } from './row-codec.ts';
+import { type Encoded, encodeRow, itemOf } from './row-writer.ts';
 import { PREFIX_END } from './sort-key.ts';
 import type { Content, Store } from './store.ts';
 
@@ -33,15 +33,15 @@ type FrozenTable = Pick<Content, 'rows' | 'hash'> & { readonly name: string };
 
 function* chunksOf(tables: readonly FrozenTable[]): Generator<Uint8Array> {
   yield itemsHeader(tables.reduce((count, { rows }) => count + 1 + rows.size, 1));
-  let frame = encodeRow([NAME, FORMAT]) as Encoded;
+  let frame = itemOf(encodeRow([NAME, FORMAT]) as Encoded);
   for (const { name, rows, hash } of tables) {
-    frame += encodeRow([name, rows.size, hash]);
+    frame += itemOf(encodeRow([name, rows.size, hash]) as Encoded);
     for (const row of rows.values('', PREFIX_END)) {
       if (frame.length >= FRAME_BYTES) {
         yield bytesOf(frame);
         frame = '';
       }
-      frame += row;
+      frame += itemOf(row);
     }
   }
   yield bytesOf(frame);

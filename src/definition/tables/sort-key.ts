@@ -15,16 +15,20 @@ const SEPARATOR = 0;
 const NUMBER = 1;
 const STRING = 2;
 
+/** The most common keys are their own bytes. */
+const PLAIN = /^[ -~]*$/;
+
 const SCRATCH_BYTES = 4 * KEY_BYTES_MAX;
 const scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
 
 /**
- * Returns null unless `key` is a string, a number other than NaN, or a list of those. The result is a flat string that
- * keeps no other alive.
+ * Returns null unless `key` is a string, a number other than NaN, or a list of those. Once the result has been read, V8
+ * has flattened it, and it keeps no other string alive.
  *
  * @param rowKey - For an entry of an index, the sort key of its row.
  */
 export function sortKey(key: unknown, rowKey?: string): string | null {
+  if (typeof key === 'string' && rowKey === undefined && PLAIN.test(key)) return `\x02${key}\x00`;
   const parts: readonly unknown[] = Array.isArray(key) ? key : [key];
   const room = roomFor(parts) + (rowKey === undefined ? 0 : 1 + rowKey.length);
   if (room === Infinity) return null;

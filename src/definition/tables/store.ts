@@ -1,7 +1,8 @@
 import { messageOf } from '../../platform/thrown-value.ts';
 import { invalidValue } from '../refusals.ts';
-import { decodeRow, type Encoded, encodeRow, ROW_BYTES_MAX } from './row-codec.ts';
-import { hashRow } from './row-hash.ts';
+import { finish, hashKey, mix } from './hash.ts';
+import { decodeRow } from './row-reader.ts';
+import { type Encoded, encodeRow, hashOf, ROW_BYTES_MAX } from './row-writer.ts';
 import { KEY_BYTES_MAX, sortKey } from './sort-key.ts';
 import { Tree } from './tree.ts';
 
@@ -70,7 +71,7 @@ export class Store {
   /**
    * Stores a row. Nothing has changed if this throws a refusal, so a handler may catch one.
    *
-   * @param row - A result of `copyData` or of decoding. Its key is then the one that a restore computes.
+   * @param row - A result of `asData` or of decoding. Its key is then the one that a restore computes.
    * @throws CommandRefused if the row or its key is too large, or its key is invalid.
    */
   put(row: unknown, undo: Undo | null): void {
@@ -105,8 +106,8 @@ export class Store {
     const { rows, indexes, hash } = content;
     const before = rows.swap(key, encoded);
     if (before === encoded) return before !== undefined;
-    const removed = before === undefined ? 0 : hashRow(key, before);
-    content.hash = (hash - removed + (encoded === undefined ? 0 : hashRow(key, encoded))) | 0;
+    const keyHash = hashKey(key);
+    content.hash = (hash - hashRow(keyHash, before) + hashRow(keyHash, encoded)) | 0;
     undo?.push(() => {
       rows.swap(key, before);
       content.hash = hash;
@@ -141,6 +142,10 @@ export class Store {
       throw new Error(`the index ${this.name}.${name} threw: ${messageOf(cause)}`, { cause });
     }
   }
+}
+
+function hashRow(keyHash: number, row: Encoded | undefined): number {
+  return row === undefined ? 0 : finish(mix(keyHash, hashOf(row)));
 }
 
 function swap(tree: Tree, key: string, value: Encoded | undefined, undo: Undo | null): Encoded | undefined {

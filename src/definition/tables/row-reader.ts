@@ -1,0 +1,121 @@
+import { Tag } from '../../common/items/item-tags.ts';
+import { BUFFER, type Encoded } from './row-writer.ts';
+
+/** V8 makes a slice of this length refer to the whole string. A caller may keep one field, so only small rows are sliced. */
+const SLICE_LENGTH_MIN = 13;
+const SLICED_ROW_MAX = 256;
+const NAMES = 256;
+
+const recentNames: string[] = Array(NAMES).fill('');
+const double = new DataView(new ArrayBuffer(8));
+
+/** Returns a new copy of the data that `encodeRow` was given. */
+export function decodeRow(row: Encoded): unknown {
+  return new RowReader(row).value();
+}
+
+class RowReader {
+  readonly #row: Encoded;
+  #at = 0;
+
+  constructor(row: Encoded) {
+    this.#row = row;
+  }
+
+  value(): unknown {
+    const tag = this.#byte();
+    switch (tag) {
+      case Tag.string:
+        return this.#text();
+      case Tag.count:
+        return this.#size();
+      case Tag.object:
+        return this.#fields();
+      case Tag.array:
+        return this.#items();
+      case Tag.double:
+        for (let at = 0; at < 8; at += 1) double.setUint8(at, this.#byte());
+        return double.getFloat64(0);
+      case Tag.date:
+        return new Date(this.value() as number);
+      case Tag.bigint:
+        return BigInt(this.value() as string);
+      case Tag.binary:
+        return this.#binary();
+      case Tag.undefined:
+        return undefined;
+      default:
+        return tag === Tag.null ? null : tag === Tag.true;
+    }
+  }
+
+  #fields(): object {
+    const fields: Record<string, unknown> = {};
+    for (let left = this.#size(); left > 0; left -= 1) {
+      const name = this.#name();
+      fields[name] = this.value();
+    }
+    return fields;
+  }
+
+  #items(): unknown[] {
+    const items: unknown[] = [];
+    for (let left = this.#size(); left > 0; left -= 1) items.push(this.value());
+    return items;
+  }
+
+  /** A new string must be looked up in V8's table of names before it can name a field, which takes longer than this. */
+  #name(): string {
+    const row = this.#row;
+    const length = row.charCodeAt(this.#at + 1);
+    const from = this.#at + 2;
+    const slot = (31 * length + 7 * row.charCodeAt(from) + row.charCodeAt(from + length - 1)) & (NAMES - 1);
+    const known = recentNames[slot] as string;
+    let same = known.length === length ? 0 : -1;
+    while (same >= 0 && same < length && known.charCodeAt(same) === row.charCodeAt(from + same)) same += 1;
+    if (same === length) {
+      this.#at = from + length;
+      return known;
+    }
+    this.#at += 1;
+    const name = this.#text();
+    // Only a short ASCII name equals its bytes.
+    if (length < 0x80 && name.length === length) recentNames[slot] = name;
+    return name;
+  }
+
+  #text(): string {
+    const row = this.#row;
+    const length = this.#size();
+    const from = this.#at;
+    this.#at += length;
+    const bytes = row.slice(from, this.#at);
+    if (length < SLICE_LENGTH_MIN || row.length <= SLICED_ROW_MAX) {
+      let bits = 0;
+      for (let at = from; at < this.#at; at += 1) bits |= row.charCodeAt(at);
+      if (bits < 0x80) return bytes;
+    }
+    return Buffer.from(bytes, 'latin1').toString();
+  }
+
+  #binary(): Uint8Array {
+    const type = this.#byte();
+    const bytes = Buffer.alloc(this.#size());
+    bytes.write(this.#row.slice(this.#at, this.#at + bytes.length), 'latin1');
+    this.#at += bytes.length;
+    return type === BUFFER ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  #size(): number {
+    let size = 0;
+    for (let shift = 0; ; shift += 7) {
+      const byte = this.#byte();
+      size |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return size;
+    }
+  }
+
+  #byte(): number {
+    return this.#row.charCodeAt(this.#at++);
+  }
+}
