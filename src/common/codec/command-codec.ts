@@ -4,6 +4,7 @@ import { formatValue } from '../../raft/option-validation.ts';
 import type { Allocate } from '../../transport/wire/byte-writer.ts';
 import { hasCircularReference } from './circular-reference.ts';
 import { logMemory } from './log-memory.ts';
+import { warnOfLostMethods } from './lost-methods.ts';
 import { appliedRegExpRefusal } from './regexp-refusal.ts';
 import { unpackedBytes, ValuePacker } from './value-packer.ts';
 import { unpackValue } from './value-unpacker.ts';
@@ -47,7 +48,12 @@ export function msgpackCodec<Command>(): CommandCodec<Command> {
  * @param dropped - See `logMemory`.
  */
 export function logCodec<Command>(dropped?: () => number): CommandCodec<Command> {
-  return codecWith(new ValuePacker(logMemory(dropped)));
+  return codecWith(ofCommands(new ValuePacker(logMemory(dropped))));
+}
+
+function ofCommands(packer: ValuePacker): ValuePacker {
+  packer.onLostClass = warnOfLostMethods;
+  return packer;
 }
 
 /** Returns the codec for the events of `meta.emit`. */
@@ -138,5 +144,7 @@ export function remoteCodec<Value>(
   codec: CommandCodec<Value> | undefined,
   allocate: Allocate = Buffer.allocUnsafe,
 ): CommandCodec<Value> {
-  return codec === undefined ? codecWith(new ValuePacker(allocate), true) : userCodec(name, codec);
+  if (codec !== undefined) return userCodec(name, codec);
+  const packer = new ValuePacker(allocate);
+  return codecWith(name === 'codec' ? ofCommands(packer) : packer, true);
 }

@@ -19,6 +19,9 @@ import { type RegExpRule, regExpRefusal } from './regexp-refusal.ts';
 export class ValuePacker {
   /** Whether the last value contained an instance whose class decoding does not restore. */
   lostClass = false;
+  /** Called with the prototype of each such instance, once the value has been encoded. */
+  onLostClass: ((prototype: object) => void) | null = null;
+  readonly #lostPrototypes = new Set<object>();
   readonly #writer: ByteWriter;
   readonly #regExpRule: RegExpRule;
   /** The path from the root value to the part being encoded: one key per level, or null for a `toJSON` call. */
@@ -49,8 +52,10 @@ export class ValuePacker {
     this.lostClass = false;
     try {
       this.#pack(value, 0);
+      if (this.lostClass) for (const prototype of this.#lostPrototypes) this.onLostClass?.(prototype);
       return this.#writer.copy();
     } finally {
+      if (this.lostClass) this.#lostPrototypes.clear();
       this.#writer.clear();
       this.#isPacking = false;
     }
@@ -176,13 +181,13 @@ export class ValuePacker {
   #instance(value: object, depth: number, prototype: object): void {
     const type: string = prototype.constructor?.name ?? '';
     const binary = BINARY_TYPES.get(type);
-    this.lostClass ||= binary === undefined && !isBuiltIn(prototype, type);
+    if (binary === undefined && !isBuiltIn(prototype, type)) this.#loseClass(prototype);
     if (Array.isArray(value)) this.#array(value, depth);
     else if (binary !== undefined && isBinary(value, type)) this.#binary(bytesOf(value), binary);
     else {
       let kind = instanceKind(value, type);
       // A library's class can have the name of a built-in one, as `Map` has in Immutable.js.
-      this.lostClass ||= kind === 'json' || (kind === 'fields' && type !== 'Object');
+      if (kind === 'json' || (kind === 'fields' && type !== 'Object')) this.#loseClass(prototype);
       if (kind === 'json') {
         if (this.#json(value, depth)) return;
         kind = kindWithoutJson(value);
@@ -194,6 +199,11 @@ export class ValuePacker {
       else if (kind === 'error') this.#array(this.#beginError(value as Error), depth);
       else this.#refuseInstance(value, depth, type);
     }
+  }
+
+  #loseClass(prototype: object): void {
+    this.lostClass = true;
+    this.#lostPrototypes.add(prototype);
   }
 
   /**
