@@ -1,0 +1,116 @@
+// One state machine in three forms, for the `definitions` benchmark. Its command reads a booking, and replaces it.
+import { z } from 'zod';
+import {
+  CommandRefused,
+  decodeItems,
+  defineStateMachine,
+  encodeItems,
+  RaftNode,
+  type RaftNodeOptions,
+  scalingSnapshotPolicy,
+  type Tables,
+  table,
+} from '../../src/index.ts';
+
+/** `full` is a definition with a schema and an index, whose calls have idempotency keys. */
+export type Form = 'map' | 'table' | 'full';
+
+const Booking = z.object({
+  id: z.string(),
+  room: z.string(),
+  guest: z.string(),
+  from: z.int(),
+  nights: z.int(),
+  price: z.number(),
+  state: z.string(),
+});
+export type Booking = z.infer<typeof Booking>;
+
+/** Returns the booking for the nth command. Consecutive ones lie far apart among the `rows` keys. */
+export function bookingOf(n: number, rows: number): Booking {
+  const id = (n * 7919) % rows;
+  return { id: `b${id}`, room: `r${id % 500}`, guest: 'ada', from: n, nights: 2, price: 160, state: 'held' };
+}
+
+class MapBookings {
+  bookings = new Map<string, Booking>();
+
+  apply(command: Booking | Booking[]): Booking | undefined {
+    if (!Array.isArray(command)) return this.#book(command);
+    for (const booking of command) this.#book(booking);
+  }
+
+  #book(booking: Booking): Booking {
+    if (this.bookings.get(booking.id)?.state === 'paid') throw new CommandRefused('paid');
+    this.bookings.set(booking.id, booking);
+    return { ...booking };
+  }
+
+  query(): void {}
+
+  snapshot(): Iterable<Uint8Array> {
+    return encodeItems(this.bookings);
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.bookings = await decodeItems(chunks, { into: new Map<string, Booking>() });
+  }
+}
+
+const tables = { bookings: table((booking: Booking) => booking.id) };
+const commands = {
+  book(db: Tables<typeof tables>, booking: Booking): Booking {
+    if (db.bookings.get(booking.id)?.state === 'paid') throw new CommandRefused('paid');
+    return db.bookings.put(booking);
+  },
+  fill(db: Tables<typeof tables>, bookings: Booking[]): void {
+    for (const booking of bookings) db.bookings.put(booking);
+  },
+};
+const definitions = {
+  table: defineStateMachine({ tables, commands, queries: {} }),
+  full: defineStateMachine({
+    tables: { bookings: table((booking: Booking) => booking.id, { stay: ({ room, from }) => [room, from] }) },
+    inputs: { book: Booking },
+    commands,
+    queries: {},
+  }),
+};
+
+export interface Bookings {
+  readonly node: Pick<RaftNode<never, unknown, never, unknown>, 'waitForLeader' | 'close'>;
+  book(booking: Booking): Promise<unknown>;
+  fill(bookings: Booking[]): Promise<unknown>;
+}
+
+/** Opens a replica. All forms get the default snapshot policy of a definition. */
+export async function openBookings(
+  form: Form,
+  options: Pick<
+    RaftNodeOptions<never, never, never, never>,
+    'id' | 'storage' | 'transport' | 'bootstrap' | 'raft'
+  >,
+): Promise<Bookings> {
+  if (form === 'map') {
+    const node = await RaftNode.open({
+      ...options,
+      stateMachine: new MapBookings(),
+      snapshots: scalingSnapshotPolicy(),
+    });
+    return { node, book: (booking) => node.propose(booking), fill: (bookings) => node.propose(bookings) };
+  }
+  const node = await RaftNode.open({ ...options, stateMachine: definitions[form].create() });
+  const { book, fill } = definitions[form].bind(node);
+  const keyOf = ({ from }: Booking): string => `${Math.imul(from, 0x9e3779b1) >>> 0}`.padEnd(36, '-');
+  return {
+    node,
+    fill,
+    book: form === 'table' ? book : (booking) => book(booking, { idempotencyKey: keyOf(booking) }),
+  };
+}
+
+/** Stores the bookings of the first `rows` commands. */
+export async function fillBookings({ fill }: Bookings, rows: number): Promise<void> {
+  for (let from = 0; from < rows; from += 500)
+    await fill(Array.from({ length: Math.min(500, rows - from) }, (_, at) => bookingOf(from + at, rows)));
+}
