@@ -4,6 +4,7 @@ import { adminFeature, callsFeature } from './calls/feature.ts';
 import type { Feature } from './contract.ts';
 import { coordinationFeature } from './coordination/feature.ts';
 import { modelFeature } from './coordination/model/feature.ts';
+import { definitionFeature } from './definition/feature.ts';
 import { distanceFeature } from './distance/feature.ts';
 import { drillsFeature } from './drills/feature.ts';
 import { failoverFeature } from './failover/feature.ts';
@@ -46,6 +47,7 @@ export const features: readonly Feature[] = [
   coordinationFeature,
   jobsFeature,
   modelFeature,
+  definitionFeature,
   failoverFeature,
   adminFeature,
   longQueriesFeature,

@@ -65,6 +65,11 @@ export interface HooksSpec {
   readonly stamps?: boolean | undefined;
 }
 
+/** The settings under `workload.definition`. */
+export interface DefinitionSpec {
+  readonly idempotencyMs: number;
+}
+
 /** How a migration and its trial behave. */
 export interface MigrationSpec {
   /** The share of states on which a step of the migration fails. */
@@ -155,6 +160,8 @@ export interface ServiceSpec {
   readonly isolate?: boolean | undefined;
   /** Whether the service has a state machine of the user's. */
   readonly machine?: boolean | undefined;
+  /** Whether that state machine is the ledger of `workload.definition`. */
+  readonly definition?: boolean | undefined;
   readonly probes?: boolean | undefined;
   /** The heap of the last initial member, in bytes. */
   readonly heap?: number | undefined;

@@ -3,6 +3,7 @@ import type {
   BurstsSpec,
   CallsSpec,
   CoordinationSpec,
+  DefinitionSpec,
   Drill,
   FailoverSpec,
   GroupAction,
@@ -188,6 +189,8 @@ export interface WorkloadSpec {
   readonly calls?: CallsSpec | undefined;
   /** The participants that use `kontiki/coordination`. Default: none. */
   readonly coordination?: CoordinationSpec | undefined;
+  /** The ledger from `defineStateMachine`. Default: none. */
+  readonly definition?: DefinitionSpec | undefined;
   /** The operators who move groups between hosts. Default: none. */
   readonly placement?: PlacementSpec | undefined;
   readonly service?: ServiceSpec | undefined;

@@ -25,6 +25,7 @@ import { sessionMutants } from './mutants/runtime/sessions.ts';
 import { upgradeMutants } from './mutants/runtime/upgrades.ts';
 import { whileLeaderMutants } from './mutants/runtime/while-leader.ts';
 import { coordinationMutants } from './mutants/services/coordination.ts';
+import { definitionMutants } from './mutants/services/definitions.ts';
 import { serviceMutants } from './mutants/services/service.ts';
 import { sqlDatabaseMutants, sqliteMutants } from './mutants/services/sqlite.ts';
 
@@ -39,6 +40,7 @@ export const mutants: readonly Mutant[] = [
   ...connectionMutants,
   ...coordinationMutants,
   ...whileLeaderMutants,
+  ...definitionMutants,
   ...diagnosticMutants,
   ...electionMutants,
   ...failoverMutants,

@@ -24,7 +24,7 @@ const definition = {
   description: 'Measure how many mechanically generated mutants the fuzzer and the tests kill.',
   parameters: {
     '[paths...]':
-      'mutate the files whose paths start like this (default: raft, node, host, client, coordination, level, sqlite and service in src)',
+      'mutate the files whose paths start like this (default: raft, node, host, client, definition, coordination, level, sqlite and service in src)',
     '--sample <n>': { help: 'number of mutants to draw', default: '200' },
     '--seed <n>': { help: 'seed of the sample and of the fuzzer', default: '1' },
     '--runs <n>': {
@@ -51,9 +51,17 @@ Exit codes:
   130  interrupted`,
 } as const satisfies CommandDefinition;
 
-const DEFAULT_PATHS = ['raft', 'node', 'host', 'client', 'coordination', 'level', 'sqlite', 'service'].map(
-  (layer) => `src/${layer}/`,
-);
+const DEFAULT_PATHS = [
+  'raft',
+  'node',
+  'host',
+  'client',
+  'definition',
+  'coordination',
+  'level',
+  'sqlite',
+  'service',
+].map((layer) => `src/${layer}/`);
 
 await runTool(definition, measureMutants);
 

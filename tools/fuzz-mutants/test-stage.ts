@@ -18,7 +18,7 @@ export interface TestStage extends Stage {
 const NOT_UNIT_TESTS = /^test\/(lab\/(zoo|fuzz)\b|cli\/lab\/fuzzing\/|tools\/|examples\/ci\.)/;
 /** The folders that test the mutated code most directly. A kill there is cheaper to confirm than one elsewhere. */
 const FIRST_FOLDERS =
-  /^test\/(raft|node|client|host|coordination|level|sqlite|service|admin|common|adapters|metrics)\//;
+  /^test\/(raft|node|client|host|definition|coordination|level|sqlite|service|admin|common|adapters|metrics)\//;
 const FILES_PER_BATCH = 20;
 
 /** Whether this is one of the fast tests of the mutated layers. The others mostly run simulations or real processes. */

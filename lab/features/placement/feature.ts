@@ -53,6 +53,7 @@ const excludedSettings = [
   ['network', 'tcp'],
   ['workload', 'calls'],
   ['workload', 'coordination'],
+  ['workload', 'definition'],
 ] as const;
 const excludedFaults: readonly Fault['kind'][] = ['group', 'drill', 'upgrade', 'consistency', 'unmount'];
 

@@ -50,6 +50,7 @@ function findConflicts({ written: { network, workload }, expect }: PartialScenar
     [network.loss, ['network', 'loss']],
     [Object(network.tcp).resets, ['network', 'tcp', 'resets']],
     [workload.coordination, ['workload', 'coordination']],
+    [workload.definition, ['workload', 'definition']],
     [workload.placement, ['workload', 'placement']],
   ];
   return given.flatMap(([value, path]) =>

@@ -10,7 +10,7 @@ const SURGE_PER_MILLE = 600;
 const SURGE_MS = 2500;
 
 /** These workloads cannot be made light, or have generators of their own. */
-const OTHER_WORKLOADS = ['coordination', 'placement', 'overload', 'service'];
+const OTHER_WORKLOADS = ['coordination', 'definition', 'placement', 'overload', 'service'];
 
 /** Lets the faults of a minority stay in a share of the key-value scenarios. */
 export function withLastingFaults(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {

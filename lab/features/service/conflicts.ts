@@ -10,6 +10,7 @@ const OF_KV_CLUSTER = ['hooks', 'persistence', 'failover'];
 const OF_KV_WORKLOAD = [
   'calls',
   'coordination',
+  'definition',
   'placement',
   'sessions',
   'outside',

@@ -104,7 +104,7 @@ export class Services implements Extension {
       ...context,
       options: (boot) => this.#optionsOf(this.#lastRelease, boot),
     });
-    const groups = { default: true, sql: context.hasSql, machine: spec.machine };
+    const groups = { default: true, sql: context.hasSql, machine: spec.machine || spec.definition };
     this.#groups = (['default', 'sql', 'machine'] as const)
       .filter((group) => groups[group])
       .map((group) => new ObservedGroup(run, group));

@@ -3,6 +3,7 @@ import { backupPremisesPart } from './backup-premises.ts';
 import { clientCallsPart } from './client-calls.ts';
 import type { ServicePart } from './contract.ts';
 import { databaseFiles } from './database-files.ts';
+import { definitionPart } from './definition.ts';
 import { endingsPart } from './endings.ts';
 import { hangsPart } from './hangs.ts';
 import { loadPart } from './load.ts';
@@ -24,6 +25,7 @@ export const serviceParts: readonly ServicePart[] = [
   smallHeapPart,
   probesPart,
   ownMachinePart,
+  definitionPart,
   clientCallsPart,
   endingsPart,
   trialPremisesPart,

@@ -29,7 +29,8 @@ export const ownMachinePart: ServicePart = {
     const steps = hasStep(document, 'delete-directory') ? [] : [{ at: random.integer(0, 5000), fault }];
     return { ...withSettings(document, { machine: true }), timeline: [...document.timeline, ...steps] };
   },
-  simulate: (context) => (context.spec.machine ? new OwnMachine(context) : undefined),
+  simulate: (context) =>
+    context.spec.machine && !context.spec.definition ? new OwnMachine(context) : undefined,
 };
 
 /** Writes to the group `machine`, and checks what a member does when a command throws. */

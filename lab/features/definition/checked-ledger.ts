@@ -1,0 +1,194 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { VersionRange } from '../../../src/common/status/node-status.ts';
+import { type DefinedCall, type Envelope, settle } from '../../../src/definition/envelope.ts';
+import { EXPIRY_TIMER } from '../../../src/definition/idempotency.ts';
+import type { MachineInternals } from '../../../src/definition/machine.ts';
+import type { Options } from '../../../src/definition/plan.ts';
+import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
+import {
+  type ApplyMeta,
+  hooks,
+  type RestoreMeta,
+  type StateMachine,
+  type StateMachineHooks,
+  type TimedMeta,
+} from '../../../src/node/base/state-machine.ts';
+import type { Checker } from '../../checkers/checker.ts';
+import { defineLedger, ledgerOptions, type Transfer } from './ledger.ts';
+import { type ModelState, type Outcome, outcomeOf, PlainModel } from './plain-model.ts';
+
+/** What the replicas of one run share. */
+export class LedgerChecker implements Checker {
+  readonly name = 'definition';
+  readonly property =
+    'A defined state machine has the outcomes, tables and timers of a plain model, and its callers get those outcomes (docs/reference/definitions.md).';
+  hasExamined = false;
+  readonly idempotencyMs: number;
+  readonly report: (message: string) => void;
+  /** The outcomes that each request has had on any replica, as JSON. */
+  readonly #outcomes = new Map<number, Set<string>>();
+
+  constructor(idempotencyMs: number, report: (checker: string, message: string) => void) {
+    this.idempotencyMs = idempotencyMs;
+    this.report = (message) => report(this.name, message);
+  }
+
+  onApplied(request: number, outcome: Outcome): void {
+    this.#outcomes.set(
+      request,
+      (this.#outcomes.get(request) ?? new Set<string>()).add(JSON.stringify(outcome)),
+    );
+  }
+
+  onAnswered(request: number, outcome: Outcome): void {
+    this.hasExamined = true;
+    const text = JSON.stringify(outcome);
+    if (!this.#outcomes.get(request)?.has(text))
+      this.report(`the caller of request ${request} got ${text}, which no replica has returned`);
+  }
+}
+
+/** The content of a `CheckedLedger`'s snapshot, as JSON. */
+export interface LedgerSnapshot {
+  readonly model: ModelState;
+  readonly tables: string;
+}
+
+/**
+ * The ledger's state machine on one replica, with a `PlainModel` that gets every call too. Snapshots carry the model,
+ * so the comparison continues through restores, repairs and restored clusters.
+ */
+export class CheckedLedger implements StateMachine<DefinedCall, unknown, DefinedCall, unknown> {
+  readonly [hooks]: StateMachineHooks;
+  readonly #machine: StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
+  readonly #internals: MachineInternals;
+  readonly #model: PlainModel;
+  readonly #checker: LedgerChecker;
+
+  constructor(versions: VersionRange, checker: LedgerChecker) {
+    const options = ledgerOptions(versions, checker.idempotencyMs);
+    this.#machine = defineLedger(options).create();
+    this.#model = new PlainModel(options as unknown as Options);
+    this.#checker = checker;
+    const own = this.#machine[hooks] as Required<StateMachineHooks>;
+    this.#internals = definedHooksOf(own) as MachineInternals;
+    this[hooks] = {
+      ...own,
+      timers: {
+        fire: (timer, meta) => {
+          const fire = (): unknown => own.timers.fire(timer, meta);
+          if (timer.name === EXPIRY_TIMER) fire();
+          else
+            this.#compare(
+              `the timer ${timer.name} at entry ${meta.index}`,
+              this.#model.fire(timer.name, meta),
+              fire,
+            );
+        },
+      },
+      migrate: async (step) => {
+        await own.migrate(step);
+        await this.#model.migrate(step.to);
+        this.#compareTables(`the migration to version ${step.to}`);
+      },
+      tryMigrate: async (steps) => {
+        await own.tryMigrate(steps);
+        this.#compareTables(`the trial of version ${steps.to}`);
+      },
+    };
+  }
+
+  apply(command: DefinedCall, meta: ApplyMeta): unknown {
+    const call = command as unknown as Envelope;
+    const [expected, isRepeated] = this.#model.apply(call, meta as TimedMeta);
+    this.#checker.onApplied((call[2] as Transfer).request, expected);
+    const what = `${isRepeated ? 'the repeated ' : ''}${call[1]} at entry ${meta.index}`;
+    return this.#compare(what, expected, () => this.#machine.apply(command, meta));
+  }
+
+  query(query: DefinedCall): unknown {
+    const answer = this.#machine.query(query);
+    const expected = this.#model.query(query as unknown as Envelope);
+    this.#expect(
+      'a query',
+      outcomeOf(() => settle(answer as never)),
+      expected,
+    );
+    return answer;
+  }
+
+  /** The defined state machine's chunks are read only with those of the result, while later commands are applied. */
+  freeze(): () => LedgerSnapshot {
+    const [model, chunks] = [
+      structuredClone(this.#model.state),
+      this.#machine.snapshot?.() as Iterable<Uint8Array>,
+    ];
+    return () => ({ model, tables: Buffer.concat([...chunks]).toString('base64') });
+  }
+
+  async load({ model, tables }: LedgerSnapshot, meta?: RestoreMeta): Promise<void> {
+    await this.#machine.restore?.(streamOf(Buffer.from(tables, 'base64')), meta);
+    this.#model.state = model;
+    this.#compareTables('a restore');
+  }
+
+  snapshot(): AsyncIterable<Uint8Array> {
+    const read = this.freeze();
+    return (async function* () {
+      yield Buffer.from(JSON.stringify(read()));
+    })();
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
+    await this.load(JSON.parse((await bytesOf(chunks)).toString()), meta);
+  }
+
+  /** Makes a call, compares its outcome and the tables with the model, and passes the outcome on. */
+  #compare(what: string, expected: Outcome | null, call: () => unknown): unknown {
+    let passOn = (): unknown => undefined;
+    const found = outcomeOf(() => {
+      try {
+        const result = call();
+        passOn = () => result;
+        return result;
+      } catch (error) {
+        passOn = () => {
+          throw error;
+        };
+        throw error;
+      }
+    });
+    this.#expect(what, found, expected);
+    this.#compareTables(what);
+    return passOn();
+  }
+
+  #compareTables(after: string): void {
+    const tables = this.#internals.database.tables as PlainModel['db'];
+    for (const [name, declared] of this.#internals.plan.tables) {
+      const indexes = declared.kind === 'cell' ? [] : Object.keys(declared.indexes);
+      const read = (db: PlainModel['db']): unknown =>
+        declared.kind === 'cell'
+          ? db[name]?.get?.()
+          : [undefined, ...indexes].map((index) => db[name]?.list?.({ index }));
+      this.#expect(`after ${after}, the table ${name}`, read(tables), read(this.#model.db));
+    }
+  }
+
+  #expect(what: string, found: unknown, expected: unknown): void {
+    if (!isDeepStrictEqual(found, expected))
+      this.#checker.report(
+        `${what} gave ${JSON.stringify(found)}, but the model has ${JSON.stringify(expected)}`,
+      );
+  }
+}
+
+export async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const read: Uint8Array[] = [];
+  for await (const chunk of chunks) read.push(Buffer.from(chunk));
+  return Buffer.concat(read);
+}
+
+export async function* streamOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}

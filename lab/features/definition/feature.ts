@@ -1,0 +1,86 @@
+import { hasStep, type ScenarioDocument } from '../../generators/document.ts';
+import { pick } from '../../generators/families.ts';
+import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
+import { duration, section } from '../../scenario/settings.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { firstGroup } from '../../world/simulated/program.ts';
+import type { Feature } from '../contract.ts';
+import { withUpgrades } from '../upgrades/generate.ts';
+import { SimulatedLedger } from './simulated-ledger.ts';
+
+/** The shares of scenarios, in thousandths: of those with a deploy, and of the others. Half of the latter then get one. */
+const PER_MILLE = { withDeploy: 350, others: 40 };
+
+const definition = section({
+  'keys-last': duration({ positive: true }).prefault('1s').describe('The option `idempotencyMs`.'),
+})
+  .transform((given) => ({ idempotencyMs: given['keys-last'] }))
+  .optional()
+  .describe(
+    'Runs a ledger from `defineStateMachine` in the first group, beside the key-value workload. `upgrade` steps deploy its versions.',
+  );
+
+/** `workload.definition`. See docs/internals/upgrade-scenarios.md#a-definition. */
+export const definitionFeature: Feature = {
+  name: 'definition',
+  settings: { workload: { definition } },
+  findConflicts,
+  generate,
+  isUsed: ({ workload }) => 'definition' in workload,
+  excludes: ['timers', 'stamps', 'persistence', 'coordination', 'progress'],
+  focusPerMille: 30,
+  situations: {
+    'src/definition/tables/database.js': {
+      'a refusal undoes several writes': ['for (const step of undo.reverse())', 'undo.length > 1'],
+      'a migration converts a row': 'yield decodeRow(row);',
+    },
+    'src/definition/idempotency.js': {
+      'a retry gets a recorded refusal': ['return settle(earlier[3]);', 'earlier[3][0] === 0'],
+      'a timer deletes expired records': ['this.#timer.clear(null);', 'this.#records.size > 0'],
+    },
+    'src/definition/tables/snapshot.js': {
+      'idempotency records are restored': ['this.#left = size;', "name === '#calls'"],
+    },
+  },
+  notOnProcesses: ({ workload }) => ({
+    '`workload.definition`: no ledger runs': workload.definition !== undefined,
+  }),
+  simulate(run) {
+    const spec = run.scenario.workload.definition;
+    return (
+      spec && {
+        drive: (group) => (group.name === firstGroup ? new SimulatedLedger(spec, run, group) : undefined),
+      }
+    );
+  },
+};
+
+function generate(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  const { cluster, workload } = document;
+  const hasDeploy = hasStep(document, 'upgrade');
+  if (otherMachinesIn(cluster, workload).length > 0) return document;
+  if (!random.chance(hasDeploy ? PER_MILLE.withDeploy : PER_MILLE.others)) return document;
+  let deployed = document;
+  if (!hasDeploy && random.chance(500))
+    while (deployed === document) deployed = withUpgrades(random, document);
+  const settings = { 'keys-last': pick(random, ['200ms', '1s', '2s']) };
+  return { ...deployed, workload: { ...deployed.workload, definition: settings } };
+}
+
+function findConflicts({ written: { cluster, workload } }: PartialScenario): Contradiction[] {
+  const paths = workload.definition === undefined ? [] : otherMachinesIn(cluster, workload);
+  return paths.map((path) => ({ path, expected: 'this only without `workload.definition`' }));
+}
+
+/** Returns the settings that replace the state machine, or give it timers or stamps of its own. */
+function otherMachinesIn(cluster: object, workload: object): string[][] {
+  const paths = [
+    ['cluster', 'persistence'],
+    ['cluster', 'hooks', 'refused-timers'],
+    ['cluster', 'hooks', 'stamps'],
+    ['workload', 'coordination'],
+  ];
+  return paths.filter(
+    (path) => path.reduce((at, key) => Object(at)[key], { cluster, workload }) !== undefined,
+  );
+}

@@ -1,0 +1,100 @@
+import { CommandRefused } from '../../../src/common/errors.ts';
+import type { CallTarget } from '../../../src/definition/calls.ts';
+import type { Random } from '../../../src/platform/random.ts';
+import { codeOf } from '../../../src/platform/thrown-value.ts';
+import type { LedgerChecker } from './checked-ledger.ts';
+import { type CommandName, defineLedger, ledgerOptions, type Transfer } from './ledger.ts';
+import { outcomeOf } from './plain-model.ts';
+
+interface Request {
+  readonly name: CommandName;
+  readonly input: Transfer;
+  readonly idempotencyKey: string | undefined;
+}
+
+const NAMES: readonly CommandName[] = ['transfer', 'transfer', 'transfer', 'hold', 'hold', 'cancel', 'reset'];
+const ACCOUNTS = 4;
+const RECENT_MAX = 12;
+
+/** Draws the calls of the ledger, and checks their outcomes. A third of the commands are retries, through any target. */
+export class LedgerCalls {
+  readonly #checker: LedgerChecker;
+  readonly #random: Random;
+  /** The callers always have the latest code, so they also send commands that are not active yet. */
+  readonly #ledger: ReturnType<typeof defineLedger>;
+  readonly #recent: Request[] = [];
+  #requests = 0;
+
+  constructor(checker: LedgerChecker, random: Random) {
+    this.#checker = checker;
+    this.#random = random;
+    this.#ledger = defineLedger(ledgerOptions({ min: 1, max: 3 }, checker.idempotencyMs));
+  }
+
+  /** Makes one call. It rejects only with an error that no fault explains. */
+  async make(target: CallTarget, timeoutMs: number): Promise<void> {
+    const calls = this.#ledger.bind(target);
+    try {
+      if (this.#random.integer(0, 6) === 0) await this.#read(calls.account, timeoutMs);
+      else await this.#propose(calls, timeoutMs);
+    } catch (error) {
+      if (!codeOf(error)?.startsWith('KONTIKI_')) throw error;
+    }
+  }
+
+  async #read(account: (id: number, options: object) => Promise<unknown>, timeoutMs: number): Promise<void> {
+    const id = this.#random.integer(0, ACCOUNTS);
+    const answer = await account(id, { timeoutMs }).catch(refusalOrThrow);
+    const found = Object(answer instanceof CommandRefused ? answer.details : answer);
+    if (found.id !== id) this.#checker.report(`the query for account ${id} gave ${JSON.stringify(found)}`);
+    scramble(found);
+  }
+
+  async #propose(
+    calls: Record<CommandName, (input: Transfer, options: object) => Promise<unknown>>,
+    timeoutMs: number,
+  ): Promise<void> {
+    const { name, input, idempotencyKey } = this.#draw();
+    const answer = await calls[name](input, { idempotencyKey, timeoutMs, forward: true }).catch(
+      refusalOrThrow,
+    );
+    const outcome = outcomeOf(() => {
+      if (answer instanceof CommandRefused) throw answer;
+      return answer;
+    });
+    this.#checker.onAnswered(input.request, outcome);
+    scramble(answer instanceof CommandRefused ? answer.details : answer);
+  }
+
+  #draw(): Request {
+    const integer = (from: number, to: number): number => this.#random.integer(from, to);
+    const earlier = this.#recent[integer(0, RECENT_MAX)];
+    if (earlier !== undefined && integer(0, 3) === 0) return earlier;
+    const request = ++this.#requests;
+    const input = { request, from: integer(0, ACCOUNTS), to: integer(0, ACCOUNTS), amount: integer(1, 9) };
+    const name = NAMES[integer(0, NAMES.length)] as CommandName;
+    if (integer(0, 4) === 0) return { name, input, idempotencyKey: undefined };
+    // A few requests reuse the key of another.
+    const keyed = {
+      name,
+      input,
+      idempotencyKey: (integer(0, 15) === 0 && earlier?.idempotencyKey) || `k${request}`,
+    };
+    this.#recent[request % RECENT_MAX] = keyed;
+    return keyed;
+  }
+}
+
+function refusalOrThrow(error: unknown): CommandRefused {
+  if (error instanceof CommandRefused) return error;
+  throw error;
+}
+
+/** Changes every number in a value, as a careless caller might. */
+function scramble(value: unknown): void {
+  if (typeof value !== 'object' || value === null) return;
+  for (const [name, field] of Object.entries(value)) {
+    if (typeof field === 'number') Reflect.set(value, name, -7);
+    else scramble(field);
+  }
+}

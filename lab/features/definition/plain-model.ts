@@ -1,0 +1,144 @@
+import { isDeepStrictEqual } from 'node:util';
+import { CommandRefused } from '../../../src/common/errors.ts';
+import type { Envelope } from '../../../src/definition/envelope.ts';
+import type { Handler, Options } from '../../../src/definition/plan.ts';
+import type { Declaration } from '../../../src/definition/tables/database.ts';
+import type { TimedMeta } from '../../../src/node/base/state-machine.ts';
+import { TIME_STEP_MS } from '../../../src/storage/time-record.ts';
+import { commandsOf } from './ledger.ts';
+
+/** A result or a refusal. A refusal of Kontiki's own has only its reason. */
+export type Outcome = { readonly result?: unknown } | { readonly refusal: unknown };
+
+/** All that the model knows, as JSON. */
+export interface ModelState {
+  /** The rows of each table, in no order. A cell has at most one. */
+  tables: Record<string, unknown[]>;
+  /** The time at which each pending timer is due. */
+  timers: Record<string, number>;
+  sequence: number;
+  calls: Record<string, { readonly call: unknown; readonly until: number; readonly outcome: Outcome }>;
+}
+
+type Range = { index?: string; prefix?: readonly unknown[]; reverse?: boolean; limit?: number };
+
+const copy = <Value>(value: Value): Value => JSON.parse(JSON.stringify([value]))[0];
+
+export function outcomeOf(call: () => unknown): Outcome {
+  try {
+    return copy({ result: call() });
+  } catch (error) {
+    if (!(error instanceof CommandRefused)) throw error;
+    return { refusal: Object(error.details).reason ?? copy([error.message, error.details]) };
+  }
+}
+
+/**
+ * Runs the handlers of a definition in the most obvious way: on arrays, with a copy of the whole state as its undo. It
+ * shares no code with `src/definition`, and has only the features that the ledger uses.
+ */
+export class PlainModel {
+  state: ModelState = { tables: {}, timers: {}, sequence: 0, calls: {} };
+  readonly db: Record<string, Record<string, (argument?: unknown) => unknown>>;
+  readonly #options: Options;
+
+  constructor(options: Options) {
+    this.#options = options;
+    const handles = Object.entries(options.tables).map(([name, one]) => [name, this.#handleOf(name, one)]);
+    this.db = Object.fromEntries(handles);
+  }
+
+  /** @returns the outcome, and whether it is that of an earlier attempt. */
+  apply([, name, input, key, , keepMs = 0]: readonly [...Envelope], meta: TimedMeta): [Outcome, boolean] {
+    const { calls } = this.state;
+    for (const [old, { until }] of Object.entries(calls)) if (until <= meta.time) delete calls[old];
+    const earlier = key === undefined ? undefined : calls[key];
+    if (earlier !== undefined)
+      return [
+        isDeepStrictEqual(earlier.call, [name, input]) ? earlier.outcome : { refusal: 'key-reused' },
+        true,
+      ];
+    const isActive = (commandsOf(meta.version as number) as string[]).includes(name);
+    const outcome = isActive
+      ? this.#run(this.#options.commands[name] as Handler, copy(input), meta)
+      : { refusal: 'unknown-command' };
+    if (key !== undefined)
+      this.state.calls[key] = {
+        call: copy([name, input]),
+        until: meta.time + keepMs + TIME_STEP_MS,
+        outcome,
+      };
+    return [outcome, false];
+  }
+
+  /** Returns null if no such timer is due. */
+  fire(name: string, meta: TimedMeta): Outcome | null {
+    if (!((this.state.timers[name] as number) <= meta.time)) return null;
+    delete this.state.timers[name];
+    const [timer = '', id] = name.split(':');
+    return this.#run(this.#options.timers?.[timer] as Handler, id, meta);
+  }
+
+  query([, name, input]: Envelope): Outcome {
+    return outcomeOf(() => this.#options.queries[name]?.(this.db, input));
+  }
+
+  async migrate(to: number): Promise<void> {
+    await this.#options.versions?.[to]?.migrate?.(this.db);
+  }
+
+  #run(handler: Handler, input: unknown, { version, time, stamp }: TimedMeta): Outcome {
+    const before = copy(this.state);
+    const timers = {
+      set: (timer: string, id: string, delayMs: number) => {
+        this.state.timers[`${timer}:${id}`] = time + delayMs;
+      },
+      cancel: (timer: string, id: string) => delete this.state.timers[`${timer}:${id}`],
+    };
+    const emit = (): number => ++this.state.sequence;
+    const outcome = outcomeOf(() => handler(this.db, input, { version, time, stamp, timers, emit }));
+    if ('refusal' in outcome) this.state = before;
+    return outcome;
+  }
+
+  #handleOf(name: string, declared: Declaration): object {
+    const rows = (): unknown[] => copy(this.state.tables[name] ?? []);
+    const store = (all: unknown[]): void => {
+      this.state.tables[name] = copy(all);
+    };
+    const clear = (): void => store([]);
+    if (declared.kind === 'cell') {
+      const set = (value: unknown): unknown => {
+        store([value]);
+        return value;
+      };
+      const initial = copy(declared.initial);
+      return { get: () => rows()[0] ?? copy(initial), set, clear };
+    }
+    const keyOf = (row: unknown, index?: string): unknown[] =>
+      [index === undefined ? declared.key(row as never) : declared.indexes[index]?.(row as never)].flat();
+    const others = (key: unknown): unknown[] => rows().filter((row) => keyOf(row)[0] !== key);
+    const list = ({ index, prefix = [], reverse, limit }: Range = {}) => {
+      const found = rows()
+        .filter((row) => prefix.every((part, at) => keyOf(row, index)[at] === part))
+        .sort((a, b) => compare([...keyOf(a, index), ...keyOf(a)], [...keyOf(b, index), ...keyOf(b)]));
+      return (reverse ? found.reverse() : found).slice(0, limit);
+    };
+    return {
+      get: (key: unknown) => rows().find((row) => keyOf(row)[0] === key),
+      put: (row: unknown) => store([...others(keyOf(row)[0]), row]),
+      delete: (key: unknown) => store(others(key)),
+      clear,
+      list,
+      async *[Symbol.asyncIterator]() {
+        yield* list();
+      },
+    };
+  }
+}
+
+/** The ledger's keys have parts of equal types, and only ASCII text. */
+function compare(a: readonly unknown[], b: readonly unknown[]): number {
+  const at = a.findIndex((part, position) => part !== b[position]);
+  return at < 0 ? 0 : (a[at] as number) < (b[at] as number) ? -1 : 1;
+}

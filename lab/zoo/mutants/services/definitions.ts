@@ -1,0 +1,62 @@
+import type { Mutant } from '../../mutant.ts';
+
+const STORE = 'src/definition/tables/store.js';
+const IDEMPOTENCY = 'src/definition/idempotency.js';
+const SOURCE = 'docs/reference/definitions.md';
+
+/** Bugs in the undo, the copies and the idempotency records of `defineStateMachine`. */
+export const definitionMutants: readonly Mutant[] = [
+  {
+    name: 'undo-runs-forwards',
+    description: 'A refused handler that has written one row twice keeps its first write.',
+    source: SOURCE,
+    file: 'src/definition/tables/database.js',
+    edits: [{ find: 'of undo.reverse())', plant: 'of undo)' }],
+  },
+  {
+    name: 'undo-forgets-the-index',
+    description: 'The rows of a refused handler stay in an index.',
+    source: SOURCE,
+    file: STORE,
+    edits: [{ find: 'undo?.push(() => tree.swap(key, before));', plant: '' }],
+  },
+  {
+    name: 'row-is-not-copied',
+    description: 'A table remembers the last row that it has decoded, and returns that object again.',
+    source: SOURCE,
+    file: STORE,
+    edits: [
+      {
+        find: 'return row === undefined ? undefined : decodeRow(row);',
+        plant: `if (row !== this.lastRow) [this.lastRow, this.lastValue] = [row, row && decodeRow(row)];
+          return this.lastValue;`,
+      },
+    ],
+  },
+  {
+    name: 'refusal-is-not-recorded',
+    description: 'A retry runs a command again that was refused under its idempotency key.',
+    source: SOURCE,
+    file: IDEMPOTENCY,
+    edits: [{ find: 'this.#record([...head, refusalOutcome(error)], null)', plant: 'true' }],
+  },
+  {
+    name: 'record-expires-early',
+    description: 'New idempotency records delete older ones that have not expired.',
+    source: SOURCE,
+    file: IDEMPOTENCY,
+    edits: [{ find: 'sortKeyOf(time + 1)', plant: 'sortKeyOf(time + 150)' }],
+  },
+  {
+    name: 'snapshot-lacks-the-records',
+    description: 'A replica that has restored a snapshot applies a retried command again.',
+    source: SOURCE,
+    file: 'src/definition/machine.js',
+    edits: [
+      {
+        find: 'await restore(this.#database, chunks);',
+        plant: "await restore(this.#database, chunks); this.#database.store('#calls').clear(null);",
+      },
+    ],
+  },
+];
