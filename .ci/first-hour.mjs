@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { codeBlocks, expectIn, fetchWithRetry, runShell, sectionOf, Terminals } from './doc-steps.mjs';
-import { tryOperations } from './guides.mjs';
+import { tryOperations, tryStateMachines } from './guides.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const work = mkdtempSync(join(tmpdir(), 'kontiki-first-hour-'));
@@ -141,6 +141,7 @@ try {
   const project = await tryNextSteps();
   cloneProject(project);
   await tryOperations(join(checkout, 'docs'), project);
+  await tryStateMachines(join(checkout, 'docs'), first);
   compileAndLint();
   tryCommonJsAndBundle();
   installFromGit();

@@ -3,6 +3,27 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './doc-steps.mjs';
 
+/** Follows docs/guide/state-machine.md, which creates and tests the TypeScript template, and starts its servers. */
+export async function tryStateMachines(docs, first) {
+  const [commands] = codeBlocks(join(docs, 'guide', 'state-machine.md'), 'Run it on three servers', 'sh');
+  expectIn(runShell(commands, first).stdout, 'pass 2');
+  const project = join(first, 'hotel');
+  const terminals = new Terminals(project);
+  try {
+    terminals.start('dist/cluster.js');
+    for (const id of initialIds) await fetchWithRetry(`${http(id)}/ready`);
+    runShell(
+      `curl --fail -d '{"room":"101","guest":"Ada","from":1,"nights":2}' ${http('n1')}/bookings`,
+      project,
+    );
+    await fetchWithRetry(`${http('n2')}/bookings/1/confirm`, 'POST');
+    expectIn(await fetchWithRetry(`${http('n3')}/totals`), '"revenue":160');
+    await terminals.stopAll();
+  } finally {
+    terminals.killAll();
+  }
+}
+
 /**
  * Performs the main tasks in docs/guide/operating-nodes.md without TLS, on a cluster that already holds data.
  * `npm run campaign operations` performs all of them, with TLS and under load.

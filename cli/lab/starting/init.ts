@@ -9,51 +9,72 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import type { init } from './commands.ts';
 import { dependencySpecifier } from './dependency-specifier.ts';
 
-/** The folders of `examples` that are templates, each with a summary of its test. */
-const testsByTemplate: ReadonlyMap<string, string> = new Map([
-  ['service', 'run three simulated instances through faults, for about a minute'],
-  ['counters', 'random commands, crashes and partitions, for four seconds'],
-  ['coordination', 'change the configuration and move the job, in one process'],
+/** A folder of `examples` that `kontiki init` copies. */
+interface Template {
+  /** A summary of its tests. */
+  readonly tests: string;
+  /** The scenario that `npm run chaos` injects, for a template that has a `load.mjs`. */
+  readonly chaos?: string;
+  readonly folders?: readonly string[];
+  readonly packages?: Readonly<Record<string, string>>;
+  /** The further fields of `package.json` for a template that is compiled. It then runs through its scripts. */
+  readonly compiled?: { readonly scripts: object; readonly devDependencies: object };
+}
+
+const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
+  [
+    'service',
+    {
+      tests: 'run three simulated instances through faults, for about a minute',
+      chaos: 'chaos.yaml',
+      folders: ['migrations'],
+      packages: {
+        // This port of `node:sqlite` is prebuilt, so it needs no install script.
+        ...(isBuiltin('node:sqlite') ? {} : { '@photostructure/sqlite': '^1.2.1' }),
+        fastify: '^5.0.0',
+        'prom-client': '^15.0.0',
+      },
+    },
+  ],
+  [
+    'counters',
+    { tests: 'random commands, crashes and partitions, for four seconds', chaos: 'partition-leader' },
+  ],
+  ['coordination', { tests: 'change the configuration and move the job, in one process' }],
+  [
+    'typescript',
+    {
+      tests: 'random commands, crashes and partitions, for ten seconds',
+      packages: { zod: '^4.0.0' },
+      compiled: {
+        scripts: { start: 'tsc && node dist/cluster.js', test: 'tsc && node --test dist/hotel.test.js' },
+        devDependencies: { '@types/node': '^20.19.0', typescript: '^5.9.0' },
+      },
+    },
+  ],
 ]);
 
 /** The files that belong neither in version control nor in an image. */
 const IGNORED =
   'node_modules/\ndata/\nkontiki-data/\ncerts/\nbackups/\nrestored/\n/left/\nrecovered/\n*.backup\n';
 
-const servicePackages = {
-  // This port of `node:sqlite` is prebuilt, so it needs no install script.
-  ...(isBuiltin('node:sqlite') ? {} : { '@photostructure/sqlite': '^1.2.1' }),
-  fastify: '^5.0.0',
-  'prom-client': '^15.0.0',
-};
-
-/** The scenario that `npm run chaos` injects, for the templates that have a `load.mjs`. */
-const chaosByTemplate: ReadonlyMap<string, string> = new Map([
-  ['service', 'chaos.yaml'],
-  ['counters', 'partition-leader'],
-]);
-
 /** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
 export function initCommand(
   { folder: directory, template = 'counters' }: ArgumentsOf<typeof init>,
   env: CliEnvironment,
 ): ExitCode {
-  const testSummary = testsByTemplate.get(template);
-  if (testSummary === undefined) {
-    const names = [...testsByTemplate.keys()].join(', ').replace(/, (\w+)$/, ' or $1');
+  const chosen = templates.get(template);
+  if (chosen === undefined) {
+    const names = [...templates.keys()].join(', ').replace(/, (\w+)$/, ' or $1');
     env.printError(`--template: expected ${names}, found ${JSON.stringify(template)}\n`);
     return exitCode.badInput;
   }
   const source = join(packageFolder, 'examples', template);
   const folder = resolve(directory);
-  const packages = template === 'service' ? servicePackages : {};
-  const chaos = chaosByTemplate.get(template);
-  const scripts =
-    chaos === undefined
-      ? {}
-      : { chaos: `kontiki run ${chaos} --command "node server.mjs" --test "node load.mjs"` };
-  const programs = readdirSync(source).filter((file) => /\.(mjs|yaml)$|^Dockerfile$/.test(file));
-  const folders = template === 'service' ? ['migrations'] : [];
+  const { folders = [], compiled } = chosen;
+  const programs = readdirSync(source).filter((file) =>
+    /\.(mjs|ts|yaml)$|^(Dockerfile|tsconfig\.json)$/.test(file),
+  );
   const existing = [...programs, ...folders].filter((file) => existsSync(join(folder, file)));
   if (existing.length > 0) {
     env.printError(
@@ -66,12 +87,10 @@ export function initCommand(
     for (const file of programs) copyFileSync(join(source, file), join(folder, file));
     for (const name of folders) copyFolder(join(source, name), join(folder, name));
     setGroupName(folder, programs, template);
-    const others = writeIfMissing(folder, '.gitignore', IGNORED);
+    const others = writeIfMissing(folder, '.gitignore', compiled ? `${IGNORED}dist/\n` : IGNORED);
     if (template === 'service') others.push(...writeIfMissing(folder, '.dockerignore', IGNORED));
-    if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, packages, scripts));
-    env.print(
-      formatNextSteps([...programs, ...folders, ...others], folder, { testSummary, packages, chaos }),
-    );
+    if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, chosen));
+    env.print(formatNextSteps([...programs, ...folders, ...others], folder, chosen));
   } catch (error) {
     env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);
     return exitCode.badInput;
@@ -99,12 +118,18 @@ function setGroupName(folder: string, files: readonly string[], template: string
  *
  * @returns The names of the files written.
  */
-function writeManifest(folder: string, packages: object, scripts: object): string[] {
+function writeManifest(folder: string, { packages, chaos, compiled }: Template): string[] {
   const { specifier, tarball } = dependencySpecifier(folder);
   const manifest = {
     private: true,
-    scripts: { start: 'node cluster.mjs', test: 'node --test', ...scripts },
+    ...(compiled && { type: 'module' }),
+    scripts: {
+      start: 'node cluster.mjs',
+      test: 'node --test',
+      ...(chaos && { chaos: `kontiki run ${chaos} --command "node server.mjs" --test "node load.mjs"` }),
+    },
     dependencies: { ...packages, kontiki: specifier },
+    ...compiled,
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   if (tarball === null) return ['package.json'];
@@ -137,26 +162,32 @@ function canImport(folder: string, name: string): boolean {
   }
 }
 
-function formatNextSteps(
-  written: readonly string[],
-  folder: string,
-  { testSummary, packages, chaos }: { testSummary: string; packages: object; chaos: string | undefined },
-): string {
+function formatNextSteps(written: readonly string[], folder: string, template: Template): string {
+  const { tests, packages, chaos, compiled } = template;
   const here = relative('', folder);
-  const absent = ['kontiki', ...Object.keys(packages)].filter((name) => !canImport(folder, name));
-  const isInstalled = absent.length === 0;
+  const needed = Object.keys({ kontiki: '', ...packages, ...(compiled && { typescript: '' }) });
+  const absent = needed.filter((name) => !canImport(folder, name));
+  const hasManifest = written.includes('package.json');
+  const [test, start] = compiled ? ['npm test', 'npm start'] : ['node --test', 'node cluster.mjs'];
   const steps = [
     ...(here === '' ? [] : [`cd ${quote(here.startsWith('-') ? `./${here}` : here)}`]),
-    ...(isInstalled || !written.includes('package.json') ? [] : ['npm install --ignore-scripts']),
-    `node --test          # ${testSummary}`,
-    'node cluster.mjs     # start three servers on this machine',
-    ...(chaos !== undefined && written.includes('package.json')
+    ...(hasManifest && absent.length > 0 ? ['npm install --ignore-scripts'] : []),
+    `${test.padEnd(20)} # ${tests}`,
+    `${start.padEnd(20)} # start three servers on this machine`,
+    ...(chaos && hasManifest
       ? [`npm run chaos        # inject the faults of ${chaos} into three real servers`]
       : []),
   ];
-  const missing =
-    isInstalled || written.includes('package.json')
-      ? ''
-      : `Programs in this directory cannot import ${absent.join(' and ')} yet: install ${absent.length === 1 ? 'it' : 'them'} there first.\n`;
-  return `Wrote ${written.join(', ')}.\n${missing}\nNext:\n${steps.map((step) => `  ${step}\n`).join('')}`;
+  const notes = hasManifest ? '' : notesForOwnManifest(absent, template);
+  return `Wrote ${written.join(', ')}.\n${notes}\nNext:\n${steps.map((step) => `  ${step}\n`).join('')}`;
+}
+
+/** Describes what a `package.json` that was already there still lacks. */
+function notesForOwnManifest(absent: readonly string[], { compiled }: Template): string {
+  const fields = compiled
+    ? `Add these fields to package.json: ${JSON.stringify({ type: 'module', ...compiled })}\n`
+    : '';
+  if (absent.length === 0) return fields;
+  const them = absent.length === 1 ? 'it' : 'them';
+  return `${fields}Programs in this directory cannot import ${absent.join(' and ')} yet: install ${them} there first.\n`;
 }

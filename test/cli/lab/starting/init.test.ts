@@ -55,7 +55,9 @@ it.each(['locks', 'sql', '..'])('init refuses the template %s, and writes nothin
   const folder = temporaryFolder();
   const machine = testMachine();
   expect(initCommand({ folder, template }, machine)).toBe(2);
-  expect(machine.errors.join('')).toContain('--template: expected service, counters or coordination');
+  expect(machine.errors.join('')).toContain(
+    '--template: expected service, counters, coordination or typescript',
+  );
   expect(readdirSync(folder)).toEqual([]);
 });
 

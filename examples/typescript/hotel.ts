@@ -1,0 +1,93 @@
+// The replicated state of a hotel. A booking is held for a while, and expires unless it is confirmed.
+import { CommandRefused, cell, defineStateMachine, stream, table } from 'kontiki';
+import { z } from 'zod';
+
+export interface Booking {
+  id: number;
+  room: string;
+  guest: string;
+  /** The first night, as the number of a day. */
+  from: number;
+  nights: number;
+  state: 'held' | 'confirmed';
+}
+
+const PRICE_PER_NIGHT = 80;
+const HOLD_MS = 10 * 60_000;
+
+const Id = z.int();
+const Stay = z.object({
+  room: z.string().min(1).max(20),
+  guest: z.string().min(1).max(200),
+  from: z.int().min(0).max(1_000_000),
+  nights: z.int().min(1).max(30),
+});
+
+function notFound(id: number): never {
+  throw new CommandRefused(`there is no booking ${id}`, { reason: 'not-found' });
+}
+
+export const hotel = defineStateMachine({
+  tables: {
+    bookings: table((booking: Booking) => booking.id, { byRoom: (booking) => [booking.room, booking.from] }),
+    lastId: cell(0),
+    revenue: cell(0),
+  },
+  events: { expired: stream<Booking>() },
+  // Input comes from HTTP requests, so every handler that takes any has a schema.
+  inputs: { hold: Stay, confirm: Id, cancel: Id, booking: Id },
+  commands: {
+    hold(db, stay, { timers }) {
+      const { room, from, nights } = stay;
+      // Only the last booking that begins before this stay ends can overlap it.
+      const [last] = db.bookings.list({
+        index: 'byRoom',
+        prefix: [room],
+        to: [room, from + nights],
+        reverse: true,
+        limit: 1,
+      });
+      if (last && last.from + last.nights > from)
+        throw new CommandRefused(`room ${room} is taken`, { reason: 'taken' });
+      const id = db.lastId.set(db.lastId.get() + 1);
+      timers.set('expire', String(id), HOLD_MS);
+      return db.bookings.put({ id, ...stay, state: 'held' });
+    },
+    confirm(db, id, { timers }) {
+      const booking = db.bookings.get(id) ?? notFound(id);
+      if (booking.state === 'confirmed')
+        throw new CommandRefused(`booking ${id} is confirmed already`, { reason: 'confirmed' });
+      timers.cancel('expire', String(id));
+      db.revenue.set(db.revenue.get() + PRICE_PER_NIGHT * booking.nights);
+      return db.bookings.put({ ...booking, state: 'confirmed' });
+    },
+    cancel(db, id, { timers }) {
+      const booking = db.bookings.get(id) ?? notFound(id);
+      const refund = booking.state === 'confirmed' ? PRICE_PER_NIGHT * booking.nights : 0;
+      timers.cancel('expire', String(id));
+      db.revenue.set(db.revenue.get() - refund);
+      db.bookings.delete(id);
+      return { refund };
+    },
+  },
+  timers: {
+    expire(db, id, { emit }) {
+      const booking = db.bookings.get(Number(id)) ?? notFound(Number(id));
+      db.bookings.delete(booking.id);
+      emit('expired', booking);
+    },
+  },
+  queries: {
+    booking(db, id) {
+      return db.bookings.get(id) ?? notFound(id);
+    },
+    totals(db) {
+      return { bookings: db.bookings.size, revenue: db.revenue.get() };
+    },
+  },
+  // Once the hotel is deployed, list each new command here: docs/guide/state-machine.md#deploy-version-2 in Kontiki's package.
+  versions: {},
+});
+
+// `start()` runs the export with this name.
+export const machine = hotel;

@@ -1,0 +1,77 @@
+// Runs one server. Without settings it is a cluster of one member, for development. In production, the variables
+// KONTIKI_ENDPOINTS, KONTIKI_ID, KONTIKI_DIRECTORY and KONTIKI_CERTS place it in a cluster.
+import { createServer, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { CommandRefused, KontikiError } from 'kontiki';
+import { start } from 'kontiki/service';
+import { hotel } from './hotel.ts';
+
+const { HOST = '127.0.0.1', PORT = '8001' } = process.env;
+const BODY_BYTES_MAX = 10_000;
+
+// The replica runs in a worker thread, which loads the compiled module. This waits until the cluster can serve calls.
+const cluster = await start({ module: new URL('hotel.js', import.meta.url) });
+const desk = hotel.bind(cluster.machine());
+
+/** Returns the result of a request, or undefined if it has no route. */
+async function answer(request: IncomingMessage): Promise<object | undefined> {
+  const [, id] = /^\/bookings\/(\d+)/.exec(request.url ?? '') ?? [];
+  // A client that repeats a request with the same key, on any server, gets the first outcome.
+  const options = { idempotencyKey: request.headersDistinct['idempotency-key']?.[0] };
+  switch (`${request.method} ${request.url?.replace(/\d+/, ':id')}`) {
+    case 'POST /bookings':
+      return desk.hold(await bodyOf(request), options);
+    case 'POST /bookings/:id/confirm':
+      return desk.confirm(Number(id), options);
+    case 'DELETE /bookings/:id':
+      return desk.cancel(Number(id), options);
+    case 'GET /bookings/:id':
+      return desk.booking(Number(id));
+    case 'GET /totals':
+      return desk.totals();
+    default:
+      return undefined;
+  }
+}
+
+/** The result is unchecked, and the command's schema checks it. */
+async function bodyOf(request: IncomingMessage) {
+  const isSmall = Number(request.headers['content-length']) <= BODY_BYTES_MAX;
+  if (!isSmall) throw new SyntaxError(`expected JSON with a content-length of at most ${BODY_BYTES_MAX}`);
+  return JSON.parse(await text(request));
+}
+
+function statusOf(error: unknown): number {
+  if (error instanceof CommandRefused) {
+    const { reason } = Object(error.details);
+    if (reason === 'invalid-input' || reason === 'invalid-value') return 400;
+    return reason === 'not-found' ? 404 : 409;
+  }
+  // The command may have been applied. The client should repeat the request with the same idempotency key.
+  if (error instanceof KontikiError) return 503;
+  return error instanceof SyntaxError ? 400 : 500;
+}
+
+const server = createServer(async (request, response) => {
+  const send = (status: number, body: object): void => {
+    response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify(body)}\n`);
+  };
+  try {
+    if (request.url === '/ready') {
+      const { status, reason } = await cluster.readiness();
+      return send(status, { reason });
+    }
+    const result = await answer(request);
+    send(result === undefined ? 404 : 200, result ?? { error: 'no such route' });
+  } catch (error) {
+    send(statusOf(error), { error: error instanceof Error ? error.message : 'unknown error' });
+  }
+});
+server.listen(Number(PORT), HOST, () => console.log(`http://${HOST}:${PORT}`));
+
+// To shut down, first finish the requests in progress, and then transfer leadership.
+for (const signal of ['SIGINT', 'SIGTERM'])
+  process.on(signal, () => {
+    server.keepAliveTimeout = 1;
+    server.close(() => cluster.close());
+  });
