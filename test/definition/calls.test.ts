@@ -209,7 +209,8 @@ describe('an error that is no refusal', () => {
   it('shows in the log and the metrics, as refusals do', () =>
     withCluster(good, async (cluster) => {
       const lines: string[] = [];
-      const write = (_fields: object, text: string) => void lines.push(text);
+      const write = (fields: { err?: Error }, text: string) =>
+        void lines.push(`${text}: ${fields.err?.message}`);
       const logger = { child: () => logger, debug() {}, info() {}, warn: write, error: write, fatal: write };
       const faulty = release((_db, amount) => amount.toFixed());
       const node = await cluster.start('n1', { stateMachine: faulty.create(), logger });
