@@ -1,5 +1,6 @@
-import type { Clock, TimerHandle } from '../clock.ts';
+import type { Clock, SliceScheduler, TimerHandle } from '../clock.ts';
 import { sharedSlices } from '../slices.ts';
+import { FakeTimerWatch } from './node-fake-timers.ts';
 
 /** The globals that a clock uses. */
 export interface TimeGlobals {
@@ -20,7 +21,7 @@ export function nodeClock(globals: TimeGlobals = globalThis): Clock {
         throw new RangeError(`setTimer: delayMs must be a finite number of milliseconds, got ${delayMs}`);
       }
       const due = globals.performance.now() + delayMs;
-      const pending: PendingTimer = { timeout: undefined };
+      const pending: PendingTimer = { timeout: undefined, watch: undefined };
       arm(globals, pending, due, callback);
       return { timer: pending };
     },
@@ -28,6 +29,7 @@ export function nodeClock(globals: TimeGlobals = globalThis): Clock {
       const pending = handle.timer as PendingTimer;
       globals.clearTimeout(pending.timeout);
       pending.timeout = undefined;
+      pending.watch?.onEnded(pending);
     },
     endOfTurn(callback) {
       // setImmediate runs right after the poll phase: in this event-loop turn or, if called from the check
@@ -38,11 +40,23 @@ export function nodeClock(globals: TimeGlobals = globalThis): Clock {
   };
 }
 
-/** The ordinary clocks of a thread share one scheduler, because they share the event loop. */
-const slices = sharedSlices((callback) => setImmediate(callback));
+const schedulers = new WeakMap<object, SliceScheduler>();
+
+/**
+ * The ordinary clocks of a thread share one scheduler, because they share the event loop. A fake `setImmediate` gets its
+ * own, or a job that one test has left waiting would block those of all later tests.
+ */
+const slices: SliceScheduler = {
+  schedule(resume) {
+    const scheduler = schedulers.get(setImmediate) ?? sharedSlices((callback) => setImmediate(callback));
+    schedulers.set(setImmediate, scheduler);
+    scheduler.schedule(resume);
+  },
+};
 
 interface PendingTimer {
   timeout: NodeJS.Timeout | undefined;
+  watch: FakeTimerWatch | undefined;
 }
 
 /** The longest delay that setTimeout accepts. With a longer one it fires immediately. */
@@ -57,6 +71,7 @@ function arm(globals: TimeGlobals, pending: PendingTimer, due: number, callback:
   // The due time may have passed already, and Node 24 prints a warning for a negative delay.
   const remainingMs = Math.min(Math.max(0, Math.ceil(due - globals.performance.now())), TIMEOUT_MAX_MS);
   pending.timeout = globals.setTimeout(() => {
+    pending.watch?.onEnded(pending);
     if (globals.performance.now() < due) {
       arm(globals, pending, due, callback);
       return;
@@ -64,4 +79,6 @@ function arm(globals: TimeGlobals, pending: PendingTimer, due: number, callback:
     pending.timeout = undefined;
     callback();
   }, remainingMs);
+  pending.watch = FakeTimerWatch.of(globals.setTimeout, pending.timeout);
+  pending.watch?.onSet(pending);
 }
