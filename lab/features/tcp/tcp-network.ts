@@ -66,6 +66,8 @@ export class TcpNetwork implements Wiring {
   readonly #stacks: TcpStacks;
   readonly #servers: ServingProcess[] = [];
   readonly #clients = new Map<string, ClientProcess>();
+  /** The placement of the first client with each number. Each group numbers its temporary clients by itself. */
+  readonly #placements = new Map<number, string>();
   readonly #report: SimulatedRun['report'];
 
   constructor(network: SimulatedNetwork, spec: TcpSpec, report: SimulatedRun['report'], firewall?: Firewall) {
@@ -127,10 +129,14 @@ export class TcpNetwork implements Wiring {
     return tcpDial({ clock, tls: null, net, ...dialTiming });
   }
 
-  /** The clients of all groups that have the same number run in one process, and share its connections. */
+  /** The clients of all groups that have the same number and placement run in one process, and share its connections. */
   clientPlatform({ number, name, machine, breaksPerMille }: ClientPlacement): ClientPlatform {
     const resetsPerMille = Math.max(this.spec.resetsPerMille, breaksPerMille);
-    const { clock, dial } = this.client(`client ${number}`, { machine, resetsPerMille });
+    const placement = `on ${machine} with ${resetsPerMille} resets`;
+    const first = this.#placements.get(number) ?? placement;
+    this.#placements.set(number, first);
+    const process = placement === first ? `client ${number}` : `client ${number} ${placement}`;
+    const { clock, dial } = this.client(process, { machine, resetsPerMille });
     return { clock, random: this.#network.simulation.random.stream(name), dial };
   }
 

@@ -40,6 +40,17 @@ expect: {majority-serves-within: 1s}`);
   expect(checkers.find(({ name }) => name === 'serves-while-it-can')?.passed).toBe(true);
 });
 
+it('over TCP, the clients of two groups that have the same number run on their own machines', async () => {
+  const { violation } = await run(`
+cluster: {${FAST}, groups: 2}
+network: {tcp: {}}
+workload: {clients: 2, outside: all, operations-per-second: 4}
+duration: 1s
+timeline: [{at: 900ms, partition: n2}]
+expect: {majority-serves-within: 6s}`);
+  expect(violation).toBeNull();
+});
+
 it('a burst starts 10 to 30 calls at once', async () => {
   const { calls, violation } = await run(`
 workload: {clients: 1, operations-per-second: 5, outside: all, bursts: {every: 500ms}}
