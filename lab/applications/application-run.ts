@@ -9,7 +9,7 @@ import { FaultInjector, formatDuration } from './faults.ts';
 import { type AnyOptions, DURATION_MS } from './options.ts';
 import type { RunPlan } from './plan.ts';
 import { type Observer, RunContext } from './run-context.ts';
-import { NotSimulated } from './sandbox/real-io.ts';
+import { NotSimulated } from './sandbox/refusal.ts';
 import { ScenarioFaults } from './scenario/scenario-faults.ts';
 import { UserProgram } from './user-program.ts';
 

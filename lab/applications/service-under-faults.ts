@@ -14,7 +14,7 @@ import {
 } from './options.ts';
 import { formatReplay, parseReplay, type Replay } from './replay-string.ts';
 import type { RunContext } from './run-context.ts';
-import { NotSimulated } from './sandbox/real-io.ts';
+import { NotSimulated } from './sandbox/refusal.ts';
 import { withSandbox } from './sandbox/sandbox.ts';
 import { timelinePlans, withScenario } from './scenario/scenario-options.ts';
 import { differenceBetween, Search, signatureOf } from './search.ts';

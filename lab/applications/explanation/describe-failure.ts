@@ -3,7 +3,7 @@ import { formatMoment } from '../../../src/tooling/quantities.ts';
 import { type Call, describeCall, endOf } from '../calls.ts';
 import type { Failure, RunContext } from '../run-context.ts';
 import { atLineOf } from '../sandbox/call-site.ts';
-import { NotSimulated } from '../sandbox/real-io.ts';
+import { NotSimulated } from '../sandbox/refusal.ts';
 import { describeDeadlock } from './deadlock.ts';
 import { relatedCalls } from './related-calls.ts';
 

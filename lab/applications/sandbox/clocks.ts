@@ -1,19 +1,16 @@
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
+import { throwIfBusy } from './busy-loops.ts';
 import { type Patches, threadContext } from './context.ts';
-import { refuse } from './real-io.ts';
-
-const READINGS_PER_EVENT_MAX = 1_000_000;
 
 /** Makes `Date`, `performance.now`, `process.hrtime` and `process.uptime` read the clock of the simulated machine. */
 export function simulateClocks(patches: Patches): void {
-  let readings = { event: 0, count: 0 };
   const clockOf = (thread: SimulatedThread): Clock => {
-    const event = thread.simulation.events;
-    if (readings.event !== event) readings = { event, count: 0 };
-    readings.count += 1;
-    if (readings.count <= READINGS_PER_EVENT_MAX) return thread.clock;
-    throw refuse(thread, 'a loop that waits for the clock', 'Simulated time passes only during an await');
+    throwIfBusy(
+      'a loop that waits for the clock',
+      'Simulated time passes only while a timer or a call is awaited',
+    );
+    return thread.clock;
   };
   const nanoseconds = (thread: SimulatedThread): number => Math.round(clockOf(thread).now() * 1000) * 1000;
 

@@ -63,6 +63,19 @@ export class Patches {
     this.set(object, name, proxy);
   }
 
+  /** Calls `notify` whenever a getter is read. */
+  beforeGet(object: object, name: string, notify: () => void): void {
+    const before = Object.getOwnPropertyDescriptor(object, name) as PropertyDescriptor;
+    Object.defineProperty(object, name, {
+      ...before,
+      get() {
+        notify();
+        return before.get?.call(this);
+      },
+    });
+    this.#undo.push(() => Object.defineProperty(object, name, before));
+  }
+
   restore(): void {
     for (const undo of this.#undo.splice(0).reverse()) undo();
   }

@@ -1,7 +1,7 @@
 import net from 'node:net';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { loadingThreads, type Patches } from './context.ts';
-import { refuse } from './real-io.ts';
+import { refuse } from './refusal.ts';
 
 export type FetchArguments = Parameters<typeof fetch>;
 

@@ -14,16 +14,12 @@ import https from 'node:https';
 import net from 'node:net';
 import workerThreads from 'node:worker_threads';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
-import { atLineOf, captureStack } from './call-site.ts';
+import { countContinuation } from './busy-loops.ts';
+import { captureStack } from './call-site.ts';
 import { adoptCryptoJob, adoptImmediate, CRYPTO_JOB } from './computation.ts';
 import { enterThread, loadingThreads, type Patches, threadContext } from './context.ts';
+import { refuse, USE_OUTSIDE } from './refusal.ts';
 
-/** The application did something that cannot be simulated. */
-export class NotSimulated extends Error {
-  override readonly name = 'NotSimulated';
-}
-
-const USE_OUTSIDE = 'Replace real I/O with fetch() or outside(), and a model in `world`';
 const FILE_CHANGES = [
   'writeFile',
   'appendFile',
@@ -45,13 +41,6 @@ const FILE_CHANGES = [
 const PROCESS_EVENTS = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/;
 const REAL_WORK =
   /^(FSREQ|FSEVENT|FILEHANDLE|STATWATCHER|TCP|UDP|PIPECONNECT|PROCESS|GET\w+INFO|QUERYWRAP$|WORKER$|[A-Z\d]+REQUEST$)/;
-
-/** Fails the run, even if the application catches the returned error. */
-export function refuse(thread: SimulatedThread, what: string, advice = USE_OUTSIDE): Error {
-  const error = new NotSimulated(`${what}${atLineOf(captureStack())} cannot run in a simulation. ${advice}`);
-  thread.simulation.fail(error, what);
-  return error;
-}
 
 export function refuseRealEffects(patches: Patches): void {
   const forbid = (prefix: string, object: object, names: readonly string[], advice?: string): void => {
@@ -127,7 +116,8 @@ export function allowOutput(patches: Patches): void {
 export function watchForRealWork(): AsyncHook {
   return createHook({
     init(_id, type, _trigger, resource) {
-      if (type === 'PROMISE') return;
+      if (type === 'PROMISE' || type === 'TickObject' || type === 'Microtask')
+        return countContinuation(resource);
       const thread = threadContext.getStore();
       if (thread === undefined || loadingThreads.has(thread)) return;
       if (CRYPTO_JOB.test(type)) adoptCryptoJob(thread, resource);

@@ -1,4 +1,5 @@
 import { syncBuiltinESMExports } from 'node:module';
+import { countLooksAtSignals } from './busy-loops.ts';
 import { simulateClocks } from './clocks.ts';
 import { simulateComputation } from './computation.ts';
 import { callbackContext, Patches, threadContext } from './context.ts';
@@ -36,6 +37,7 @@ function install(): () => void {
     refuseRealEffects,
     ignoreProcessListeners,
     allowOutput,
+    countLooksAtSignals,
   ])
     patch(patches);
   syncBuiltinESMExports();

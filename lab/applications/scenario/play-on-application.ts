@@ -10,7 +10,7 @@ import { FailurePage } from '../explanation/failure-page.ts';
 import { type AnyOptions, validate } from '../options.ts';
 import type { RunPlan } from '../plan.ts';
 import type { RunContext } from '../run-context.ts';
-import { NotSimulated } from '../sandbox/real-io.ts';
+import { NotSimulated } from '../sandbox/refusal.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { Search } from '../search.ts';
 import { APPLICATION_CHECKER, APPLICATION_PROPERTY, type ScenarioFaults } from './scenario-faults.ts';

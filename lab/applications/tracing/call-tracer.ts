@@ -11,7 +11,8 @@ import type { Tracer } from './traced-service.ts';
 
 /** A fault during a call occurs within this time, which is about as long as a commit takes. */
 const DURING_US = 4000;
-const FAILURES_PER_EVENT_MAX = 100_000;
+/** Recording a call is slow, so a loop of failing calls gets a lower limit than other busy loops. */
+const RETRIES_PER_EVENT_MAX = 2000;
 
 /** Records the calls of one process, and stops at their edges for the faults that are due. */
 export class CallTracer implements Tracer {
@@ -23,7 +24,8 @@ export class CallTracer implements Tracer {
   readonly #thread: SimulatedThread;
   /** Pending while a call waits for its fault. Later calls wait too, so that they do not overtake it. */
   #gate: Promise<void> | null = null;
-  #failures = { event: 0, count: 0 };
+  /** For the calls of the current event, by their text: how often one was retried, and the run's calls at its last failure. */
+  #retries = { event: 0, byText: new Map<string, { count: number; calls: number }>() };
 
   constructor(run: RunContext, instance: NodeId, thread: SimulatedThread) {
     this.#run = run;
@@ -39,6 +41,7 @@ export class CallTracer implements Tracer {
     // This also ends a loop that would never let the simulation reach its next event.
     if (run.failure !== null) return new Promise(() => {});
     const call = run.addCall(this.#instance, invocation);
+    const [position, { events }] = [run.calls.length, run.simulation];
     this.pending.add(call);
     if (this.#stopsAt(call, 'before')) await this.#gate;
     const inject = run.faultAt(call, 'during');
@@ -50,7 +53,9 @@ export class CallTracer implements Tracer {
       call.outcome = outcomeOf(call, result, run.nowMs);
       return result;
     } catch (error) {
-      this.#onFailure(call, error);
+      call.outcome = failureOf(error, run.nowMs);
+      if (isBug(error)) run.fail('The application threw', error);
+      if (events === run.simulation.events) this.#countRetry(call, position, error);
       throw error;
     } finally {
       if (this.#stopsAt(call, 'after')) await this.#gate;
@@ -107,13 +112,15 @@ export class CallTracer implements Tracer {
     return true;
   }
 
-  #onFailure(call: Call, error: unknown): void {
+  /** Counts a call that has failed at once, if it began after the last failure of the same call. Concurrent calls do not count. */
+  #countRetry(call: Call, position: number, error: unknown): void {
     const run = this.#run;
-    call.outcome = failureOf(error, run.nowMs);
-    if (isBug(error)) run.fail('The application threw', error);
-    if (this.#failures.event !== run.simulation.events)
-      this.#failures = { event: run.simulation.events, count: 0 };
-    if (++this.#failures.count > FAILURES_PER_EVENT_MAX)
+    const event = run.simulation.events;
+    if (this.#retries.event !== event) this.#retries = { event, byText: new Map() };
+    const { count, calls } = this.#retries.byText.get(call.text) ?? { count: 0, calls: 0 };
+    if (position <= calls) return;
+    this.#retries.byText.set(call.text, { count: count + 1, calls: run.calls.length });
+    if (count >= RETRIES_PER_EVENT_MAX)
       run.fail(
         `The application retries ${placeOf(call)} without a delay, which blocks its event loop`,
         error,

@@ -5,7 +5,7 @@ import type { Service } from '../../../src/service/service.ts';
 import type { Invocation } from '../calls.ts';
 import type { Sighting } from '../explanation/key-sightings.ts';
 import { threadContext } from '../sandbox/context.ts';
-import { refuse } from '../sandbox/real-io.ts';
+import { refuse } from '../sandbox/refusal.ts';
 import { callbackOf, invocationOf } from './invocations.ts';
 import { overlay } from './overlay.ts';
 import { sightedMirror, sightedWatch } from './sighted-keys.ts';
