@@ -1,7 +1,6 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
-import { takesQueryContext } from '../../src/node/requests/query-context.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
@@ -11,7 +10,7 @@ import { withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { StateMachineAtFault } from './fault.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
-import { BLANK, Instance } from './instance/instance.ts';
+import { examineNewInstances } from './instance/new-instances.ts';
 import { QueryWaits, Subject } from './instance/subject.ts';
 import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
 import {
@@ -108,23 +107,9 @@ class Trials {
   constructor(subject: Subject, options: UnderFaultsOptions<AnyStateMachine>) {
     this.#options = options;
     this.#subject = subject;
-    const [one, other] = [
-      new Instance(this.#subject, 1, { version: BLANK }),
-      new Instance(this.#subject, 2, { version: BLANK }),
-    ];
-    const previous = this.#subject.hasPrevious ? [1, 2] : [];
-    this.#subject.compareVersions(
-      one.machine,
-      previous.map(
-        (number) => new Instance(this.#subject, number, { code: 'previous', version: BLANK }).machine,
-      ),
-    );
-    this.#subject.compareNewInstances(one.machine, other.machine);
-    // The first instance was created before it was known whether the state machine has files.
-    subject.uses.clear();
-    if (subject.isPersistent && takesQueryContext(one.machine)) subject.queriesWait = true;
+    const machine = examineNewInstances(subject);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
-    const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;
+    const noArguments = machine.query.length === 0 ? fc.constant(undefined) : null;
     this.#search = {
       subject: this.#subject,
       commands: proposable(commands as unknown as fc.Arbitrary<unknown>, subject.codec),
