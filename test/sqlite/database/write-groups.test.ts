@@ -38,7 +38,7 @@ it('a full group is sent before a later write', () =>
     expect((await cluster.runs()).map((name) => name[0])).toEqual([...'abcdef']);
   }));
 
-it('a grouped write fails with the error that it gets alone', () =>
+it('a grouped write with named values fails with the error that it gets alone', () =>
   play(async (db) => {
     const fail = () => insert(db, 'a').catch((error: SqlError) => ({ ...error, message: error.message }));
     await insert(db, 'a');

@@ -121,10 +121,15 @@ export class WriteGroups {
   };
 }
 
-/** A caller gets the error that it would get alone, when its statement is the first of its command. */
+/**
+ * Errors keep the form that programs know. A write with named values was sent alone until 0.5.0, so its error
+ * has a `statementIndex`. One with a list of values was already grouped then, and its error has none.
+ */
 function resultOf(outcome: Outcome, statement: WireStatement): WireResult {
-  if ('code' in outcome) throw locatedInBatch(new SqlError(outcome), [statement], 0);
-  return outcome;
+  if (!('code' in outcome)) return outcome;
+  const [, values] = statement;
+  const error = new SqlError(outcome);
+  throw Array.isArray(values) ? error : locatedInBatch(error, [statement], 0);
 }
 
 function lacksSpace(outcome: Outcome): boolean {
