@@ -12,6 +12,7 @@ export interface Effort {
 }
 
 const COMMANDS_SHOWN = 30;
+const LINES_MAX = 150;
 const LINES_OF_SMALL_CASE = 20;
 
 /**
@@ -37,11 +38,18 @@ export function describeStandaloneFailure(
     where: fault.kind.startsWith('upgrade')
       ? 'These commands reproduce the failure without a cluster:'
       : 'A single state machine reproduces the failure with these commands:',
-    lines,
+    lines: withoutMiddle(lines),
     effort,
     shrinks,
     replay,
   });
+}
+
+/** Leaves out the middle of a list that is too long to read. */
+function withoutMiddle(lines: readonly string[]): readonly string[] {
+  if (lines.length <= LINES_MAX) return lines;
+  const kept = COMMANDS_SHOWN / 2;
+  return [...lines.slice(0, kept), '...', ...lines.slice(-kept)];
 }
 
 export function describeClusterFailure(

@@ -1,6 +1,7 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
+import { vacuousRunChecker } from '../checkers/liveness/vacuous-run.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
@@ -23,27 +24,13 @@ import {
 import { proposable } from './proposable-commands.ts';
 import { realNow } from './real-clock.ts';
 import { clusterReplay, parseReplay } from './replay.ts';
-import { faultOf, firstTrial, longTrial, searchStandalone } from './standalone/search-standalone.ts';
+import { searchStandalone } from './standalone/search-standalone.ts';
+import { StandalonePhase } from './standalone/standalone-phase.ts';
+import { CLUSTERS_UNTIL, FIRST_CLUSTER_UNTIL, SHRINK_UNTIL, TimeShares } from './time-shares.ts';
 import { validateOptions } from './validate-options.ts';
 import { ignoredExpectations, SEQUENCES, sequencesMin, warningsOf } from './warnings.ts';
 
 const TIME_MS = 4_000;
-/** The long test case costs about as much as this many random ones. */
-const LONG_CASE_COST = 6;
-/**
- * The fraction of the time budget after which testing without a cluster stops. The other `_UNTIL` constants
- * are the deadlines of the later phases. The time after the cluster phase is reserved for shrinking a
- * failure.
- */
-const STANDALONE_UNTIL = 0.3;
-/**
- * The fraction of the time budget after which the first simulated cluster stops its clients and faults. Its
- * shortened run is still checked, so that at least one cluster is tested however slow the machine or the
- * user's code is.
- */
-const FIRST_CLUSTER_UNTIL = 0.6;
-const CLUSTERS_UNTIL = 0.8;
-const SHRINK_UNTIL = 0.95;
 /**
  * The number of the clients' queries to reuse when trying to reproduce a cluster's failure on a single state
  * machine.
@@ -67,7 +54,12 @@ export function underFaults<Machine extends AnyStateMachine>(
   options: UnderFaultsOptions<Machine>,
 ): Promise<UnderFaultsReport>;
 export async function underFaults(options: object): Promise<UnderFaultsReport> {
-  return withTrials(options, (trials) => trials.run());
+  return withTrials(options, (trials) => trials.run(SEQUENCES));
+}
+
+/** Like `underFaults`, for `kontiki fuzz --machine`. The random sequences use all of their share of the time. */
+export function fuzzMachine(options: UnderFaultsOptions<AnyStateMachine>): Promise<UnderFaultsReport> {
+  return withTrials(options, (trials) => trials.run(Number.MAX_SAFE_INTEGER));
 }
 
 /**
@@ -98,13 +90,15 @@ async function withTrials<Result>(given: object, work: (trials: Trials) => Promi
 
 class Trials {
   readonly #options: UnderFaultsOptions<AnyStateMachine>;
-  readonly #beganAt = realNow();
+  readonly #time: TimeShares;
+  readonly #standalone: StandalonePhase;
   readonly #subject: Subject;
   readonly #search: ClusterSearch;
   readonly #seed: number;
-  readonly #tried = { sequences: 0, clusters: 0, commands: 0, faults: 0 };
+  readonly #inClusters = { clusters: 0, commands: 0, faults: 0 };
 
   constructor(subject: Subject, options: UnderFaultsOptions<AnyStateMachine>) {
+    this.#time = new TimeShares(options.timeMs ?? TIME_MS);
     this.#options = options;
     this.#subject = subject;
     const machine = examineNewInstances(subject);
@@ -118,11 +112,12 @@ class Trials {
       families: faults,
       scenario,
     };
+    this.#standalone = new StandalonePhase(this.#search, this.#time);
     this.#seed = options.seed ?? Math.floor(Math.random() * SEEDS);
   }
 
-  async run(): Promise<UnderFaultsReport> {
-    await this.#allowingWaits(() => this.#runPhases());
+  async run(sequencesMax: number): Promise<UnderFaultsReport> {
+    await this.#allowingWaits(() => this.#runPhases(sequencesMax));
     const report = { seed: this.#seed, ...this.#tried };
     const warnings = this.#options.replay === undefined ? this.#warnings() : [];
     if (warnings.length > 0)
@@ -141,10 +136,10 @@ class Trials {
   play(options: ScenarioPlayOptions): Promise<RunResult> {
     const subject = this.#subject;
     return this.#allowingWaits(async () => {
-      await this.#searchStandalone(options.seed, undefined, sequencesMin(subject.hasFiles));
+      await this.#standalone.run(options.seed, subject.hasFiles ? sequencesMin(true) : SEQUENCES);
       const result = await playClusterTrial(subject, generateTrial(this.#search, options.seed), options);
-      const refusals = subject.coverage.accepted === 0 ? ['the state machine accepted no command'] : [];
-      return { ...result, notes: [...refusals, ...subject.uses.describe()] };
+      const isVacuous = result.violation === null && subject.coverage.accepted === 0;
+      return { ...(isVacuous ? asUndecided(result) : result), notes: subject.uses.describe() };
     });
   }
 
@@ -173,52 +168,14 @@ class Trials {
     }).concat(scenario === null ? [] : ignoredExpectations(scenario));
   }
 
-  async #runPhases(): Promise<void> {
+  async #runPhases(sequencesMax: number): Promise<void> {
     const replay = parseReplay(this.#options.replay);
-    if (replay?.kind === 'alone') await this.#searchStandalone(replay.seed, replay.path);
-    else if (replay?.kind === 'long') await this.#runLongCase(replay.seed);
-    else if (replay?.kind === 'cluster') await this.#runCluster(replay.seed, replay.endsAfterMs);
+    if (replay?.kind === 'cluster') await this.#runCluster(replay.seed, replay.endsAfterMs);
+    else if (replay !== null) await this.#standalone.replay(replay);
     else {
-      await this.#searchStandalone(this.#seed);
-      // The long case cannot be interrupted, so it runs only if the search has shown that there is time for it.
-      if (!this.#subject.hasFiles && this.#tried.sequences >= LONG_CASE_COST)
-        await this.#runLongCase(this.#seed);
+      await this.#standalone.run(this.#seed, sequencesMax);
       await this.#searchClusters();
     }
-  }
-
-  async #searchStandalone(seed: number, path?: string, runsMax = SEQUENCES): Promise<void> {
-    const first = firstTrial(this.#search, seed);
-    // The first test case ignores the time budget, because otherwise a slow machine could pass without
-    // testing the state machine on its own at all.
-    const fault = path === undefined ? await faultOf(this.#subject, first) : null;
-    const { found: smallest, sequences } = await searchStandalone(this.#search, {
-      seed,
-      runsMax,
-      timeMs: this.#remainingMs(path === undefined ? STANDALONE_UNTIL : SHRINK_UNTIL),
-      examples: [first],
-      skipsExamples: this.#subject.hasFiles && path === undefined && fault === null,
-      ...(path === undefined ? {} : { path }),
-    });
-    this.#tried.sequences += Math.max(1, sequences);
-    const unshrunk = fault === null ? null : { fault, trial: first, seed, path: FIRST_PATH, shrinks: 0 };
-    const found = smallest ?? unshrunk;
-    if (found === null) return;
-    const text = describeStandaloneFailure(found, this.#tried, `alone:${found.seed}:${found.path}`);
-    throw new StateMachineAtFault(text, found.fault.kind);
-  }
-
-  async #runLongCase(seed: number): Promise<void> {
-    const trial = longTrial(this.#search, seed);
-    const fault = await faultOf(this.#subject, trial);
-    if (fault === null) return;
-    const timeMs = this.#remainingMs(SHRINK_UNTIL) / 2;
-    const { found } = await searchStandalone(this.#search, { seed, runsMax: 1, timeMs, examples: [trial] });
-    const smallest = found ?? { fault, trial, seed, path: FIRST_PATH, shrinks: 0 };
-    throw new StateMachineAtFault(
-      describeStandaloneFailure(smallest, this.#tried, `long:${seed}`),
-      smallest.fault.kind,
-    );
   }
 
   async #searchClusters(): Promise<void> {
@@ -227,31 +184,31 @@ class Trials {
     // Always run at least one cluster, however busy the machine is, because otherwise the test could pass
     // without injecting any fault.
     while (
-      this.#tried.clusters < runs &&
-      (this.#tried.clusters === 0 || this.#remainingMs(CLUSTERS_UNTIL) > 0)
+      this.#inClusters.clusters < runs &&
+      (this.#inClusters.clusters === 0 || this.#time.remainingMs(CLUSTERS_UNTIL) > 0)
     ) {
       const beganAt = realNow();
-      await this.#runCluster((this.#seed + this.#tried.clusters) % SEEDS);
+      await this.#runCluster((this.#seed + this.#inClusters.clusters) % SEEDS);
       longestMs = Math.max(longestMs, realNow() - beganAt);
-      if (this.#remainingMs(CLUSTERS_UNTIL) < longestMs) break;
+      if (this.#time.remainingMs(CLUSTERS_UNTIL) < longestMs) break;
     }
   }
 
   async #runCluster(seed: number, endsAfterMs: number | null = null): Promise<void> {
     const isReplay = this.#options.replay !== undefined;
-    const isFirst = this.#tried.clusters === 0;
+    const isFirst = this.#inClusters.clusters === 0;
     const outcome = await runClusterTrial(
       this.#subject,
       { ...generateTrial(this.#search, seed), endsAfterMs },
       {
-        mayContinue: () => isReplay || !isFirst || this.#remainingMs(FIRST_CLUSTER_UNTIL) > 0,
-        hasTimeLeft: () => isFirst || this.#remainingMs(SHRINK_UNTIL) > 0,
+        mayContinue: () => isReplay || !isFirst || this.#time.remainingMs(FIRST_CLUSTER_UNTIL) > 0,
+        hasTimeLeft: () => isFirst || this.#time.remainingMs(SHRINK_UNTIL) > 0,
       },
     );
     if (outcome.isAborted) return;
-    this.#tried.clusters += 1;
-    this.#tried.commands += outcome.commands.length;
-    this.#tried.faults += outcome.injections.length;
+    this.#inClusters.clusters += 1;
+    this.#inClusters.commands += outcome.commands.length;
+    this.#inClusters.faults += outcome.injections.length;
     if (outcome.fault !== null) await this.#shrinkAndThrow(outcome);
   }
 
@@ -267,7 +224,7 @@ class Trials {
     const { found } = await searchStandalone(this.#search, {
       seed: first.trial.seed,
       runsMax: snapshotPositions.length,
-      timeMs: this.#remainingMs(SHRINK_UNTIL) / 2,
+      timeMs: this.#time.remainingMs(SHRINK_UNTIL) / 2,
       examples: snapshotPositions.map((snapshotAfter) => ({ commands, snapshotAfter, queries })),
     });
     if (found !== null) {
@@ -276,23 +233,26 @@ class Trials {
       const replay = clusterReplay(first.trial);
       throw new StateMachineAtFault(describeStandaloneFailure(found, this.#tried, replay), found.fault.kind);
     }
-    const smallest = await shrinkTrial(this.#subject, first, () => this.#remainingMs(SHRINK_UNTIL) > 0);
+    const smallest = await shrinkTrial(this.#subject, first, () => this.#time.remainingMs(SHRINK_UNTIL) > 0);
     const text = describeClusterFailure(smallest, this.#tried);
     throw new StateMachineAtFault(text, first.fault?.kind ?? 'stopped');
   }
 
-  /**
-   * Returns the milliseconds left until this fraction of the time budget is used up, or 0 if it already is.
-   */
-  #remainingMs(share: number): number {
-    const { timeMs = TIME_MS } = this.#options;
-    return Math.max(0, Math.floor(this.#beganAt + timeMs * share - realNow()));
+  get #tried(): Omit<UnderFaultsReport, 'seed' | 'warnings'> {
+    return { sequences: this.#standalone.sequences, ...this.#inClusters };
   }
 }
 
+/** A run in which every command was refused has shown nothing about the state machine. */
+function asUndecided(result: RunResult): RunResult {
+  const message =
+    'the run is inconclusive: the state machine accepted no command; make `commands` generate some that succeed';
+  const checker = vacuousRunChecker;
+  return {
+    ...result,
+    verdict: 'undecided',
+    violation: { checker, message, sentence: message, atMs: result.virtualMs, undecided: true },
+  };
+}
+
 const SEEDS = 2 ** 31;
-/**
- * The counterexample path (fast-check's identifier for a test case to replay) of the first test case that
- * fast-check runs.
- */
-const FIRST_PATH = '0';

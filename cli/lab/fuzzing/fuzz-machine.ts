@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url';
 import { withoutDefinition } from '../../../lab/state-machines/definition.ts';
 import { StateMachineAtFault } from '../../../lab/state-machines/fault.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/state-machines/options.ts';
-import { underFaults } from '../../../lab/state-machines/under-faults.ts';
+import { fuzzMachine, underFaults } from '../../../lab/state-machines/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { isDefinition } from '../../../src/node/base/defined-hooks.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
@@ -50,7 +50,9 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
   }, PROGRESS_INTERVAL_MS);
   try {
     const plain = withoutDefinition(options);
-    const { sequences, clusters, commands, faults } = await underFaults({
+    // With `--runs`, the user expects the command to end before its time.
+    const search: typeof fuzzMachine = runs === null ? fuzzMachine : underFaults;
+    const { sequences, clusters, commands, faults } = await search({
       ...plain,
       stateMachine: () => {
         started += 1;

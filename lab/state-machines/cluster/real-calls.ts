@@ -62,11 +62,7 @@ export class RealCalls {
     const delayUs = this.#random.duration(LATENCY);
     return new Promise<T>((resolve) => {
       let hasEnded = true;
-      const arrive = (): void => {
-        if (!caller.isAlive()) return;
-        if (caller.isPaused()) this.#simulation.schedule(PAUSE_POLL_US, 'a real call waits', arrive);
-        else resolve(outcome as PromiseLike<T>);
-      };
+      const arrive = (): void => this.#runIn(caller, () => resolve(outcome as PromiseLike<T>));
       this.#simulation.schedule(delayUs, 'a real call ends', () => {
         if (hasEnded) arrive();
         else void ended.then(() => this.#simulation.schedule(0, 'a waiting query ends', arrive));
@@ -77,6 +73,19 @@ export class RealCalls {
         }),
       );
     });
+  }
+
+  /** Runs the callback of a `setImmediate` in a later event, so that commands can come in between. */
+  inLaterTurn(caller: Caller, callback: () => void): void {
+    const delayUs = this.#random.duration(LATENCY);
+    this.#simulation.schedule(delayUs, 'a query continues', () => this.#runIn(caller, callback));
+  }
+
+  #runIn(caller: Caller, callback: () => void): void {
+    if (!caller.isAlive()) return;
+    if (caller.isPaused())
+      this.#simulation.schedule(PAUSE_POLL_US, 'a real call waits', () => this.#runIn(caller, callback));
+    else callback();
   }
 }
 

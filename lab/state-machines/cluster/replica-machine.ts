@@ -21,12 +21,10 @@ import type { SentCommand } from './sent-command.ts';
 /** The parts of the cluster run that a replica's state machine needs. */
 export interface Surroundings {
   readonly environment: Environment;
-  /** Returns the outcome of a call as the replica receives it. `query` is set if the call is a query. */
-  readonly deliver: <T>(
-    name: () => string,
-    outcome: T,
-    query?: { readonly value: unknown; readonly mayWait: boolean },
-  ) => T;
+  /** Returns the outcome of a call as the replica receives it. */
+  readonly deliver: <T>(name: () => string, outcome: T, mayWait?: boolean) => T;
+  /** Makes a query of a state machine in memory, which may yield or wait. */
+  readonly ask: (query: unknown, call: () => unknown) => unknown;
   readonly onThrown: (command: unknown, error: unknown) => void;
   readonly onTrialFailed: (migration: Migration, error: unknown) => void;
   readonly onResumed: () => void;
@@ -53,14 +51,10 @@ export class ReplicaMachine {
   /** Returns the state machine that the node gets. */
   wrap(): StateMachine<SentCommand, unknown, unknown, unknown> {
     const { machine } = this;
-    const { environment, deliver } = this.#around;
+    const { environment, deliver, ask } = this.#around;
     const { snapshot, restore, [hooks]: given } = machine;
     const { isPersistent } = this.created;
     const querySignal = takesQueryContext(machine);
-    // A query that waits often sets a timeout, which would outlast the test.
-    const forQueries: Environment = isPersistent
-      ? environment
-      : { ...environment, captureTimers: () => () => {} };
     return {
       apply: ({ command }, meta) =>
         this.#call(
@@ -74,12 +68,15 @@ export class ReplicaMachine {
               },
             ),
         ),
-      query: (query, ...context: []) =>
-        deliver(
+      query: (query, ...context: []) => {
+        const call = (): unknown => machine.query(copyQuery(query), ...context);
+        if (!isPersistent) return ask(query, call);
+        return deliver(
           () => `query(${printBriefly(query)})`,
-          withEnvironment(forQueries, () => machine.query(copyQuery(query), ...context)),
-          { value: query, mayWait: querySignal },
-        ),
+          withEnvironment(environment, call),
+          querySignal,
+        );
+      },
       ...(snapshot && {
         snapshot: () => {
           const chunks = withEnvironment(environment, () => snapshot.call(machine));

@@ -5,10 +5,11 @@ import type { WorldObservation } from '../../checkers/checker.ts';
 import type { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { type Fault, failWaiting } from '../fault.ts';
-import { type Environment, randomFraction } from '../instance/environment.ts';
+import { type Environment, randomFraction, withEnvironment } from '../instance/environment.ts';
 import { printBriefly } from '../instance/print.ts';
 import type { Code, Subject } from '../instance/subject.ts';
-import type { RealCalls } from './real-calls.ts';
+import { limitedYields } from '../instance/yields.ts';
+import type { Caller, RealCalls } from './real-calls.ts';
 import { ReplicaFiles } from './replica-files.ts';
 import { ReplicaMachine } from './replica-machine.ts';
 import type { SentCommand } from './sent-command.ts';
@@ -68,13 +69,13 @@ export class ReplicaMachines {
     const caller = { isAlive: () => replica.isAlive, isPaused: () => !host.running };
     const replica: ReplicaMachine = new ReplicaMachine(created, code, {
       environment,
-      deliver: (call, outcome, query) => {
+      deliver: (call, outcome, mayWait) => {
         if (!isPromiseLike(outcome)) return outcome;
         if (created.isPersistent)
-          return this.#realCalls.deliver(caller, call(), outcome, query?.mayWait) as typeof outcome;
-        if (query !== undefined && this.#subject.queriesWait === true) return outcome;
-        return this.#trackPending({ name: call(), query }, outcome) as typeof outcome;
+          return this.#realCalls.deliver(caller, call(), outcome, mayWait) as typeof outcome;
+        return this.#trackPending({ name: call(), query: undefined }, outcome) as typeof outcome;
       },
+      ask: (query, call) => this.#ask(caller, environment, query, call),
       onThrown: (command, error) => {
         if (this.fatal.length > 0) return;
         this.fatal = [command];
@@ -152,6 +153,34 @@ export class ReplicaMachines {
       random: () => randomFraction(random),
       onUse: () => {},
     };
+  }
+
+  /** A query counts as pending only while it has no turn of the event loop to come. */
+  #ask(caller: Caller, environment: Environment, value: unknown, call: () => unknown): unknown {
+    const { queriesWait } = this.#subject;
+    let unanswered: PendingCall | null = null;
+    let turns = 0;
+    const addTurns = (count: number): void => {
+      turns += count;
+      if (unanswered !== null) this.pendingCalls[turns === 0 ? 'add' : 'delete'](unanswered);
+    };
+    const onYield = limitedYields(queriesWait, (resume) => {
+      addTurns(1);
+      this.#realCalls.inLaterTurn(caller, () => {
+        addTurns(-1);
+        resume();
+      });
+    });
+    // A query that waits often sets a timeout, which would outlast the test.
+    const outcome = withEnvironment({ ...environment, captureTimers: () => () => {}, onYield }, call);
+    if (!isPromiseLike(outcome) || queriesWait === true) return outcome;
+    const pending = { name: `query(${printBriefly(value)})`, query: { value } };
+    unanswered = pending;
+    addTurns(0);
+    return Promise.resolve(outcome).finally(() => {
+      unanswered = null;
+      this.pendingCalls.delete(pending);
+    });
   }
 
   /**

@@ -4,6 +4,7 @@ import { type Callee, callerOf, forgetCallers } from '../nondeterminism/call-sit
 import { observeSources } from '../nondeterminism/observe-sources.ts';
 import { isLocalDate } from '../nondeterminism/sources.ts';
 import type { Use } from '../nondeterminism/uses.ts';
+import { clearedTimers, interceptYields, type OnYield } from './yields.ts';
 
 /** The simulated clock, randomness and timers that one state machine instance sees. */
 export interface Environment {
@@ -18,6 +19,8 @@ export interface Environment {
    * normally.
    */
   readonly captureTimers?: () => ((timer: CapturedTimer) => void) | null;
+  /** Set for a query, which may yield to the event loop. It takes precedence over `captureTimers`. */
+  readonly onYield?: OnYield;
 }
 
 /** A timer callback that a state machine scheduled, captured so that the test can run it. */
@@ -65,7 +68,6 @@ let users = 0;
 let restoreGlobals = (): void => {};
 
 function replaceGlobals(): () => void {
-  const stopObserving = observeSources(report);
   const before = { Date: globalThis.Date, random: Math.random };
   const [clock, ids] = [performance.now.bind(performance), crypto.randomUUID.bind(crypto)];
   // `performance.now` and `crypto.randomUUID` normally live on a prototype. Save any own property that
@@ -75,10 +77,10 @@ function replaceGlobals(): () => void {
     [crypto, 'randomUUID', Object.getOwnPropertyDescriptor(crypto, 'randomUUID')],
   ] as const;
   const timers = [...SETTERS, ...CLEARERS].map((name) => [name, globalThis[name]] as const);
-  const cleared = new WeakSet<object>();
   const noopTimer = globalThis.setTimeout.bind(globalThis, () => {}, 0);
-  for (const name of SETTERS) Reflect.set(globalThis, name, interceptedSetter(name, { noopTimer, cleared }));
-  for (const name of CLEARERS) Reflect.set(globalThis, name, interceptedClearer(name, cleared));
+  for (const name of SETTERS) Reflect.set(globalThis, name, interceptedSetter(name, noopTimer));
+  for (const name of CLEARERS) Reflect.set(globalThis, name, interceptedClearer(name));
+  const stopObserving = observeSources(report, () => interceptYields(() => current.getStore()?.onYield));
   const replicaDate = interceptedDate(before.Date);
   globalThis.Date = replicaDate;
   before.Date.prototype.constructor = replicaDate;
@@ -148,16 +150,8 @@ function interceptedDate(date: DateConstructor): DateConstructor {
 const SETTERS = ['setTimeout', 'setInterval', 'setImmediate'] as const;
 const CLEARERS = ['clearTimeout', 'clearInterval', 'clearImmediate'] as const;
 
-interface Handles {
-  /**
-   * Starts a real timer that does nothing and returns its handle. A state machine whose timer callback is
-   * captured gets this handle as a substitute.
-   */
-  readonly noopTimer: () => object;
-  readonly cleared: WeakSet<object>;
-}
-
-const interceptedSetter = (name: (typeof SETTERS)[number], { noopTimer, cleared }: Handles): unknown =>
+/** @param noopTimer - Starts a real timer that does nothing, whose handle stands in for a captured one. */
+const interceptedSetter = (name: (typeof SETTERS)[number], noopTimer: () => object): unknown =>
   new Proxy<(...given: unknown[]) => object>(globalThis[name] as never, {
     apply: function set(target, _this, [callback, ...given]: unknown[]): object {
       const keep = current.getStore()?.captureTimers?.() ?? null;
@@ -166,16 +160,16 @@ const interceptedSetter = (name: (typeof SETTERS)[number], { noopTimer, cleared 
       const values = name === 'setImmediate' ? given : given.slice(1);
       keep({
         where: callerOf(set) ?? 'an unknown location',
-        run: () => (cleared.has(handle) ? undefined : callback(...values)),
+        run: () => (clearedTimers.has(handle) ? undefined : callback(...values)),
       });
       return handle;
     },
   });
 
-const interceptedClearer = (name: (typeof CLEARERS)[number], cleared: WeakSet<object>): unknown =>
+const interceptedClearer = (name: (typeof CLEARERS)[number]): unknown =>
   new Proxy<(handle: unknown) => void>(globalThis[name] as never, {
     apply(target, _this, [handle]: unknown[]) {
-      if (typeof handle === 'object' && handle !== null) cleared.add(handle);
+      if (typeof handle === 'object' && handle !== null) clearedTimers.add(handle);
       target(handle);
     },
   });

@@ -1,5 +1,6 @@
-import { Session } from 'node:inspector';
 import { types } from 'node:util';
+import { closureVariables, type Variable } from './hidden-state.ts';
+import { EXTERNAL_DEPTH, LargeConstants } from './large-constants.ts';
 import { print } from './print.ts';
 import { internalsOf, type UntypedStateMachine } from './untyped-machine.ts';
 
@@ -10,15 +11,17 @@ import { internalsOf, type UntypedStateMachine } from './untyped-machine.ts';
  * same commands again leaves it unchanged.
  */
 export class ExternalState {
+  readonly constants: LargeConstants;
   readonly #objects: readonly NamedObject[];
 
   constructor(one: UntypedStateMachine, other: UntypedStateMachine) {
     const { commands, timers = {} } = internalsOf(one)?.plan.options ?? {};
     this.#objects = distinct(
       commands === undefined
-        ? [...sharedFields(one, other), ...closureVariables(methodsOf(one))]
-        : closureVariables([commands, timers].flatMap(methodsOf)),
+        ? [...sharedFields(one, other), ...capturedObjects(methodsOf(one))]
+        : capturedObjects([commands, timers].flatMap(methodsOf)),
     );
+    this.constants = new LargeConstants(this.#objects.map(({ value }) => contentOf(value)));
   }
 
   /**
@@ -26,7 +29,10 @@ export class ExternalState {
    * object's name. Comparing two such captures reveals side effects of `apply`.
    */
   capture(): ReadonlyMap<string, string> {
-    return new Map(this.#objects.map(({ name, value }) => [name, printObject(value)]));
+    const watched = this.#objects.filter(({ value }) => !this.constants.has(value));
+    return new Map(
+      watched.map(({ name, value }) => [name, print(contentOf(value), { depth: EXTERNAL_DEPTH })]),
+    );
   }
 }
 
@@ -43,10 +49,7 @@ export function firstChangedKey(
   return null;
 }
 
-interface NamedObject {
-  readonly name: string;
-  readonly value: object;
-}
+type NamedObject = Variable<object>;
 
 const isObjectLike = (value: unknown): value is object =>
   (typeof value === 'object' && value !== null) || typeof value === 'function';
@@ -74,60 +77,11 @@ function methodsOf(machine: object): NamedObject[] {
   return methods;
 }
 
-/**
- * Returns the variables that the methods capture from enclosing scopes. Node exposes these only to debuggers,
- * so this function uses an inspector session. V8 retains only the variables that the function, or another
- * function in the same scope, uses.
- */
-function closureVariables(methods: readonly NamedObject[]): NamedObject[] {
-  const session = new Session();
-  const key = `kontiki ${Math.floor(performance.now() * 1000)}`;
-  const found: NamedObject[] = [];
-  const post = <T>(method: string, params: object): T => {
-    let response: unknown;
-    // The session is connected to the current thread, so the callback runs before `post` returns.
-    session.post(method, params, (error: Error | null, result: unknown) => {
-      response = error === null ? result : {};
-    });
-    return response as T;
-  };
-  try {
-    session.connect();
-    Reflect.set(globalThis, key, { methods: methods.map(({ value }) => value), found });
-    const expression = `globalThis[${JSON.stringify(key)}]`;
-    for (const at of methods.keys()) {
-      const { result } = post<Evaluated>('Runtime.evaluate', { expression: `${expression}.methods[${at}]` });
-      const { internalProperties = [] } = post<Properties>('Runtime.getProperties', {
-        objectId: result?.objectId,
-      });
-      const scopes = internalProperties.find(({ name }) => name === '[[Scopes]]')?.value?.objectId;
-      if (scopes === undefined) continue;
-      const chain =
-        post<Properties>('Runtime.getProperties', { objectId: scopes, ownProperties: true }).result ?? [];
-      for (const { value: scope } of chain) {
-        if (!/^(Closure|Module|Block|Script)/.test(scope?.description ?? '')) continue;
-        const variables = post<Properties>('Runtime.getProperties', {
-          objectId: scope?.objectId,
-          ownProperties: true,
-        });
-        for (const { name, value } of variables.result ?? []) {
-          if (value?.objectId === undefined) continue;
-          post('Runtime.callFunctionOn', {
-            objectId: value.objectId,
-            functionDeclaration: `function (name) { ${expression}.found.push({ name, value: this }); }`,
-            arguments: [{ value: name }],
-          });
-        }
-      }
-    }
-  } catch {
-    // If Node's inspector is unavailable or already in use, the variables that the state machine's methods
-    // capture cannot be listed, so side effects on them go undetected.
-  } finally {
-    Reflect.deleteProperty(globalThis, key);
-    session.disconnect();
-  }
-  return found.flatMap(exportsOf).filter(({ value }) => isPlain(value));
+function capturedObjects(methods: readonly NamedObject[]): NamedObject[] {
+  return closureVariables(methods.map(({ value }) => value))
+    .filter((variable): variable is NamedObject => isObjectLike(variable.value))
+    .flatMap(exportsOf)
+    .filter(({ value }) => isPlain(value));
 }
 
 /**
@@ -163,25 +117,10 @@ function distinct(objects: readonly NamedObject[]): NamedObject[] {
   });
 }
 
-/**
- * Formats an object for comparison. A mock is represented by its recorded calls. The depth is limited,
- * because an object may reference the entire program.
- */
-function printObject(value: object): string {
+/** Returns what to compare of an object. A mock is represented by its recorded calls. */
+function contentOf(value: object): object {
   // Read `mock` only from functions, because a mocked module throws on access to a property that it does not
   // have.
-  const { mock } = typeof value === 'function' ? (value as { mock?: { calls?: unknown } }) : {};
-  return print(mock?.calls === undefined ? value : mock.calls, { depth: 4 });
-}
-
-interface Remote {
-  readonly objectId?: string;
-  readonly description?: string;
-}
-interface Evaluated {
-  readonly result?: Remote;
-}
-interface Properties {
-  readonly result?: readonly { readonly name: string; readonly value?: Remote }[];
-  readonly internalProperties?: readonly { readonly name: string; readonly value?: Remote }[];
+  const { mock } = typeof value === 'function' ? (value as { mock?: { calls?: object } }) : {};
+  return mock?.calls ?? value;
 }

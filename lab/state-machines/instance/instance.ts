@@ -1,6 +1,7 @@
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import { hooks, type RestoreMeta } from '../../../src/node/base/state-machine.ts';
 import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
+import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import type { Activation, Stamp } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
@@ -135,6 +136,10 @@ export class Instance {
       }
     }
     if (version !== BLANK) await this.#activateStandalone(version);
+  }
+
+  get hasSnapshots(): boolean {
+    return this.machine.snapshot !== undefined && this.machine.restore !== undefined;
   }
 
   get store(): StoreDriver {
@@ -362,9 +367,11 @@ export class Instance {
   async #applyCommand(command: unknown, position: Position): Promise<Outcome> {
     this.uses.phase = 'apply';
     try {
-      const value = await this.#call(`apply(${printBriefly(command)})`, () =>
-        this.#timed.apply(command, position),
-      );
+      const outcome = withEnvironment(this.#environment, () => this.#timed.apply(command, position));
+      // Printing a command costs more than applying it, and only a call that waits needs its name.
+      const value = isPromiseLike(outcome)
+        ? await this.#call(`apply(${printBriefly(command)})`, () => outcome)
+        : outcome;
       return { kind: 'result', text: textOf(value), value };
     } catch (error) {
       const refusal = asRefusal(error);

@@ -25,16 +25,17 @@ export function printInOrder(value: unknown): string {
 /**
  * Removes from a value's `inspect` output the details that codecs do not preserve and programs do not rely
  * on: error stack traces, null prototypes, the difference between Buffer and Uint8Array, fields set to
- * undefined, and the sign of zero.
+ * undefined, and the sign of zero. The lookbehinds keep a pattern from starting again at each character of a
+ * long string, which would take quadratic time.
  */
 function normalize(text: string): string {
   if (!/undefined|null prototype|Buffer\(|-0|\n/.test(text)) return text;
   return text
     .replaceAll(NO_PROTOTYPE, '')
     .replace(/Buffer\((\d+)\) \[Uint8Array\]/g, 'Uint8Array($1)')
-    .replace(/\n\s+at [^\n\]]*/g, '')
-    .replace(/(?:[\w$]+|'(?:[^'\\]|\\.)*'): undefined(?:, )?/g, '')
-    .replace(/,?\s+\}/g, ' }')
+    .replace(/\n[ \t]+at [^\n\]]*/g, '')
+    .replace(/(?<=\s)(?:[\w$]+|'[^'\\]*(?:\\.[^'\\]*)*'): undefined(?:, )?/g, '')
+    .replace(/,?(?<!\s)\s+\}/g, ' }')
     .replaceAll('{ }', '{}')
     .replace(/(^|[\s[(])-0(?=[\s,\])}]|$)/g, '$10');
 }

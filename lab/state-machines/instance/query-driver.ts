@@ -8,6 +8,7 @@ import { type Environment, withEnvironment } from './environment.ts';
 import { copyQuery, describeQuery } from './print.ts';
 import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin, settledWithoutIo } from './settle.ts';
 import type { Subject } from './subject.ts';
+import { limitedYields } from './yields.ts';
 
 /** Makes the queries of one instance, and gives up on those that wait for a later command. */
 export class QueryDriver {
@@ -50,8 +51,11 @@ export class QueryDriver {
   /** Calls `query` without a limit on how long it takes. The outcome is a promise only if the answer is. */
   start(query: unknown, abort: AbortController): Outcome | Promise<Outcome> {
     const context = this.#takesSignal ? [{ signal: abort.signal }] : [];
+    const environment = this.#created.isPersistent
+      ? this.#environment
+      : { ...this.#environment, onYield: limitedYields(this.#subject.queriesWait, resumeSoon) };
     try {
-      const answer = withEnvironment(this.#environment, () =>
+      const answer = withEnvironment(environment, () =>
         this.#created.machine.query(copyQuery(query), ...context),
       );
       return isPromiseLike(answer) ? Promise.resolve(answer).then(resultOf, refusalOf) : resultOf(answer);
@@ -59,6 +63,11 @@ export class QueryDriver {
       return refusalOf(error);
     }
   }
+}
+
+/** No command runs during a query here, so it need not wait for the event loop. */
+function resumeSoon(resume: () => void): void {
+  void Promise.resolve().then(resume);
 }
 
 function resultOf(value: unknown): Outcome {

@@ -78,11 +78,11 @@ export async function firstDifference(
       instance.skip();
       continue;
     }
-    const call = `apply(${describeCommand(subject, bytes)})`;
+    const call = (): string => `apply(${describeCommand(subject, bytes)})`;
     const { text: found } = await instance.attempt(bytes);
-    if (found !== expected) return `${call} returned ${expected} in one run, but ${found} in another`;
+    if (found !== expected) return `${call()} returned ${expected} in one run, but ${found} in another`;
     const broken = await subject.awaitInvariant(instance.machine);
-    if (broken !== null) return `${broken} after ${call}`;
+    if (broken !== null) return `${broken} after ${call()}`;
   }
   return null;
 }

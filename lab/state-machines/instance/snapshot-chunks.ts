@@ -24,7 +24,7 @@ export function beginSnapshot(machine: UntypedStateMachine, environment: Environ
  * Yields a snapshot's content in chunks whose boundaries differ from those that `snapshot` produced, because
  * `restore` must not rely on them.
  *
- * @param isPersistent - Limits the number of chunks, because each may cost a write.
+ * @param isPersistent - Makes the chunks fewer, because each may cost a write.
  */
 export async function* piecesOf(
   content: Uint8Array,
@@ -32,7 +32,8 @@ export async function* piecesOf(
   onEnd: () => void,
 ): AsyncGenerator<Uint8Array> {
   const smallest = content.length <= SHORT_BYTES ? 1 : PIECE_BYTES;
-  const bytes = isPersistent ? Math.max(smallest, Math.floor(content.length / PIECES_MAX) | 1) : smallest;
+  const piecesMax = isPersistent ? PERSISTENT_PIECES_MAX : PIECES_MAX;
+  const bytes = Math.max(smallest, Math.floor(content.length / piecesMax) | 1);
   for (let from = 0; from < content.length; from += bytes)
     yield Buffer.from(content.subarray(from, from + bytes));
   onEnd();
@@ -80,4 +81,6 @@ const PIECE_BYTES = 61;
  */
 const SHORT_BYTES = 512;
 
-const PIECES_MAX = 16;
+/** A `restore` that joins each chunk to all earlier ones takes time in proportion to their number. */
+const PIECES_MAX = 1_000;
+const PERSISTENT_PIECES_MAX = 16;

@@ -237,7 +237,10 @@ export class Subject {
       ([name, value]) =>
         value !== undefined && typeof value !== 'function' && !this.#ignoredFields.has(`\`${name}\``),
     );
-    return new Map(fields.map(([name, value]) => [`\`${name}\``, toText(value)]));
+    const constants = this.#externalState?.constants;
+    return new Map(
+      fields.map(([name, value]) => [`\`${name}\``, constants?.textOf(value, toText) ?? toText(value)]),
+    );
   }
 
   /**

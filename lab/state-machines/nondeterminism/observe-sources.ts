@@ -13,15 +13,19 @@ import type { Use } from './uses.ts';
 /** Receives a use, and the function that the user's code called. */
 type Report = (what: string, source: Use['source'], callee: Callee) => void;
 
-type Undo = () => void;
+export type Undo = () => void;
 
-/** Reports each use of the observed sources and of `process.env`, until the returned function is called. */
-export function observeSources(report: Report): Undo {
+/**
+ * Reports each use of the observed sources and of `process.env`, until the returned function is called.
+ *
+ * @param replaceMore - Replaces further functions for that time, which named imports must see too.
+ */
+export function observeSources(report: Report, replaceMore: () => Undo[]): Undo {
   const syncImports = importSyncer();
   const undos = observedSources().flatMap((source) =>
     source.names.filter((name) => name in source.owner).map((name) => observe(source, name, report)),
   );
-  undos.push(replace(process, 'env', { value: observedEnv(report), writable: true }));
+  undos.push(replace(process, 'env', { value: observedEnv(report), writable: true }), ...replaceMore());
   syncImports();
   return () => {
     for (const undo of undos) undo();
@@ -91,7 +95,7 @@ function observedEnv(report: Report): object {
 }
 
 /** Replaces a property, unless it is frozen. */
-function replace(owner: object, name: string, descriptor: PropertyDescriptor): Undo {
+export function replace(owner: object, name: string, descriptor: PropertyDescriptor): Undo {
   const before = Object.getOwnPropertyDescriptor(owner, name);
   Reflect.defineProperty(owner, name, { configurable: true, ...descriptor });
   return () => {

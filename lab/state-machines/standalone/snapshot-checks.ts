@@ -145,14 +145,7 @@ export class SnapshotTrial {
     const other = new Instance(this.#subject, 7);
     await other.restore(late, this.#snapshotAfter);
     const mixed = await this.#findDifference(original, other);
-    if (mixed === null) return;
-    const advice = isOfItems(content)
-      ? 'encodeItems() copies the list, but not the items in it. In apply(), copy the item and replace it, as in `map.set(key, { ...item, count })`'
-      : 'Copy the state in snapshot() itself, before any chunk is read';
-    fail(
-      'snapshot-late',
-      `${this.#snapshotLabel} includes changes from later commands if it is read late (${mixed}). ${advice}`,
-    );
+    if (mixed !== null) fail('snapshot-late', `${this.#snapshotLabel} ${lateSnapshotAdvice(content, mixed)}`);
   }
 
   async #checkRestoreReplacesState(original: Instance, content: Uint8Array): Promise<void> {
@@ -213,6 +206,14 @@ export class SnapshotTrial {
     );
     return `: it was ${was}, but is now ${is}. If these are equivalent, use the \`state\` option to select what must be equal`;
   }
+}
+
+/** Completes a sentence about a snapshot in which the part `mixed` has changed while it was read. */
+export function lateSnapshotAdvice(content: Uint8Array, mixed: string): string {
+  const advice = isOfItems(content)
+    ? 'encodeItems() copies the list, but not the items in it. In apply(), copy the item and replace it, as in `map.set(key, { ...item, count })`'
+    : 'Copy the state in snapshot() itself, before any chunk is read';
+  return `includes changes from later commands if it is read late (${mixed}). ${advice}`;
 }
 
 const SHORT = 120;

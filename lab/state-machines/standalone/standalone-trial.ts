@@ -50,10 +50,8 @@ export async function runStandaloneTrial(
   await checkRefusalsAreAtomic(subject, reference, queries);
   await checkQueryDeterminism(subject, reference, queries);
   await checkResultsAreNotShared(subject, reference, queries);
-  const { machine } = reference.instance;
-  if (machine.snapshot !== undefined && machine.restore !== undefined) {
+  if (reference.instance.hasSnapshots)
     await new SnapshotTrial(subject, reference, snapshotAfter, queries).run();
-  }
   if (subject.isPersistent)
     await new CrashTrial(subject, reference, queries).run(Math.floor(snapshotAfter / 2));
   else if (subject.hasFiles) await checkStartsEmpty(subject, reference, queries);
@@ -61,7 +59,7 @@ export async function runStandaloneTrial(
   subject.uses.endCase();
 }
 
-function encode(subject: Subject, command: unknown): Uint8Array {
+export function encode(subject: Subject, command: unknown): Uint8Array {
   try {
     const bytes = subject.codec.encode(command);
     if (bytes.length <= COMMAND_BYTES_MAX) return bytes;
@@ -98,6 +96,7 @@ async function runReference(subject: Subject, commands: readonly Uint8Array[]): 
     if (field !== null) failPartialChange(subject, bytes, field);
     fail('invariant', `${broken}, after ${describeCommand(subject, bytes)}`);
   }
+  subject.externalState.constants.review();
   return { commands, outcomes, instance, state: subject.stateOf(instance.machine) };
 }
 
@@ -203,7 +202,7 @@ async function checkQueryDeterminism(
 const describeDivergence = (what: string): string =>
   `after the same commands ${what} differs between two state machines`;
 
-function failNondeterministic(subject: Subject, one: Instance, other: Instance, what: string): never {
+export function failNondeterministic(subject: Subject, one: Instance, other: Instance, what: string): never {
   const use = one.uses.first.apply ?? other.uses.first.apply;
   if (use !== null) {
     const others = subject.uses

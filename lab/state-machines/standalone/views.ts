@@ -46,8 +46,12 @@ export class Views {
    *
    * @param count - Null stands for the empty state, before any migration.
    */
-  async difference(view: View, count: number | null): Promise<string | null> {
-    for (const name of differingParts(view, count === null ? this.#empty : this.#recorded[count])) {
+  difference(view: View, count: number | null): Promise<string | null> {
+    return this.differenceBetween(view, count === null ? this.#empty : this.#recorded[count]);
+  }
+
+  async differenceBetween(view: View, other: View | null | undefined): Promise<string | null> {
+    for (const name of differingParts(view, other)) {
       if (!this.#queries.has(name) || !(await isReplicaSpecific(this.#subject, this.#queries.get(name))))
         return name;
     }

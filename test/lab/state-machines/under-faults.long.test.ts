@@ -256,8 +256,16 @@ describe('underFaults', () => {
     expect(failure.message).toMatch(/apply\(.*\) returned .*; the model returns/);
   });
 
-  it('finds a bug that appears only after the long command sequences of a cluster run', async () => {
-    const failure = await failureOf(() => new RandomAfterLimit(130), { runs: 20, timeMs: UNLIMITED_MS });
+  it('finds a bug that needs more commands than a random sequence has', async () => {
+    const failure = await failureOf(() => new RandomAfterLimit(130), { runs: 0, timeMs: UNLIMITED_MS });
+    expect(failure.message).toMatch(/calls Math\.random\(\).*replay: 'large:/s);
+  });
+
+  it('finds that bug in a cluster too', async () => {
+    const failure = await failureOf(() => new RandomAfterLimit(130), {
+      replay: 'cluster:1',
+      timeMs: UNLIMITED_MS,
+    });
     expect(failure.message).toMatch(/calls Math\.random\(\)/);
     expect(failure.message).toContain("replay: 'cluster:");
   });

@@ -82,6 +82,20 @@ it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuse
   expect(other.err).toContain('expected a module whose default export');
 });
 
+it('fuzz --machine draws more than 200 sequences if it has the time', async () => {
+  const file = join(temporaryFolder(), 'late.mjs');
+  writeFileSync(
+    file,
+    `import fc from ${JSON.stringify(import.meta.resolve('fast-check'))};
+    let drawn = 0;
+    const queries = fc.nat().map(() => ++drawn);
+    const stateMachine = () => ({ last: 0, apply() {}, query(n) { if (n > 700) this.last = n; } });
+    export default { stateMachine, commands: fc.nat(), queries, runs: 0 };`,
+  );
+  const { out } = await kontiki('fuzz', '--machine', file, '--time', '10m', '--seed', '1');
+  expect(Number(/Found after (\d+) sequences/.exec(out)?.[1])).toBeGreaterThan(200);
+});
+
 it('fuzz --machine prints progress while it runs', async () => {
   const file = join(temporaryFolder(), 'counter.mjs');
   const fastCheck = import.meta.resolve('fast-check');

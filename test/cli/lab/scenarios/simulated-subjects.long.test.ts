@@ -44,6 +44,14 @@ it('--machine reports a bug that needs no cluster', async () => {
   expect(read('out.html')).toContain('Note: the state machine fails even without a cluster');
 });
 
+it('--machine is undecided if every command is refused', async () => {
+  const refusing = `import { CommandRefused } from 'kontiki';\n${machine("{ throw new CommandRefused('no'); }")}`;
+  const { kontiki } = projectWith({ 'calm.yaml': 'duration: 1s', 'refusing.mjs': refusing });
+  const { code, output } = await kontiki('run', 'calm.yaml', '--machine', 'refusing.mjs');
+  expect(code, output).toBe(1);
+  expect(output).toMatch(/UNDECIDED[\s\S]*accepted no\s+command/);
+});
+
 it('the refusal of writes that `steps-aside` expects is no outage', async () => {
   const full = (expectation: string): string => `duration: 5s
 cluster: {reserve: 64KiB}

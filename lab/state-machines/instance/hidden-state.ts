@@ -1,0 +1,83 @@
+// Reads the variables of closures and the private fields of objects, which Node.js shows only to debuggers.
+import { Session } from 'node:inspector';
+
+export interface Variable<Value = unknown> {
+  readonly name: string;
+  readonly value: Value;
+}
+
+/**
+ * Returns the variables that the functions capture from enclosing scopes. V8 retains only the variables that a
+ * function, or another function in the same scope, uses.
+ */
+export function closureVariables(functions: readonly object[]): Variable[] {
+  return inspected(functions, ({ internalProperties = [] }, propertiesOf) => {
+    const scopes = internalProperties.find(({ name }) => name === '[[Scopes]]');
+    return (propertiesOf(scopes?.value).result ?? [])
+      .filter(({ value }) => /^(Closure|Module|Block|Script)/.test(value?.description ?? ''))
+      .flatMap(({ value }) => propertiesOf(value).result ?? []);
+  });
+}
+
+export function privateFields(objects: readonly object[]): Variable[] {
+  return inspected(objects, ({ privateProperties = [] }) => privateProperties);
+}
+
+/** A value as the inspector's protocol describes it. */
+interface Remote {
+  readonly objectId?: string;
+  readonly value?: unknown;
+  readonly unserializableValue?: string;
+  readonly description?: string;
+}
+
+type Property = Variable<Remote | undefined>;
+
+interface Properties {
+  readonly result?: readonly Property[];
+  readonly internalProperties?: readonly Property[];
+  readonly privateProperties?: readonly Property[];
+}
+
+type Selection = (own: Properties, propertiesOf: (value?: Remote) => Properties) => readonly Property[];
+
+/** The global variable through which values pass to and from the inspector. */
+const BRIDGE = 'kontiki inspects';
+
+/** Returns the selected properties of each object, or none if the inspector is unavailable. */
+function inspected(objects: readonly object[], select: Selection): Variable[] {
+  const session = new Session();
+  const values: unknown[] = [];
+  const post = <T>(method: string, params: object): T => {
+    let response: unknown;
+    // The session is connected to the current thread, so the callback runs before `post` returns.
+    session.post(method, params, (error: Error | null, result: unknown) => {
+      response = error === null ? result : {};
+    });
+    return response as T;
+  };
+  const remote = (path: string): Remote | undefined =>
+    post<{ result?: Remote }>('Runtime.evaluate', { expression: `globalThis['${BRIDGE}']?.${path}` }).result;
+  const propertiesOf = (value?: Remote): Properties =>
+    post('Runtime.getProperties', { objectId: value?.objectId, ownProperties: true });
+  try {
+    session.connect();
+    Reflect.set(globalThis, BRIDGE, { objects, values });
+    const selected = objects.flatMap((_, at) => select(propertiesOf(remote(`objects[${at}]`)), propertiesOf));
+    post('Runtime.callFunctionOn', {
+      objectId: remote('values')?.objectId,
+      functionDeclaration: 'function (...values) { this.push(...values); }',
+      arguments: selected.map(({ value: { objectId, value, unserializableValue } = {} }) => ({
+        objectId,
+        value,
+        unserializableValue,
+      })),
+    });
+    return selected.map(({ name }, at) => ({ name, value: values[at] }));
+  } catch {
+    return [];
+  } finally {
+    Reflect.deleteProperty(globalThis, BRIDGE);
+    session.disconnect();
+  }
+}

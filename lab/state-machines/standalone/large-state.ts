@@ -1,0 +1,157 @@
+import fc from 'fast-check';
+import { type Fault, FaultFound, fail } from '../fault.ts';
+import { Instance } from '../instance/instance.ts';
+import { createModelCheck, describeCommand } from '../instance/reference.ts';
+import type { Subject } from '../instance/subject.ts';
+import type { StandaloneSearch } from './search-standalone.ts';
+import { lateSnapshotAdvice } from './snapshot-checks.ts';
+import { encode, failNondeterministic, type Trial } from './standalone-trial.ts';
+import { type View, Views } from './views.ts';
+
+/** The number of commands before the snapshot, if there is time for them. */
+export const LARGE_STATE_COMMANDS = 5_000;
+/** The commands after the snapshot, as a fraction of those before it. */
+const TAIL_SHARE = 0.05;
+const QUERIES = 20;
+/** Commands are drawn in batches, because a run may have time for only a few. */
+const BATCH = 100;
+/** The growth ends once the results add up to this much text. They may each show the whole state. */
+const RESULT_CHARACTERS_MAX = 2_000_000;
+
+/**
+ * Looks for bugs that need a large state, such as a full cache or a snapshot of several chunks. One instance
+ * applies thousands of commands, and two that restore its snapshot continue beside it. Reading a whole state is
+ * slow, so the states and the invariant are checked only at the restore and at the end.
+ */
+export class LargeStateRun {
+  readonly #subject: Subject;
+  readonly #source: Generator<unknown, never>;
+  readonly #queries: readonly unknown[];
+  readonly #views: Views;
+  readonly #original: Instance;
+  readonly #checkAgainstModel: (command: Uint8Array, text: string) => void;
+  readonly #commands: unknown[] = [];
+  #snapshotAfter = 0;
+
+  constructor({ subject, commands, queries }: StandaloneSearch, seed: number) {
+    this.#subject = subject;
+    this.#source = draw(commands, seed);
+    this.#queries = queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed });
+    this.#views = new Views(subject, this.#queries);
+    this.#original = new Instance(subject, 1);
+    this.#checkAgainstModel = createModelCheck(subject);
+  }
+
+  /** The commands so far. With the same seed, `snapshotAfter` as the count repeats the run. */
+  get trial(): Trial {
+    return { commands: this.#commands, snapshotAfter: this.#snapshotAfter, queries: this.#queries };
+  }
+
+  /** Grows the state by `count` commands, or for as long as `mayGrow` allows, and returns the bug that it finds. */
+  async faultWithin(count: number, mayGrow: () => boolean = () => true): Promise<Fault | null> {
+    try {
+      this.#subject.uses.beginCase();
+      let characters = 0;
+      while (this.#snapshotAfter < count && characters < RESULT_CHARACTERS_MAX && mayGrow()) {
+        this.#snapshotAfter += 1;
+        characters += (await this.#applyNext()).text.length;
+      }
+      await this.#checkInvariant();
+      if (this.#original.hasSnapshots) await this.#checkSnapshot();
+      else await this.#checkReplay();
+      this.#subject.uses.endCase();
+      return null;
+    } catch (error) {
+      if (error instanceof FaultFound) return error.fault;
+      throw error;
+    } finally {
+      await this.#subject.releaseAll();
+    }
+  }
+
+  async #applyNext(): Promise<{ readonly bytes: Uint8Array; readonly text: string }> {
+    const command = this.#source.next().value;
+    this.#commands.push(command);
+    const bytes = encode(this.#subject, command);
+    const { text } = await this.#original.apply(bytes).catch((error: unknown) => {
+      if (error instanceof FaultFound) throw error;
+      fail('throws', `apply(${describeCommand(this.#subject, bytes)}) threw ${String(error)}`);
+    });
+    this.#checkAgainstModel(bytes, text);
+    return { bytes, text };
+  }
+
+  async #checkInvariant(): Promise<void> {
+    await this.#original.ready;
+    const broken = await this.#subject.awaitInvariant(this.#original.machine);
+    if (broken !== null) fail('invariant', `${broken}, after ${this.#commands.length} commands`);
+  }
+
+  /** A state machine without snapshots is restored by applying its whole log. */
+  async #checkReplay(): Promise<void> {
+    const again = new Instance(this.#subject, 2);
+    for (const command of this.#commands) await again.attempt(encode(this.#subject, command));
+    const part = await this.#difference(await this.#views.of(this.#original), again);
+    if (part !== null) this.#failNondeterministic(again, part);
+  }
+
+  async #checkSnapshot(): Promise<void> {
+    const content = await this.#original.snapshot()();
+    const readLate = this.#original.snapshot();
+    const restored = await this.#restored(content, 6);
+    const view = await this.#views.of(this.#original);
+    const lost = await this.#difference(view, restored);
+    if (lost !== null) fail('snapshot-forgets', `${this.#label} does not restore ${lost}`);
+    await this.#checkTail(restored, await this.#restored(content, 7));
+    const late = await readLate();
+    const mixed = late.equals(content) ? null : await this.#difference(view, await this.#restored(late, 8));
+    if (mixed !== null) fail('snapshot-late', `${this.#label} ${lateSnapshotAdvice(content, mixed)}`);
+  }
+
+  /** @param control - Has restored the same snapshot. If it differs too, the snapshot is not the cause. */
+  async #checkTail(restored: Instance, control: Instance): Promise<void> {
+    while (this.#commands.length < this.#snapshotAfter * (1 + TAIL_SHARE)) {
+      const { bytes, text } = await this.#applyNext();
+      const [found, again] = [await restored.attempt(bytes), await control.attempt(bytes)];
+      if (found.text === text && again.text === text) continue;
+      const call = `apply(${describeCommand(this.#subject, bytes)})`;
+      if (found.text !== again.text) this.#failNondeterministic(control, `the result of ${call}`);
+      this.#failAfterRestore(`${call} returned ${found.text} instead of ${text}`);
+    }
+    await this.#checkInvariant();
+    const view = await this.#views.of(restored);
+    const part = await this.#difference(view, this.#original);
+    if (part === null) return;
+    if ((await this.#difference(view, control)) !== null) this.#failNondeterministic(control, part);
+    this.#failAfterRestore(`${part} differs at the end`);
+  }
+
+  async #restored(content: Uint8Array, number: number): Promise<Instance> {
+    const instance = new Instance(this.#subject, number);
+    await instance.restore(content, this.#snapshotAfter);
+    return instance;
+  }
+
+  async #difference(expected: View, instance: Instance): Promise<string | null> {
+    return this.#views.differenceBetween(await this.#views.of(instance), expected);
+  }
+
+  get #label(): string {
+    return `a snapshot after ${this.#snapshotAfter} commands`;
+  }
+
+  #failAfterRestore(what: string): never {
+    fail('snapshot-forgets', `${this.#label} does not restore the entire state: afterwards, ${what}`);
+  }
+
+  #failNondeterministic(other: Instance, part: string): never {
+    const what = `after the same commands ${part} differs between two state machines`;
+    failNondeterministic(this.#subject, this.#original, other, what);
+  }
+}
+
+/** Without its bias toward small and extreme values, fast-check draws more distinct keys. */
+function* draw(commands: fc.Arbitrary<unknown>, seed: number): Generator<unknown, never> {
+  for (let batch = 0; ; batch += 1)
+    yield* fc.sample(commands, { numRuns: BATCH, seed: seed + batch, unbiased: true });
+}

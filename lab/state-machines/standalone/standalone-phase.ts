@@ -1,0 +1,132 @@
+import { describeStandaloneFailure } from '../describe-failure.ts';
+import { type Fault, StateMachineAtFault } from '../fault.ts';
+import { realNow } from '../real-clock.ts';
+import type { StandaloneReplay } from '../replay.ts';
+import { SHRINK_UNTIL, STANDALONE_UNTIL, type TimeShares } from '../time-shares.ts';
+import { SEQUENCES } from '../warnings.ts';
+import { LARGE_STATE_COMMANDS, LargeStateRun } from './large-state.ts';
+import {
+  faultOf,
+  firstTrial,
+  longTrial,
+  type StandaloneFailure,
+  type StandaloneSearch,
+  searchStandalone,
+} from './search-standalone.ts';
+import { SnapshotWalk } from './snapshot-walk.ts';
+import type { Trial } from './standalone-trial.ts';
+
+/** The long test case costs about as much as this many random ones. */
+const LONG_CASE_COST = 6;
+/** The number of snapshot walks, and their number once one of them has met a suspect. */
+const WALKS = 4;
+const WALKS_WITH_SUSPECT = 30;
+/** The fractions of the time budget for the snapshot walks, and for growing a large state. */
+const WALKS_SHARE = 0.08;
+const GROWTH_SHARE = 0.1;
+/** The counterexample path, which is fast-check's name for a test case, of the first case that it runs. */
+const FIRST_PATH = '0';
+
+/** Runs the searches that need no cluster. Each method throws `StateMachineAtFault` if it finds a bug. */
+export class StandalonePhase {
+  /** The number of random sequences so far. */
+  sequences = 0;
+  readonly #search: StandaloneSearch;
+  readonly #time: TimeShares;
+
+  constructor(search: StandaloneSearch, time: TimeShares) {
+    this.#search = search;
+    this.#time = time;
+  }
+
+  async run(seed: number, sequencesMax: number): Promise<void> {
+    const { hasFiles, isDefined } = this.#search.subject;
+    await this.#searchSequences(seed, sequencesMax);
+    // A comparison cannot be interrupted, so the others run only if the search has shown that there is time.
+    if (this.sequences < LONG_CASE_COST) return;
+    if (!hasFiles) await this.#check(longTrial(this.#search, seed), seed, `long:${seed}`);
+    if (!hasFiles && !isDefined) await this.#walkSeveral(seed);
+    await this.#growState(seed, LARGE_STATE_COMMANDS, this.#time.allow(GROWTH_SHARE));
+  }
+
+  async replay(replay: StandaloneReplay): Promise<void> {
+    const { seed } = replay;
+    if (replay.kind === 'alone') return this.#searchSequences(seed, SEQUENCES, replay.path);
+    if (replay.kind === 'long') return this.#check(longTrial(this.#search, seed), seed, `long:${seed}`);
+    // The first test case finds the fields that are specific to a replica, which the comparisons must ignore.
+    await faultOf(this.#search.subject, firstTrial(this.#search, seed));
+    if (replay.kind === 'large') await this.#growState(seed, replay.count, () => true);
+    else await this.#walk(seed, () => true);
+  }
+
+  async #searchSequences(seed: number, runsMax: number, path?: string): Promise<void> {
+    const { subject } = this.#search;
+    const first = firstTrial(this.#search, seed);
+    // The first test case ignores the time budget, because otherwise a slow machine could pass without
+    // testing the state machine on its own at all.
+    const fault = path === undefined ? await faultOf(subject, first) : null;
+    const { found: smallest, sequences } = await searchStandalone(this.#search, {
+      seed,
+      runsMax,
+      timeMs: this.#time.remainingMs(path === undefined ? STANDALONE_UNTIL : SHRINK_UNTIL),
+      examples: [first],
+      skipsExamples: subject.hasFiles && path === undefined && fault === null,
+      ...(path === undefined ? {} : { path }),
+    });
+    this.sequences += Math.max(1, sequences);
+    const found = smallest ?? (fault && unshrunk(fault, first, seed));
+    if (found !== null) this.#report(found, `alone:${found.seed}:${found.path}`);
+  }
+
+  /** Runs one test case, and shrinks it if it fails. */
+  async #check(trial: Trial, seed: number, replay: string): Promise<void> {
+    const fault = await faultOf(this.#search.subject, trial);
+    if (fault === null) return;
+    const timeMs = this.#time.remainingMs(SHRINK_UNTIL) / 2;
+    const { found } = await searchStandalone(this.#search, { seed, runsMax: 1, timeMs, examples: [trial] });
+    this.#report(found ?? unshrunk(fault, trial, seed), replay);
+  }
+
+  async #walkSeveral(seed: number): Promise<void> {
+    const hasTime = this.#time.allow(WALKS_SHARE);
+    let count = WALKS;
+    for (let walk = 0; walk < count && hasTime(); walk += 1)
+      if (await this.#walk(seed + walk, hasTime)) count = WALKS_WITH_SUSPECT;
+  }
+
+  /** @returns Whether the walk has met a suspect. */
+  async #walk(seed: number, hasTime: () => boolean): Promise<boolean> {
+    const walk = new SnapshotWalk(this.#search, seed);
+    const lead = await walk.findLead(hasTime);
+    if (lead !== null) await this.#check(lead, seed, `walk:${seed}`);
+    return walk.hasMetSuspect;
+  }
+
+  /** Shrinks a failure by a binary search for its length, because the usual shrinking would take too long. */
+  async #growState(seed: number, count: number, mayGrow: () => boolean): Promise<void> {
+    const beganAt = realNow();
+    const run = new LargeStateRun(this.#search, seed);
+    const fault = await run.faultWithin(count, mayGrow);
+    if (fault === null) return;
+    const runMs = realNow() - beganAt;
+    let smallest = unshrunk(fault, run.trial, seed);
+    let passing = 0;
+    while (smallest.trial.snapshotAfter - passing > 1 && this.#time.remainingMs(SHRINK_UNTIL) > runMs) {
+      const middle = Math.floor((passing + smallest.trial.snapshotAfter) / 2);
+      const shorter = new LargeStateRun(this.#search, seed);
+      const found = await shorter.faultWithin(middle);
+      if (found?.kind !== fault.kind) passing = middle;
+      else smallest = { ...smallest, fault: found, trial: shorter.trial, shrinks: smallest.shrinks + 1 };
+    }
+    this.#report(smallest, `large:${seed}:${smallest.trial.snapshotAfter}`);
+  }
+
+  #report(failure: StandaloneFailure, replay: string): never {
+    const text = describeStandaloneFailure(failure, { sequences: this.sequences, clusters: 0 }, replay);
+    throw new StateMachineAtFault(text, failure.fault.kind);
+  }
+}
+
+function unshrunk(fault: Fault, trial: Trial, seed: number): StandaloneFailure {
+  return { fault, trial, seed, path: FIRST_PATH, shrinks: 0 };
+}
