@@ -12,6 +12,7 @@ import { formatCount, formatCounted } from '../../src/tooling/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';
 import { filesUnder } from '../fuzz-coverage/line-coverage.ts';
 import { refuseInput, runTool } from '../tool.ts';
+import { linesChangedSince } from './changed-lines.ts';
 import { killByFuzzing, runnersIn } from './fuzz-stage.ts';
 import { describeMutant, type GeneratedMutant, mutantsOf, sampleOf } from './generate.ts';
 import { formatSummary, formatVerdict, Results, type Verdict } from './results.ts';
@@ -25,6 +26,7 @@ const definition = {
   parameters: {
     '[paths...]':
       'mutate the files whose paths start like this (default: raft, node, host, client, definition, coordination, level, sqlite and service in src)',
+    '--since <commit>': 'mutate only the lines that have changed since this commit, by default in all of src',
     '--sample <n>': { help: 'number of mutants to draw', default: '200' },
     '--seed <n>': { help: 'seed of the sample and of the fuzzer', default: '1' },
     '--runs <n>': {
@@ -82,10 +84,7 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
   const focus = focusNamed(args.focus, problems);
   if (problems.length > 0) return refuseInput(env, definition, problems);
 
-  const paths = args.paths.length === 0 ? DEFAULT_PATHS : args.paths;
-  const all = filesUnder(readBuiltFiles(), paths).flatMap(mutantsOf);
-  for (const path of paths.filter((one) => filesUnder(all, [one]).length === 0))
-    problems.push(invalidOption('paths', path, 'a file or folder in src that has code to mutate'));
+  const all = candidatesOf(args, problems);
   const sample = sampleOf(all, size, seed);
   const build = buildDigest();
   const folder = args.results ?? join('.kontiki', 'mutants', `${build}-${seed}`);
@@ -173,6 +172,24 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
   env.print(formatSummary(verdicts, sample.length));
   if (code === exitCode.interrupted) env.printError('Interrupted. Run the same command to resume.\n');
   return code;
+}
+
+function candidatesOf(
+  { paths: given, since }: ArgumentsOf<typeof definition>,
+  problems: string[],
+): GeneratedMutant[] {
+  const usual = since === undefined ? DEFAULT_PATHS : ['src/'];
+  const paths = given.length === 0 ? usual : given;
+  const all = filesUnder(readBuiltFiles(), paths).flatMap(mutantsOf);
+  for (const path of paths.filter((one) => filesUnder(all, [one]).length === 0))
+    problems.push(invalidOption('paths', path, 'a file or folder in src that has code to mutate'));
+  if (since === undefined) return all;
+  const changed = all.filter(linesChangedSince(since, packageFolder) ?? (() => false));
+  if (changed.length === 0)
+    problems.push(
+      invalidOption('--since', since, 'a commit of this repository, after which that code has changed'),
+    );
+  return changed;
 }
 
 function focusNamed(name: string | undefined, problems: string[]): Feature | undefined {
