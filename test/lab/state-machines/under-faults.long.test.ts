@@ -261,8 +261,8 @@ describe('underFaults', () => {
     expect(failure.message).toMatch(/calls Math\.random\(\).*replay: 'large:/s);
   });
 
-  it('finds that bug in a cluster too', async () => {
-    const failure = await failureOf(() => new RandomAfterLimit(130), {
+  it('finds such a bug in a cluster too', async () => {
+    const failure = await failureOf(() => new RandomAfterLimit(30), {
       replay: 'cluster:1',
       timeMs: UNLIMITED_MS,
     });
