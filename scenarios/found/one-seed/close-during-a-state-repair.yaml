@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # A node was closed while a state repair waited for its storage to reopen. The timers of the repair kept the process alive.
-# The slow disk makes that wait long.
+# The slow disk makes that wait long. Seed 1 has that timing.
 name: close-during-a-state-repair
 description: A node that is closed in the middle of a state repair lets its process exit.
 cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms, hooks: {}}
