@@ -13,7 +13,7 @@ const DAMAGED =
   'recently removed members to `kontiki recover`';
 
 const FAR_BEHIND =
-  "this member's state machine is far behind its log, so commands wait their turn; send fewer";
+  "the leader's state machine is far behind its log, so commands wait their turn; send fewer";
 
 type WaitingReplica = Pick<ReplicaHandle, 'running' | 'lost'>;
 

@@ -87,6 +87,19 @@ describe('members that hold their commands', () => {
       await cluster.leader.propose(1, { priority: 'high', timeoutMs: 1500 });
     }));
 
+  it('name the missing leader, and no overload, when a partition follows a surge', () =>
+    amongSlowMembers(async (cluster) => {
+      const follower = cluster.node('n2');
+      await cluster.offer(follower, { perSecond: 100, seconds: 3 });
+      cluster.partition([follower]);
+      const load = cluster.offer(follower, { perSecond: 100, seconds: 8 });
+      await cluster.sleep(3000);
+      const { outcomes } = await cluster.offer(follower, { perSecond: 10, seconds: 1 });
+      expect(follower.metrics().raft_proposals_held).toBeGreaterThan(0);
+      expect(new Set(await outcomes)).toEqual(new Set(['ProposalDropped']));
+      await load;
+    }));
+
   it('allow for a slow link, so that most of what a surging follower forwards is answered in time', () =>
     amongSlowMembers(async (cluster) => {
       cluster.fate = () => cluster.sleep(100);

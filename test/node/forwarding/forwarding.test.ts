@@ -375,6 +375,38 @@ it.each([
   expect(n1.state.log.lastIndex - lastIndex).toBe(times);
 });
 
+it('a request that is repeated while it waits in the admission stage keeps its place at the gate', () => {
+  const n1 = new Single().lead();
+  const answers: unknown[] = [];
+  const rooms = [1, 0];
+  let release = (): void => {};
+  let isHeld = true;
+  const forwarded = new ForwardedProposals(n1.state, {
+    propose: (proposals, by) => n1.core.propose(n1.now, proposals, by),
+    send: (_to, answer) => answers.push(answer),
+    takesPartialAnswers: () => true,
+    gate: { admit: () => rooms.shift() ?? 0 },
+    stages: {
+      offer(_source, proposals, batch) {
+        release = () => batch.release(proposals);
+        return isHeld ? 'held' : 'passed';
+      },
+    },
+  });
+  const proposals = [1, 2].map((byte) => ({ kind: 'command', payload: Uint8Array.of(byte) }) as const);
+  const request = {
+    kind: 'ProposeRequest',
+    leaderTerm: 2,
+    requestId: { boot: 1, sequence: 1 },
+    proposals,
+  } as const;
+  forwarded.receive(replica('n2', 1), request);
+  forwarded.receive(replica('n2', 1), request);
+  isHeld = false;
+  release();
+  expect(answers).toMatchObject([{ accepted: true, count: 1 }]);
+});
+
 it(
   "a follower forwards its next batch as soon as it has the leader's answer, without any other message",
   withCluster(async ({ cluster, follower }) => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../../src/common/errors.ts';
 import { Instruments } from '../../../src/node/base/instruments.ts';
-import { ProposalQueue } from '../../../src/node/requests/proposals/proposal-queue.ts';
+import { type ProposalLimits, ProposalQueue } from '../../../src/node/requests/proposals/proposal-queue.ts';
 import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
 import type { Proposal, ProposeResult } from '../../../src/raft/raft.ts';
 import { ManualClock } from '../manual-clock.ts';
@@ -11,7 +11,7 @@ const bytes = (n: number): Uint8Array => new Uint8Array([n]);
 /** The in-memory size of an entry, excluding its command. */
 const entryBytes = 464;
 
-function setUp(pendingMax = 10) {
+function setUp(pendingMax = 10, limits: Partial<ProposalLimits> = {}) {
   const clock = new ManualClock();
   const pending = new PendingRequests();
   const queue = new ProposalQueue<Uint8Array, string>(
@@ -28,6 +28,7 @@ function setUp(pendingMax = 10) {
       commandBytesMax: 50,
       queuedBytesMax: 10,
       batchBytesMax: 2 * entryBytes + 4,
+      ...limits,
     },
     { encode: (command) => command, decode: (payload) => payload },
   );
@@ -307,4 +308,15 @@ describe('a burst of proposals', () => {
     apply(4, 'taken again');
     expect(await next).toBe('taken again');
   });
+});
+
+it('commands that the gate has released leave the reserve of high priority free', async () => {
+  const command = new Uint8Array(4 * 1024 * 1024);
+  const { queue } = setUp(10, { commandBytesMax: command.length, queuedBytesMax: 2 * command.length });
+  queue.hold = (proposal) => queue.held.add(proposal);
+  for (let call = 0; call < 4; call += 1) queue.propose(command, {});
+  queue.releaseHeld(4);
+  queue.propose(command, { priority: 'high' }).catch(() => {});
+  expect(queue.queued.length).toBe(5);
+  await expect(queue.propose(bytes(1), { priority: 'high' })).rejects.toBeInstanceOf(Overloaded);
 });

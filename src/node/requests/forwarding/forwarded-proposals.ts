@@ -64,6 +64,8 @@ export class ForwardedProposals {
   /** The latest term in which this replica was the leader since its storage was last opened. */
   #term: Term = 0;
   #lastAnswers: LastAnswer[] = [];
+  /** The gate's latest verdict for each member, which repeats a request that waits in the admission stage. */
+  readonly #admitted = new Map<string, { readonly requestId: RequestId; readonly count: number }>();
 
   constructor(state: RaftState, actions: ForwardedProposalsActions) {
     this.#state = state;
@@ -79,6 +81,7 @@ export class ForwardedProposals {
     if (role !== 'leader' || hardState.term === this.#term) return;
     this.#term = hardState.term;
     this.#lastAnswers = [];
+    this.#admitted.clear();
   }
 
   receive(from: ReplicaId, request: Request, isHighPriority = false): void {
@@ -100,7 +103,6 @@ export class ForwardedProposals {
 
   #answerTo(from: ReplicaId, request: Request, isHighPriority: boolean): Answer | null {
     const { requestId, proposals: offered } = request;
-    const { gate, stages } = this.#actions;
     const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
     if (offered.length === 0) return { ...refused, reason: 'not-received' };
@@ -108,12 +110,10 @@ export class ForwardedProposals {
     const deferred = { ...refused, reason: 'transferring-leadership' } as const;
     const isDivisible = (): boolean => this.#actions.takesPartialAnswers(from);
     const count =
-      isHighPriority || request.isReleased
-        ? offered.length
-        : gate.admit(from.id, offered.length, isDivisible);
+      isHighPriority || request.isReleased ? offered.length : this.#admit(from, request, isDivisible);
     if (count === 0) return deferred;
     const proposals = offered.slice(0, count);
-    const stage = stages.offer(from.id, proposals, {
+    const stage = this.#actions.stages.offer(from.id, proposals, {
       isDivisible,
       take: () => proposals,
       release: (released) =>
@@ -133,6 +133,15 @@ export class ForwardedProposals {
     const first = { index: result.from, term: result.term };
     const answer = { kind: 'ProposeAnswer', requestId, accepted: true, first } as const;
     return count < offered.length || request.isCut ? { ...answer, count } : answer;
+  }
+
+  #admit(from: ReplicaId, { requestId, proposals }: Request, isDivisible: () => boolean): number {
+    const key = `${from.id} ${from.incarnation}`;
+    const last = this.#admitted.get(key);
+    if (last !== undefined && compare(last.requestId, requestId) === 0) return last.count;
+    const count = this.#actions.gate.admit(from.id, proposals.length, isDivisible);
+    this.#admitted.set(key, { requestId, count });
+    return count;
   }
 }
 

@@ -20,8 +20,12 @@ export function checkProposalInvariants(queue: WaitingProposals, state: RaftStat
   };
   const { held, queued, outgoing } = queue;
   const places: Record<string, ProposalList> = { held, queued, outgoing: outgoing.waiting };
-  for (const [place, { all, bytes, hasHighPriority }] of Object.entries(places)) {
+  for (const [place, { all, bytes, highPriorityBytes, hasHighPriority }] of Object.entries(places)) {
     check(bytes === bytesOf(all), `the ${place} commands have ${bytesOf(all)} bytes, but count as ${bytes}`);
+    check(
+      highPriorityBytes === bytesOf(all.filter(isHighPriority)),
+      `the ${place} commands miscount the reserve`,
+    );
     check(hasHighPriority || !all.some(isHighPriority), `a command of high priority is ${place} unnoticed`);
     check(
       !all.some((one) => isAwaited(one) && one.request.inLog),

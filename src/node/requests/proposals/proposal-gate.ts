@@ -161,11 +161,8 @@ export class ProposalGate implements BootService {
     const newest = held.all.at(-1);
     if (newest === undefined) return 0;
     const [now, waitMs] = [this.#clock.now(), this.#linksMs + this.pace.msUntil(this.#lastIndex)];
-    for (const proposal of held.all) {
-      if (proposal.request.settled) continue;
-      if (!this.#lateCalls.drops(proposal, newest, now, waitMs)) break;
-      proposal.request.fail(droppedFromBacklog());
-    }
+    // If no leader is known, a caller's timeout says so, whereas a drop would tell it to send fewer commands.
+    if (this.#state.leader !== null) this.#dropLate(newest, now, waitMs);
     held.forgetSettled();
     const [first] = held.all;
     if (first === undefined) return 0;
@@ -182,6 +179,14 @@ export class ProposalGate implements BootService {
       count = Math.max(count, ahead + 1);
     }
     return count;
+  }
+
+  #dropLate(newest: TimedCall, now: number, waitMs: number): void {
+    for (const proposal of this.#parts.queue.held.all) {
+      if (proposal.request.settled) continue;
+      if (!this.#lateCalls.drops(proposal, newest, now, waitMs)) break;
+      proposal.request.fail(droppedFromBacklog());
+    }
   }
 
   /** A follower's command also waits for the batch in flight, for its own way to the leader, and for the commit. */
@@ -202,7 +207,8 @@ export class ProposalGate implements BootService {
     const windowMs = this.#linksMs + ((1 + urgency) * this.#state.options.electionTimeoutMaxMs) / 4;
     const counted = Math.min(backlog, this.#parts.queue.limits.timeoutMs / this.pace.msPerEntry);
     const share = (counted * Math.min(1, urgency)) / (members(currentConfiguration(this.#state)).length + 1);
-    this.#passed = this.#passed.filter(({ lastIndex }) => lastIndex > appliedIndex);
+    // In a partition nothing is applied, but batches keep passing in place of those whose callers have left.
+    this.#passed = this.#passed.filter(({ lastIndex }) => lastIndex > appliedIndex).slice(-1 - backlog);
     let pending = 0;
     for (const batch of this.#passed)
       if (batch.source === source) pending += Math.min(batch.count, batch.lastIndex - appliedIndex);

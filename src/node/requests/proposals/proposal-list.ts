@@ -2,9 +2,10 @@ import { bytesOf, type QueuedProposal } from './queued-proposal.ts';
 
 /** The proposals that wait in one place, with their total size. Those of one priority are in call order. */
 export class ProposalList {
-  /** Only this class changes the three fields. */
+  /** Only this class changes the fields. */
   all: QueuedProposal[] = [];
   bytes = 0;
+  highPriorityBytes = 0;
   /** False only if no proposal has high priority. */
   hasHighPriority = false;
 
@@ -15,6 +16,7 @@ export class ProposalList {
   add(proposal: QueuedProposal): void {
     this.all.push(proposal);
     this.bytes += proposal.payload.length;
+    if (proposal.isHighPriority) this.highPriorityBytes += proposal.payload.length;
     this.hasHighPriority ||= proposal.isHighPriority;
   }
 
@@ -26,12 +28,14 @@ export class ProposalList {
   take(count: number): QueuedProposal[] {
     const taken = this.all.splice(0, count);
     this.bytes -= bytesOf(taken);
+    this.highPriorityBytes -= bytesOf(taken.filter(({ isHighPriority }) => isHighPriority));
     return taken;
   }
 
   /** Empties the list, and returns the proposals whose callers are still waiting. */
   takeAll(): QueuedProposal[] {
     this.bytes = 0;
+    this.highPriorityBytes = 0;
     this.hasHighPriority = false;
     return this.all.splice(0).filter(({ request }) => !request.settled);
   }

@@ -393,6 +393,9 @@ export class ProposalQueue<Command, Result> {
       for (const list of [this.held, this.queued, this.outgoing.waiting]) list.forgetSettled();
     const queued = this.#waitingBytes;
     if (queued === 0 || queued + bytes <= bytesMax) return null;
+    // The commands that the gate has released can exceed the limit, and must not use up the reserve.
+    const reserved = this.queued.highPriorityBytes + this.outgoing.waiting.highPriorityBytes;
+    if (isHighPriority && reserved + bytes <= PRIORITY_RESERVE.bytes) return null;
     return new Overloaded(
       'queued-bytes',
       `${queued} bytes of commands are already queued; wait for the next event-loop turn, then retry`,
