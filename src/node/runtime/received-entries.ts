@@ -16,15 +16,16 @@ export class ReceivedEntries {
 
   detach(envelope: Envelope): Envelope {
     const { clusterId, group, from, to, message } = envelope;
-    if (message.kind === 'AppendEntries') {
-      const entries = this.#detach(message.entries, (entry, payload) =>
-        payloadEntry(entry.kind, entry.index, entry.term, payload),
-      );
-      return entries === null ? envelope : { clusterId, group, from, to, message: { ...message, entries } };
-    }
-    if (message.kind !== 'ProposeRequest') return envelope;
-    const proposals = this.#detach(message.proposals, ({ kind }, payload) => ({ kind, payload }));
-    return proposals === null ? envelope : { clusterId, group, from, to, message: { ...message, proposals } };
+    if (message.kind !== 'AppendEntries') return envelope;
+    const entries = this.#detach(message.entries, (entry, payload) =>
+      payloadEntry(entry.kind, entry.index, entry.term, payload),
+    );
+    return entries === null ? envelope : { clusterId, group, from, to, message: { ...message, entries } };
+  }
+
+  /** Forwarded commands move when they are appended, because a leader may take only a part of a request. */
+  detachForwarded(proposals: readonly CommandProposal[]): readonly CommandProposal[] {
+    return this.#detach(proposals, ({ kind }, payload) => ({ kind, payload })) ?? proposals;
   }
 
   /** Returns null if the items need no copy. */

@@ -27,6 +27,7 @@ import { QuarantineList } from '../storage/quarantine-list.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import type { RunningPlugin } from './plugin.ts';
+import { ReceivedEntries } from './received-entries.ts';
 import { Services } from './services.ts';
 
 /**
@@ -106,6 +107,7 @@ export class RunningBoot {
       admission: this.plugin?.admission,
       stamps,
       reserves,
+      received: new ReceivedEntries(),
       instruments,
     });
     const forwardingParts = { negotiation, gate: this.gate, stages: this.stages };

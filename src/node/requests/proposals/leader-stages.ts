@@ -11,6 +11,7 @@ interface StageParts {
   readonly admission: AdmissionStage | null | undefined;
   readonly stamps: Pick<SessionStamps, 'catchUp'>;
   readonly reserves: LogReserves;
+  readonly received: { detachForwarded(proposals: readonly CommandProposal[]): readonly CommandProposal[] };
   readonly instruments: Pick<Instruments, 'appended'>;
 }
 
@@ -42,10 +43,11 @@ export class LeaderStages {
     isHighPriority: boolean,
     forwardedBy?: ReplicaId,
   ): ProposeResult {
-    const { stamps, reserves, instruments } = this.#parts;
+    const { stamps, reserves, received, instruments } = this.#parts;
     // The leader's own session entries got their time when they were created.
     if (forwardedBy !== undefined && proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
-    const result = reserves.propose(now, core, proposals, isHighPriority, forwardedBy);
+    const kept = forwardedBy === undefined ? proposals : received.detachForwarded(proposals);
+    const result = reserves.propose(now, core, kept, isHighPriority, forwardedBy);
     if (result.accepted) instruments.appended(proposals.length, result);
     return result;
   }
