@@ -131,7 +131,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     );
     this.leadership = new LeadershipRequests(clock, this.replica);
     this.queue = new ProposalQueue(this, limits, codec);
-    this.sessions = new NodeSessions(this, options, limits, codec);
+    this.sessions = new NodeSessions(this, options, codec);
     this.versions = new AppliedVersions(stateMachine[hooks], this.plugin?.migrations);
     this.timed = new TimedState(stateMachine[hooks], this.versions);
     const observed = observedStateMachine(stateMachine, this.instruments);

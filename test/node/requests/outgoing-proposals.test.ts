@@ -23,7 +23,7 @@ it('only the proposals that wait to be forwarded count as queued bytes, and only
   expect(outgoing.waiting.bytes).toBe(321);
   const batch = outgoing.next();
   expect([batch.length, outgoing.waiting.bytes]).toEqual([1, 300]);
-  outgoing.requeue(batch);
+  outgoing.waiting.addFirst(batch);
   expect(outgoing.waiting.bytes).toBe(301);
   outgoing.returnToQueue();
   expect(outgoing.waiting.bytes).toBe(0);

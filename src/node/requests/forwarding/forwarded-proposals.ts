@@ -1,4 +1,4 @@
-import { type ReplicaId, type RequestId, sameMember } from '../../../raft/identity.ts';
+import type { ReplicaId, RequestId } from '../../../raft/identity.ts';
 import type { Term } from '../../../raft/log/entry.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import { isMember } from '../../../raft/membership/configuration.ts';
@@ -6,6 +6,7 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
+import { keyOf, type MemberKey } from '../../peers/consistency/disputes.ts';
 import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
 import type { PartialAnswer } from './partial-answer.ts';
@@ -14,15 +15,6 @@ type Answer = ProposeAnswer | PartialAnswer;
 
 /** A request that has passed the gate or the admission stage may have lost the proposals at its end. */
 type Request = ProposeRequest & { readonly isReleased?: boolean; readonly isCut?: boolean };
-
-/**
- * A member that forwards proposals to this leader, and the answer to its latest request, cached in case the
- * member repeats that request.
- */
-interface LastAnswer {
-  readonly sender: ReplicaId;
-  readonly answer: Answer;
-}
 
 export interface ForwardedProposalsActions {
   /**
@@ -63,9 +55,9 @@ export class ForwardedProposals {
   readonly #actions: ForwardedProposalsActions;
   /** The latest term in which this replica was the leader since its storage was last opened. */
   #term: Term = 0;
-  #lastAnswers: LastAnswer[] = [];
+  readonly #lastAnswers = new Map<MemberKey, Answer>();
   /** The gate's latest verdict for each member, which repeats a request that waits in the admission stage. */
-  readonly #admitted = new Map<string, { readonly requestId: RequestId; readonly count: number }>();
+  readonly #admitted = new Map<MemberKey, { readonly requestId: RequestId; readonly count: number }>();
 
   constructor(state: RaftState, actions: ForwardedProposalsActions) {
     this.#state = state;
@@ -80,7 +72,7 @@ export class ForwardedProposals {
     const { role, hardState } = this.#state;
     if (role !== 'leader' || hardState.term === this.#term) return;
     this.#term = hardState.term;
-    this.#lastAnswers = [];
+    this.#lastAnswers.clear();
     this.#admitted.clear();
   }
 
@@ -88,16 +80,12 @@ export class ForwardedProposals {
     this.hasReceived = true;
     this.trackTerm();
     if (request.leaderTerm !== this.#term || !isMember(currentConfiguration(this.#state), from)) return;
-    const last = this.#lastAnswers.find(({ sender }) => sameMember(sender, from));
-    const age = last === undefined ? 1 : compare(request.requestId, last.answer.requestId);
+    const last = this.#lastAnswers.get(keyOf(from));
+    const age = last === undefined ? 1 : compare(request.requestId, last.requestId);
     if (age < 0) return;
-    const answer =
-      age === 0 && last !== undefined ? last.answer : this.#answerTo(from, request, isHighPriority);
+    const answer = age === 0 && last !== undefined ? last : this.#answerTo(from, request, isHighPriority);
     if (answer === null) return;
-    if (answer !== last?.answer && !isProvisional(answer)) {
-      this.#lastAnswers = this.#lastAnswers.filter((one) => one !== last);
-      this.#lastAnswers.push({ sender: from, answer });
-    }
+    if (!isProvisional(answer)) this.#lastAnswers.set(keyOf(from), answer);
     this.#actions.send(from, answer);
   }
 
@@ -136,11 +124,10 @@ export class ForwardedProposals {
   }
 
   #admit(from: ReplicaId, { requestId, proposals }: Request, isDivisible: () => boolean): number {
-    const key = `${from.id} ${from.incarnation}`;
-    const last = this.#admitted.get(key);
+    const last = this.#admitted.get(keyOf(from));
     if (last !== undefined && compare(last.requestId, requestId) === 0) return last.count;
     const count = this.#actions.gate.admit(from.id, proposals.length, isDivisible);
-    this.#admitted.set(key, { requestId, count });
+    this.#admitted.set(keyOf(from), { requestId, count });
     return count;
   }
 }

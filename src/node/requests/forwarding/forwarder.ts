@@ -268,9 +268,9 @@ export class Forwarder {
     const isCurrent = term === this.#leader.term;
     if (reason === 'not-leader') {
       if (isCurrent) this.#leader = { ...this.#leader, isDeposed: true };
-      this.#outgoing.requeue(proposals);
+      this.#outgoing.waiting.addFirst(proposals);
     } else if (reason === 'transferring-leadership') {
-      this.#outgoing.requeue(proposals);
+      this.#outgoing.waiting.addFirst(proposals);
       if (!isCurrent) return;
       this.#isNormalRefused = proposals[0]?.isHighPriority === false;
       this.#arm();

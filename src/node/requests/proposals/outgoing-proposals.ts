@@ -70,22 +70,13 @@ export class OutgoingProposals {
     count = batch.length,
   ): void {
     this.#batcher.onAdmitted(count, batch.length);
-    if (count < batch.length) this.requeue(batch.slice(count));
+    if (count < batch.length) this.waiting.addFirst(batch.slice(count));
     for (const [position, proposal] of batch.slice(0, count).entries()) {
       const { message, request } = proposal;
       const index = from + position;
       if (message !== null) this.#instruments.tracedAppend(message, { index, term });
       if (!request.settled) this.#pending.registerLate(index, term, request);
     }
-  }
-
-  /**
-   * Requeues a batch that the leader did not append and never will. The batch goes first when forwarding
-   * resumes.
-   */
-  requeue(batch: readonly QueuedProposal[]): void {
-    for (const { request } of batch) request.inLog = false;
-    this.waiting.addFirst(batch);
   }
 
   /**

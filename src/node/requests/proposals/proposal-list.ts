@@ -20,8 +20,9 @@ export class ProposalList {
     this.hasHighPriority ||= proposal.isHighPriority;
   }
 
-  /** Returns proposals to the front, because they were made before those that are waiting. */
+  /** Takes back proposals that no leader has appended or will append. They are older, so they go first. */
   addFirst(proposals: readonly QueuedProposal[]): void {
+    for (const { request } of proposals) request.inLog = false;
     for (const proposal of [...proposals, ...this.takeAll()]) this.add(proposal);
   }
 

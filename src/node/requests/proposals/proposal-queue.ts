@@ -2,13 +2,7 @@ import type { CommandCodec } from '../../../common/codec/command-codec.ts';
 import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../../common/errors.ts';
 import { AwaitingCaller, type Caller, settleFromPromise } from '../../../common/requests/caller.ts';
 import { PRIORITY_RESERVE, validatePriority } from '../../../common/requests/priority.ts';
-import {
-  type GiveUp,
-  giveUpProposal,
-  type ProposeOptions,
-  Request,
-  refusalOf,
-} from '../../../common/requests/request.ts';
+import { giveUpProposal, type ProposeOptions, Request, refusalOf } from '../../../common/requests/request.ts';
 import { SharedTimer } from '../../../common/requests/shared-timer.ts';
 import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { Clock } from '../../../platform/clock.ts';
@@ -16,14 +10,11 @@ import type { Index, Term } from '../../../raft/log/entry.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import { channels, type ProposeMessage } from '../../base/channels.ts';
-import type { Instruments } from '../../base/instruments.ts';
-import type { ReplicaHandle } from '../../base/replica-handle.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
-import { whyProposalsWait } from '../why-no-leader.ts';
 import { Batcher } from './batcher.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import { ProposalList } from './proposal-list.ts';
-import { CountedProposal, type ProposalTally } from './proposal-tally.ts';
+import { CountedProposal, type ProposalTally, type TallyParts } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 export interface ProposalLimits {
@@ -49,20 +40,19 @@ type Refused = Extract<ProposeResult, { readonly accepted: false }>;
 type Propose = (proposals: readonly CommandProposal[], isHighPriority: boolean) => ProposeResult;
 type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 
-interface ProposalQueueParts {
+interface ProposalQueueParts extends TallyParts {
   readonly clock: Clock;
   readonly pending: PendingRequests;
-  readonly instruments: Instruments;
-  /** Assigned after the queue is constructed. */
-  readonly applier: ReturnType<ProposalTally['applied']>;
-  readonly replica: Pick<ReplicaHandle, 'running' | 'refuseWhenStopped' | 'wake'>;
 }
 
 /**
  * Encodes and collects the proposals of one event-loop turn, and passes them to the Raft core in batches at
  * the end of the turn.
  */
-export class ProposalQueue<Command, Result> {
+export class ProposalQueue<Command, Result> implements ProposalTally {
+  unsettled = 0;
+  dropped = 0;
+  readonly parts: ProposalQueueParts;
   /** The proposals that are waiting to be forwarded to the leader. */
   readonly outgoing: OutgoingProposals;
   /** The proposals that wait at the `ProposalGate`. */
@@ -73,62 +63,39 @@ export class ProposalQueue<Command, Result> {
   readonly limits: ProposalLimits;
   /** Takes the new proposals of normal priority while the gate is closed. */
   hold: ((proposal: QueuedProposal) => void) | null = null;
-  readonly #clock: Clock;
   readonly #timers: SharedTimer;
   readonly #codec: CommandCodec<Command>;
-  readonly #replica: ProposalQueueParts['replica'];
-  readonly #pending: PendingRequests;
-  readonly #instruments: Instruments;
-  readonly #tally: ProposalTally;
   /** The batch that `takeBatch` has removed from the front of the queue. */
   #taken: readonly QueuedProposal[] = [];
 
   constructor(parts: ProposalQueueParts, limits: ProposalLimits, codec: CommandCodec<Command>) {
-    const { clock, pending, instruments, replica } = parts;
-    this.#clock = clock;
+    const { clock, pending, instruments } = parts;
+    this.parts = parts;
     this.batcher = new Batcher(clock, limits.batchBytesMax, this.held);
     this.#codec = codec;
-    this.#replica = replica;
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.limits = limits;
-    this.#pending = pending;
-    this.#instruments = instruments;
-    const giveUp: GiveUp = (inLog, why, interruption) => {
-      const reason = whyProposalsWait(replica);
-      return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, interruption);
-    };
-    this.#tally = { unsettled: 0, dropped: 0, instruments, giveUp, applied: () => parts.applier };
     this.outgoing = new OutgoingProposals(this.batcher, pending, instruments, this.queued);
-  }
-
-  /** The number of proposals whose outcome is still pending. */
-  get unsettled(): number {
-    return this.#tally.unsettled;
-  }
-
-  /** Counts the proposals whose bytes were released early (see `logMemory`). */
-  get dropped(): number {
-    return this.#tally.dropped;
   }
 
   /** Implements `RaftNode.propose`, and rejects with the same errors. */
   propose(command: Command, options: ProposeOptions): Promise<Result> {
     // This method is not `async`, which would allocate two more promises per command and delay the result.
     try {
-      this.#replica.refuseWhenStopped('proposal');
+      this.parts.replica.refuseWhenStopped('proposal');
       // Check the limits before encoding, so that an overloaded node does no extra work for commands that it
       // refuses. Skip this early check while the tracing channel has subscribers, so that they also see
       // refused proposals.
       const refused = channels.propose.hasSubscribers ? null : this.#refusal(options);
       if (refused !== null) {
-        this.#instruments.requestRefused('proposal', refused);
+        this.parts.instruments.requestRefused('proposal', refused);
         throw refused;
       }
       const payload = this.encode(command);
       const result = channels.propose.hasSubscribers
         ? this.#traced('command', payload, options)
         : this.#submit({ kind: 'command', payload, message: null }, options, new AwaitingCaller()).promise;
-      this.#replica.wake();
+      this.parts.replica.wake();
       return result as Promise<Result>;
     } catch (error) {
       return Promise.reject(error);
@@ -141,14 +108,14 @@ export class ProposalQueue<Command, Result> {
    */
   proposeSession(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     try {
-      this.#replica.refuseWhenStopped('proposal');
+      this.parts.replica.refuseWhenStopped('proposal');
     } catch (error) {
       caller.reject(error);
       return;
     }
     if (channels.propose.hasSubscribers) settleFromPromise(caller, this.#traced('session', payload, options));
     else this.#submit({ kind: 'session', payload, message: null }, options, caller);
-    this.#replica.wake();
+    this.parts.replica.wake();
   }
 
   /**
@@ -160,11 +127,11 @@ export class ProposalQueue<Command, Result> {
   encode(command: Command, isRetry = false): Uint8Array {
     let payload: Uint8Array;
     try {
-      const shortage = isRetry ? null : this.#replica.running?.memory?.refusalOf(command);
+      const shortage = isRetry ? null : this.parts.replica.running?.memory?.refusalOf(command);
       if (shortage) throw shortage;
       payload = this.#codec.encode(command);
     } catch (error) {
-      this.#instruments.requestRefused('proposal', error);
+      this.parts.instruments.requestRefused('proposal', error);
       throw error;
     }
     return this.checkSize(payload);
@@ -182,12 +149,12 @@ export class ProposalQueue<Command, Result> {
       `the command has ${payload.length} bytes, more than commandBytesMax (${commandBytesMax}); propose smaller commands`,
       { reason: 'too-large' },
     );
-    this.#instruments.requestRefused('proposal', error);
+    this.parts.instruments.requestRefused('proposal', error);
     throw error;
   }
 
   #traced(kind: QueuedProposal['kind'], payload: Uint8Array, options: ProposeOptions): Promise<unknown> {
-    const { id, group } = this.#instruments.node;
+    const { id, group } = this.parts.instruments.node;
     const message: ProposeMessage = { id, group, payloadBytes: payload.length, entry: null };
     const submit = () => this.#submit({ kind, payload, message }, options, new AwaitingCaller()).promise;
     return channels.propose.tracePromise(submit, message);
@@ -205,20 +172,20 @@ export class ProposalQueue<Command, Result> {
       this.#refusal(options) ??
       this.#refuseBytes(payload.length, isHighPriority);
     if (refused !== null) {
-      this.#instruments.requestRefused('proposal', refused);
-      this.#tally.dropped += 1;
+      this.parts.instruments.requestRefused('proposal', refused);
+      this.dropped += 1;
       caller.reject(refused);
       return caller;
     }
     const limits = { timeoutMs: options.timeoutMs ?? this.limits.timeoutMs, signal: options.signal };
-    const request = new Request(this.#timers, limits, new CountedProposal(this.#tally, kind, caller));
+    const request = new Request(this.#timers, limits, new CountedProposal(this, kind, caller));
     const forwards = options.forward ?? this.limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // List the fields explicitly: an object spread would take longer than the rest of this method.
     const proposal = {
       kind,
       payload,
-      begunAt: this.#clock.now(),
+      begunAt: this.parts.clock.now(),
       timeoutMs: limits.timeoutMs,
       waitsForLeader: waits,
       forwards,
@@ -278,7 +245,6 @@ export class ProposalQueue<Command, Result> {
   /** Undoes `takeBatch`. */
   putBack(): void {
     if (this.#taken.length === 0) return;
-    for (const { request } of this.#taken) request.inLog = false;
     this.queued.addFirst(this.#taken);
     this.#taken = [];
   }
@@ -328,8 +294,8 @@ export class ProposalQueue<Command, Result> {
     let index = from;
     for (const { request, message } of batch) {
       request.inLog = true;
-      if (message !== null) this.#instruments.tracedAppend(message, { index, term });
-      this.#pending.register(index, term, request);
+      if (message !== null) this.parts.instruments.tracedAppend(message, { index, term });
+      this.parts.pending.register(index, term, request);
       index += 1;
     }
   }
@@ -368,7 +334,7 @@ export class ProposalQueue<Command, Result> {
     if (refused !== null) return refused;
     // Count proposals that timed out or were aborted towards the pending limit too, because each stays
     // registered until its entry, or a conflicting one, is applied.
-    const pending = Math.max(this.#tally.unsettled, this.#pending.size);
+    const pending = Math.max(this.unsettled, this.parts.pending.size);
     const reserve = options.priority === 'high' ? PRIORITY_RESERVE.requests : 0;
     if (pending < this.limits.pendingMax + reserve) return null;
     return new Overloaded(

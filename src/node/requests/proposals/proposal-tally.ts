@@ -1,21 +1,27 @@
 import { CommandRefused, type KontikiError } from '../../../common/errors.ts';
 import type { Caller } from '../../../common/requests/caller.ts';
-import type { GiveUp, Interruption, RequestOwner } from '../../../common/requests/request.ts';
+import { giveUpProposal, type Interruption, type RequestOwner } from '../../../common/requests/request.ts';
 import { refusalError, type SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Instruments } from '../../base/instruments.ts';
+import type { ReplicaHandle } from '../../base/replica-handle.ts';
 import type { Applier } from '../../state/applier.ts';
+import { whyProposalsWait } from '../why-no-leader.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
 
-/** The counter and callbacks that all proposals of one node share. */
+export interface TallyParts {
+  readonly instruments: Instruments;
+  readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'midCommand'>;
+  readonly replica: Pick<ReplicaHandle, 'running' | 'refuseWhenStopped' | 'wake'>;
+}
+
+/** The counters that all proposals of one node share. */
 export interface ProposalTally {
   /** The number of proposals whose outcome is still pending. */
   unsettled: number;
   /** The number of proposals that have failed after they were encoded, and so are probably in no log. */
   dropped: number;
-  readonly instruments: Instruments;
-  applied(): Pick<Applier<unknown, unknown>, 'appliedIndex' | 'midCommand'>;
-  readonly giveUp: GiveUp;
+  readonly parts: TallyParts;
 }
 
 /**
@@ -34,14 +40,15 @@ export class CountedProposal implements RequestOwner<unknown> {
     this.#tally = tally;
     this.#kind = kind;
     this.#caller = caller;
-    this.#beganAt = tally.instruments.requestBegan('proposal');
-    this.#appliedAtStart = tally.applied().appliedIndex;
+    this.#beganAt = tally.parts.instruments.requestBegan('proposal');
+    this.#appliedAtStart = tally.parts.applier.appliedIndex;
   }
 
   giveUp(inLog: boolean, why: string, interruption: Interruption): KontikiError {
-    const { appliedIndex, midCommand } = this.#tally.applied();
+    const { appliedIndex, midCommand } = this.#tally.parts.applier;
     const isStuck = midCommand && appliedIndex === this.#appliedAtStart;
-    return this.#tally.giveUp(inLog, isStuck ? `${why}; ${STILL_APPLYING}` : why, interruption);
+    const causes = [why, isStuck ? STILL_APPLYING : null, whyProposalsWait(this.#tally.parts.replica)];
+    return giveUpProposal(inLog, causes.filter((cause) => cause !== null).join('; '), interruption);
   }
 
   onSucceeded(value: unknown): void {
@@ -60,7 +67,7 @@ export class CountedProposal implements RequestOwner<unknown> {
 
   #end(failure: { readonly error: unknown } | null): void {
     this.#tally.unsettled -= 1;
-    this.#tally.instruments.requestEnded('proposal', this.#beganAt, failure);
+    this.#tally.parts.instruments.requestEnded('proposal', this.#beganAt, failure);
   }
 }
 

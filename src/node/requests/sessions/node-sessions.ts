@@ -24,7 +24,7 @@ import { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { resolveSessionLimits, type SessionSettings } from '../../sessions/session-limits.ts';
 import { SessionStamps } from '../../sessions/session-stamps.ts';
 import type { AdmissionStage } from '../proposals/admission-stage.ts';
-import type { ProposalLimits, ProposalQueue } from '../proposals/proposal-queue.ts';
+import type { ProposalQueue } from '../proposals/proposal-queue.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
 import { FirstAttempts } from './first-attempt.ts';
 import { retryWhileUnknown } from './retry-while-unknown.ts';
@@ -65,7 +65,6 @@ export class NodeSessions<Command, Result> {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #queue: ProposalQueue<Command, Result>;
-  readonly #defaults: ProposalLimits;
   /** The limits for sessions that this replica opens. */
   readonly #limits: SessionLimits;
   /** Allocates the buffers for entry payloads. */
@@ -76,7 +75,6 @@ export class NodeSessions<Command, Result> {
   constructor(
     { clock, settings, queue, replica, emit, plugin }: NodeSessionsParts<Command, Result>,
     options: NodeSessionsOptions<Result>,
-    defaults: ProposalLimits,
     codec: CommandCodec<Command>,
   ) {
     const { resultCodec } = options;
@@ -85,7 +83,6 @@ export class NodeSessions<Command, Result> {
     this.#clock = clock;
     this.#random = settings.random;
     this.#queue = queue;
-    this.#defaults = defaults;
     this.#limits = resolveSessionLimits(options);
     // Commands are packed into shared buffers only with the default codec. A custom codec may expose the
     // encoded bytes to user code, which could transfer the underlying ArrayBuffer and so detach the other
@@ -123,16 +120,11 @@ export class NodeSessions<Command, Result> {
   }
 
   /**
-   * Makes one attempt to propose a client-session entry. Pass the outcome through `checkRetry`, which detects
+   * Makes one attempt to propose a result of `encode`. Pass the outcome through `checkRetry`, which detects
    * a different command under an already used sequence number. Fails with the same errors as
    * `RaftNode.propose`.
    */
-  attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
-    this.attemptEncoded(this.encode(record), options, caller);
-  }
-
-  /** The second half of `attempt`, for a caller that keeps the payload in place of the record. */
-  attemptEncoded(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
+  attempt(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     this.#queue.proposeSession(payload, options, caller);
   }
 
@@ -181,10 +173,10 @@ export class NodeSessions<Command, Result> {
   }
 
   #proposeWithRetry(record: Unstamped, options: ProposeOptions, onLost: () => void): Promise<SessionOutcome> {
-    const { forward = this.#defaults.forward, timeoutMs = this.#defaults.timeoutMs } = options;
+    const { forward = this.#queue.limits.forward, timeoutMs = this.#queue.limits.timeoutMs } = options;
     const attempt = (limits: ProposeOptions): Promise<SessionOutcome> => {
       const caller = new AwaitingCaller<SessionOutcome>();
-      this.attempt(record, limits, caller);
+      this.attempt(this.encode(record), limits, caller);
       return caller.promise;
     };
     // Retry after an unknown outcome only if the call may be forwarded, because only then can this replica

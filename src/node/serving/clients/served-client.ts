@@ -248,7 +248,7 @@ export class ServedClient implements ChannelOwner {
 
   async #closeSession(id: SessionId, options: ProposeOptions): Promise<RequestOutcome> {
     const caller = new AwaitingCaller<SessionOutcome>();
-    this.#node.sessions.attempt({ kind: 'close', id }, options, caller);
+    this.#node.sessions.attempt(this.#node.sessions.encode({ kind: 'close', id }), options, caller);
     await caller.promise;
     return { kind: 'session-closed' };
   }
@@ -301,7 +301,7 @@ export class ServedClient implements ChannelOwner {
       return;
     }
     const payload = node.sessions.encode({ kind: 'command', id, sequence, lowestUnanswered, command });
-    node.sessions.attemptEncoded(payload, options, new ServedCommand(this, node, payload, accepted));
+    node.sessions.attempt(payload, options, new ServedCommand(this, node, payload, accepted));
   }
 
   #sendOutcome(id: number, outcome: RequestOutcome, isHighPriority = false): void {
