@@ -307,3 +307,19 @@ describe('a follower whose state is far behind', () => {
     }),
   );
 });
+
+it('a successor stays if its reads slow it only after the backlog that it has taken over', () =>
+  SlowCluster.play(async (cluster) => {
+    await cluster.lead('n1', equals);
+    cluster.setApplyMs(40);
+    cluster.applyMs.n1 = 160;
+    const load = cluster.offer(cluster.node('n1'), { perSecond: 40, seconds: 25, timeoutMs: 20_000 });
+    await cluster.until(() => cluster.transfers.length > 0);
+    cluster.setApplyMs(40);
+    await cluster.sleep(500);
+    const { leader } = cluster;
+    await leader.read('total');
+    cluster.applyMs[leader.id] = 160;
+    await load;
+    expect(cluster.transfers).toHaveLength(1);
+  }));

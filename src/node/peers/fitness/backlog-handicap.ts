@@ -58,6 +58,8 @@ export class BacklogHandicap {
   readonly #gate: BacklogGate;
   readonly #held: HeldCommands;
   #leader: HandicappedLeader | null = null;
+  /** The end of the backlog that a successor has taken over, and the last reading before it was applied. */
+  #inherited = { lastIndex: 0, at: Number.NEGATIVE_INFINITY, reading: { busyMs: 0, appliedIndex: 0 } };
   #isSlowedByRole = false;
   #staysUntil = 0;
   /** The latest verdict on the held commands. It lasts until the gate opens, because the last of them are still in the log. */
@@ -106,12 +108,28 @@ export class BacklogHandicap {
     if (this.#state.role !== 'leader')
       return pace.isBehindBy(1) && !(this.#leader?.hasLongLog === true && this.#wasReportedWithin(1));
     if (this.#leader === null || !this.#isRecentSuccessor) return isClosed;
-    const { first, latest } = this.#leader;
-    if (this.#wasReportedWithin(COMPARES_FOR))
-      this.#isSlowedByRole = msPerEntry(latest, this.#reading) > SLOWED_FACTOR * msPerEntry(first, latest);
+    this.#comparePace(this.#leader);
     if (isClosed && this.#isSlowedByRole)
       this.#staysUntil = this.#clock.now() + STAYS_FOR * this.#state.options.electionTimeoutMaxMs;
     return isClosed;
+  }
+
+  /**
+   * The commands that the predecessor held arrive at once, and linearizable reads wait behind them. The role may
+   * therefore cost nothing until they are applied, so the comparison lasts beyond that.
+   */
+  #comparePace({ first, latest }: HandicappedLeader): void {
+    const { log, options } = this.#state;
+    const [at, reading, isNew] = [this.#clock.now(), this.#reading, this.#wasReportedWithin(1)];
+    const { lastIndex } = isNew ? log : this.#inherited;
+    if (isNew || reading.appliedIndex < lastIndex) this.#inherited = { lastIndex, at, reading };
+    const isRecent = Math.abs(at - this.#inherited.at) < COMPARES_FOR * options.electionTimeoutMaxMs;
+    if (!isRecent && !this.#wasReportedWithin(COMPARES_FOR)) return;
+    const leadingMs = Math.max(
+      msPerEntry(latest, reading),
+      isRecent ? msPerEntry(this.#inherited.reading, reading) : 0,
+    );
+    this.#isSlowedByRole = leadingMs > SLOWED_FACTOR * msPerEntry(first, latest);
   }
 
   get #reading(): Reading {
