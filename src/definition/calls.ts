@@ -12,6 +12,7 @@ import {
   settle,
 } from './envelope.ts';
 import type { Plan } from './plan.ts';
+import { invalidValue } from './refusals.ts';
 import { validated } from './standard-schema.ts';
 import { hashData } from './tables/row-writer.ts';
 
@@ -59,6 +60,29 @@ function dataOr(given: unknown, output: unknown): unknown {
   }
 }
 
+const OPTION_NAMES = ['idempotencyKey', 'timeoutMs', 'signal', 'forward', 'whenNoLeader', 'priority'];
+
+/**
+ * Returns the idempotency key of a call. A misplaced key would show only once a retry has been applied twice.
+ *
+ * @throws CommandRefused if the key is misplaced or misspelled.
+ */
+function keyOf(input: unknown, options: IdempotencyOptions | undefined): string | undefined {
+  if (options === undefined) {
+    const hasKey = typeof input === 'object' && input !== null && 'idempotencyKey' in input;
+    if (!hasKey || !Object.keys(input).every((name) => OPTION_NAMES.includes(name))) return undefined;
+    throw invalidValue(
+      'input',
+      'has only the options of a call. Pass undefined before them, or {} after them if they are the input',
+    );
+  }
+  if (options?.idempotencyKey !== undefined) return options.idempotencyKey;
+  const isMisspelled = (name: string): boolean => name !== 'idempotencyKey' && /^idem/i.test(name);
+  if (typeof options === 'string' || Object.keys(options ?? {}).some(isMisspelled))
+    throw invalidValue('idempotencyKey', 'must be passed as { idempotencyKey }');
+  return undefined;
+}
+
 /** Returns an object with a property for each command, query and stream. */
 export function bind(plan: Plan, target: CallTarget): object {
   if (typeof target?.propose !== 'function' || typeof target.read !== 'function')
@@ -66,7 +90,7 @@ export function bind(plan: Plan, target: CallTarget): object {
   // This function is not `async`, which would allocate two more promises for each command.
   const proposer = (name: string) => (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
     try {
-      return target.propose(callOf(plan, name, input, options?.idempotencyKey), options);
+      return target.propose(callOf(plan, name, input, keyOf(input, options)), options);
     } catch (error) {
       return Promise.reject(error);
     }

@@ -84,11 +84,16 @@ function copyObject(value: object, depth: number): unknown {
     return copyFields(value as Record<string, unknown>, depth);
   else if (types.isUint8Array(value))
     return Buffer.isBuffer(value) ? Buffer.from(new Uint8Array(value).buffer) : new Uint8Array(value);
-  else if (types.isDate(value) && isRoot(Object.getPrototypeOf(prototype))) {
+  else if (types.isDate(value) && isDatePrototype(prototype)) {
     if (Number.isNaN(value.getTime())) throw new NotData('is an invalid date');
     return new Date(value.getTime());
   }
   throw new NotData('is an instance of a class. Use a plain object, an array, a Date or bytes');
+}
+
+/** The fake timers of a test runner replace `Date` with a subclass. */
+function isDatePrototype(prototype: object): boolean {
+  return prototype === Date.prototype || isRoot(Object.getPrototypeOf(prototype));
 }
 
 function isRoot(prototype: object): boolean {

@@ -89,7 +89,7 @@ type Handlers<State, Inputs, Rest extends unknown[]> = {
 export function defineStateMachine<
   Declared extends Record<string, { readonly kind: 'table' | 'cell' }>,
   Commands extends Handlers<Tables<Declared>, Inputs, [meta: HandlerMeta<TimerName, Streams>]>,
-  Queries extends Handlers<ReadonlyTables<Declared>, Inputs, []>,
+  Queries extends Handlers<ReadonlyTables<Declared>, Inputs, [meta: Pick<HandlerMeta, 'version'>]>,
   Inputs extends Record<string, Schema> = Record<never, never>,
   Streams extends Record<string, StreamDeclaration<unknown>> = Record<never, never>,
   TimerName extends string = never,
@@ -98,7 +98,7 @@ export function defineStateMachine<
   readonly tables: Declared;
   /** The handlers that change the state. They must be deterministic and synchronous. `CommandRefused` undoes one. */
   readonly commands: Commands;
-  /** The handlers that read the state. */
+  /** The handlers that read the state. Their `version` shows which migrations it has had. */
   readonly queries: Queries;
   /** Schemas, by the name of a command or query. They run in the caller, and the handler gets their output. */
   readonly inputs?: Inputs;

@@ -1,4 +1,4 @@
-import { CommandRefused, StateMachineFailed } from '../common/errors.ts';
+import { CommandRefused, InvalidOptions, StateMachineFailed } from '../common/errors.ts';
 import { type DefinedHooks, definedKey, withRemedy } from '../node/base/defined-hooks.ts';
 import {
   type ApplyMeta,
@@ -28,6 +28,7 @@ export interface MachineInternals extends DefinedHooks {
   readonly database: Database;
 }
 
+const CODECS = ['codec', 'resultCodec', 'queryCodec', 'answerCodec'];
 const FOREIGN_LOG = 'the log was not written for a state machine from defineStateMachine';
 
 /**
@@ -43,6 +44,9 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   readonly #manifest: Store;
   /** The commands in `#manifest`, or null before the first activation. */
   #commands: ReadonlySet<string> | null = null;
+  /** The version of the state, for queries. */
+  #version: number;
+  #isClaimed = false;
   /** The node's `meta` while a handler runs. */
   #current: TimedMeta | null = null;
   readonly #meta: AnyHandlerMeta;
@@ -50,6 +54,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   constructor(plan: Plan) {
     const database = new Database(plan.tables);
     this.#plan = plan;
+    this.#version = plan.versions.min;
     this.#database = database;
     this.#idempotent = new IdempotentCalls(database);
     this.#manifest = database.add('#manifest', CELL);
@@ -69,6 +74,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       [definedKey]: {
         plan,
         database,
+        claim: (options) => this.#claim(options),
         manifestOf: (version) => manifestOf(plan, version),
         prepare: (version, manifest) => this.#prepare(version, manifest),
         checkTimer: (name) => this.#checkTimer(name),
@@ -102,7 +108,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       const [, name, input] = openEnvelope(query);
       const handler = this.#plan.queries.get(name);
       if (handler === undefined) throw NAME_PATTERN.test(name) ? unknownQuery(name) : malformedCall();
-      return [1, copyData(synchronous(handler(this.#database.tables, input)), 'result')];
+      const answer = handler(this.#database.tables, input, { version: this.#version });
+      return [1, copyData(synchronous(answer), 'result')];
     } catch (error) {
       if (isInstance(error, CommandRefused)) return refusalOutcome(portable(error));
       throw error;
@@ -116,7 +123,22 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
     await restore(this.#database, chunks);
     const [manifest] = (this.#manifest.get(0) ?? []) as [string?];
-    this.#commands = manifest === undefined ? null : commandsIn(manifest, meta?.version ?? 1, this.#plan);
+    this.#version = meta?.version ?? 1;
+    this.#commands = manifest === undefined ? null : commandsIn(manifest, this.#version, this.#plan);
+  }
+
+  /** A second node would apply the log again, to tables that already have its effects. */
+  #claim(options: { readonly stateMachine: object }): () => void {
+    // The lab wraps this state machine, and its codec wraps the default one.
+    const codecs = options.stateMachine === this ? CODECS.filter((name) => Reflect.get(options, name)) : [];
+    const problems = codecs.map((name) => `${name}: a definition has a fixed encoding; leave this unset`);
+    if (this.#isClaimed)
+      problems.push('stateMachine: another node has used it; call `definition.create()` for each `open`');
+    if (problems.length > 0) throw new InvalidOptions(problems);
+    this.#isClaimed = true;
+    return () => {
+      this.#isClaimed = this.#database.filled().length > 0;
+    };
   }
 
   #runCommand(name: string, input: unknown, meta: TimedMeta): unknown {
@@ -151,6 +173,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       return synchronous(handler(this.#database.tables, input, this.#meta));
     } finally {
       this.#current = null;
+      this.#database.throwIfIndexFailed();
     }
   }
 
@@ -173,6 +196,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     return () => {
       this.#manifest.put([manifest], null);
       this.#commands = commands;
+      this.#version = version;
     };
   }
 

@@ -212,7 +212,7 @@ function versionProblems({ commands, versions = {}, minVersion = 1 }: Options): 
       .filter((name) => !Object.hasOwn(commands, name))
       .map(
         (name) =>
-          `versions: ${formatValue(name)} is not in \`commands\`. A retired one stays until \`minVersion\` has passed it`,
+          `versions: ${formatValue(name)} is not in \`commands\`. A retired one stays until \`minVersion\` has reached the version that retires it`,
       ),
     ...[...repeatedIn(added), ...repeatedIn(retired)].map((name) => `versions: ${name} is listed twice`),
     ...early.map((name) => `versions: ${name} must be retired after the version that adds it`),

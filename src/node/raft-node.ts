@@ -18,7 +18,9 @@ import { formatValue, isOptions, platformKey } from '../raft/option-validation.t
 import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { channels } from './base/channels.ts';
+import { definedHooksOf } from './base/defined-hooks.ts';
 import type { EventName, RaftNodeEvents } from './base/events.ts';
+import { hooks } from './base/state-machine.ts';
 import { changedAddressCheck } from './cluster/address-checks.ts';
 import { describeLoneVoter, LONE_VOTER } from './cluster/lone-voter.ts';
 import { hostingOf } from './hosting.ts';
@@ -85,8 +87,15 @@ export class RaftNode<Command, Result, Query, Answer>
     const raft = resolveRaftOptions(options);
     const lab = labHooks();
     if (lab !== undefined && hostingOf(options) === undefined) await lab.admit(options, false);
-    const node = new RaftNode(lab?.withObserver(options) ?? options, raft);
-    await node.#parts.lifecycle.open();
+    const release = definedHooksOf(options.stateMachine[hooks])?.claim(options);
+    let node: RaftNode<Command, Result, Query, Answer>;
+    try {
+      node = new RaftNode(lab?.withObserver(options) ?? options, raft);
+      await node.#parts.lifecycle.open();
+    } catch (error) {
+      release?.();
+      throw error;
+    }
     node.#clients?.updateTopology(node.#parts.replica.running?.state ?? null);
     node.#admin?.attach(node.group, { node, parts: node.#parts });
     node.#warnIfAlone();

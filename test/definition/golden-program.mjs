@@ -148,6 +148,7 @@ lines.push({
   frames: chunks.map(({ length }) => length),
   sha256: createHash('sha256').update(Buffer.concat(chunks)).digest('hex'),
 });
+for (const range of ['a', { where: 1 }]) apply(encode('list', range));
 
 // The snapshots that are given as arguments must restore to the states that they were taken of.
 for (const snapshot of process.argv.slice(2)) {

@@ -135,6 +135,8 @@ const notes = defineStateMachine({
   timers: { forget: (db, id) => db.notes.delete(Number(id)) },
   queries: {
     latest,
+    version: (_db, _input: undefined, meta) =>
+      expectTypeOf(meta).toEqualTypeOf<{ readonly version: number }>(),
     // @ts-expect-error A query cannot write.
     write: (db) => db.count.set(0),
   },

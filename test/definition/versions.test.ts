@@ -258,3 +258,22 @@ it('a trial changes nothing, a failed one activates nothing, and a migration see
     expect(await notes()).toEqual(['c', 'c2']);
     expect(await verdictOf(cluster)).toBe('agreed');
   }));
+
+it('a query gets the version of the state, before and after its migration, a replay and a restore', () =>
+  withCluster(v1, async (cluster) => {
+    const inCents = release({
+      queries: { total: (db, _input, { version }) => db.total.get() / (version < 2 ? 1 : 100) },
+      versions: { 2: { migrate: (db) => void db.total.set(100 * db.total.get()) } },
+    });
+    await v1.bind(cluster.leader).add(3);
+    for (const step of [
+      () => deploy(cluster, inCents),
+      () => cluster.leader.activateVersion(2, { dryRun: true }),
+      () => cluster.leader.activateVersion(2),
+      () => deploy(cluster, inCents, ['n1']),
+      () => snapshotAll(cluster).then(() => deploy(cluster, inCents, ['n1'])),
+    ]) {
+      await step();
+      for (const node of cluster.nodes) expect(await inCents.bind(node).total()).toBe(3);
+    }
+  }));

@@ -1,5 +1,5 @@
 import { asData, copyData } from '../data.ts';
-import { invalidValue } from '../refusals.ts';
+import { fieldOf, invalidValue } from '../refusals.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration, TableRange } from './declarations.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
@@ -17,6 +17,8 @@ export const CELL: Keys = { key: () => 0, indexes: {} };
 
 type AnyRange = TableRange<unknown> & { readonly index?: string | undefined };
 
+const RANGE_FIELDS = ['index', 'prefix', 'from', 'to', 'reverse', 'limit'];
+
 /** All tables of one state machine. It decides when they may change, and takes changes back. */
 export class Database {
   /** The first argument of every handler. */
@@ -25,6 +27,7 @@ export class Database {
   readonly #stores = new Map<string, Store>();
   #mode: 'reading' | 'command' | 'migration' = 'reading';
   #undo: Undo | null = null;
+  #indexFailure: unknown = null;
 
   constructor(declared: ReadonlyMap<string, Declaration>) {
     const handles = [...declared].map(([name, one]) => [
@@ -36,7 +39,9 @@ export class Database {
 
   /** Adds a table. The names of Kontiki's own begin with `#`, and handlers do not see them. */
   add(name: string, keys: Keys): Store {
-    const store = new Store(name, keys);
+    const store = new Store(name, keys, (error) => {
+      this.#indexFailure ??= error;
+    });
     this.#stores.set(name, store);
     return store;
   }
@@ -67,13 +72,23 @@ export class Database {
     }
   }
 
+  /**
+   * Throws the error of an index again, in case a handler has caught it. The write is half done, and replicas
+   * without that index got no error, so the handler may neither succeed nor refuse.
+   */
+  throwIfIndexFailed(): void {
+    const failure = this.#indexFailure;
+    this.#indexFailure = null;
+    if (failure !== null) throw failure;
+  }
+
   /** Like `atomically`, for work that may change every row. It keeps a copy of the tables instead of a step for each write. */
   async migrate(work: () => Promise<void>, { isTrial }: { readonly isTrial: boolean }): Promise<void> {
     const copies = [...this.#stores.values()].map((store) => [store, store.freeze()] as const);
     let isKept = false;
     this.#mode = 'migration';
     try {
-      await work();
+      await work().finally(() => this.throwIfIndexFailed());
       isKept = !isTrial;
     } finally {
       this.#mode = 'reading';
@@ -128,7 +143,17 @@ export class Database {
   }
 }
 
-function list(store: Store, { index, prefix, from, to, reverse, limit = Infinity }: AnyRange): unknown[] {
+/** If a misspelled condition were ignored, the range would select every row. */
+function checkRange(table: string, range: unknown): void {
+  if (typeof range !== 'object') throw invalidValue(`${table}.list`, 'takes an object, such as { prefix }');
+  for (const name in range)
+    if (!RANGE_FIELDS.includes(name))
+      throw invalidValue(fieldOf(table, [name]), 'is not one of index, prefix, from, to, reverse and limit');
+}
+
+function list(store: Store, range: AnyRange): unknown[] {
+  checkRange(store.name, range);
+  const { index, prefix, from, to, reverse, limit = Infinity } = range;
   if (!(Number.isInteger(limit) || limit === Infinity) || limit < 0)
     throw invalidValue(`${store.name}.limit`, 'must be an integer that is not negative');
   const start = prefix === undefined ? '' : store.sortKeyOf(prefix, 'prefix');

@@ -1,4 +1,5 @@
 // The functions with which a definition declares its state, and the types through which handlers see it.
+import { CommandRefused, InvalidOptions } from '../../common/errors.ts';
 import type { StreamOptions } from '../../node/base/timed-hooks.ts';
 import { copyData } from '../data.ts';
 
@@ -144,9 +145,18 @@ export function table<
   return { kind: 'table', key, indexes: indexes ?? ({} as never) };
 }
 
-/** Declares a single value, such as a counter. It is `initial` until a handler sets it. */
+/**
+ * Declares a single value, such as a counter. It is `initial` until a handler sets it.
+ *
+ * @param initial - A replay begins with it, so it must be equal in every process and in every release.
+ * @throws InvalidOptions if `initial` is not data.
+ */
 export function cell<Value>(initial: Value): CellDeclaration<Value> {
-  return { kind: 'cell', initial: copyData(initial, 'the initial value of a cell') };
+  try {
+    return { kind: 'cell', initial: copyData(initial, 'initial') };
+  } catch (error) {
+    throw error instanceof CommandRefused ? new InvalidOptions([`cell: ${error.message}`]) : error;
+  }
 }
 
 /** Declares a stream of events, as in `stream<Booking>()`. */

@@ -29,8 +29,11 @@ export class Store {
   content: Content;
   readonly #keys: Keys;
   readonly #indexNames: readonly string[];
+  readonly #onIndexFailed: (error: Error) => void;
 
-  constructor(name: string, keys: Keys) {
+  /** @param onIndexFailed - Called with an error that is about to be thrown in the middle of a write. */
+  constructor(name: string, keys: Keys, onIndexFailed: (error: Error) => void) {
+    this.#onIndexFailed = onIndexFailed;
     this.name = name;
     this.#keys = keys;
     this.#indexNames = Object.keys(keys.indexes);
@@ -124,9 +127,7 @@ export class Store {
       const from = oldRow === undefined ? null : this.#indexKey(name, oldRow, key);
       const to = row === undefined ? null : this.#indexKey(name, row, key);
       if (from !== null && from !== to && swap(tree, from, undefined, undo) === undefined)
-        throw new Error(
-          `the index ${this.name}.${name} gave one row two keys. It may depend only on the row`,
-        );
+        this.#failIndex(name, 'gave one row two keys. It may depend only on the row');
       if (to !== null) swap(tree, to, encoded, undo);
     }
   }
@@ -136,12 +137,38 @@ export class Store {
    * refusal: its keys have no limit, and a row without a valid one is left out.
    */
   #indexKey(name: string, row: unknown, rowKey: string): string | null {
+    let key: unknown;
     try {
-      return sortKey(this.#keys.indexes[name]?.(row as never), rowKey);
+      key = this.#keys.indexes[name]?.(row as never);
     } catch (cause) {
-      throw new Error(`the index ${this.name}.${name} threw: ${messageOf(cause)}`, { cause });
+      const remedy = 'Make it return undefined for such a row, which may be from before a migration';
+      this.#failIndex(name, `threw: ${messageOf(cause)}. ${remedy}`, { cause });
     }
+    const text = sortKey(key, rowKey);
+    if (text === null && key) warnOfInvalidKey(`${this.name}.${name}`, key);
+    return text;
   }
+
+  #failIndex(name: string, problem: string, options?: ErrorOptions): never {
+    const error = new Error(`the index ${this.name}.${name} ${problem}`, options);
+    this.#onIndexFailed(error);
+    throw error;
+  }
+}
+
+const warnedIndexes = new Set<string>();
+
+/** A falsy part causes no warning, because an index such as `row.isOpen && row.id` means to leave rows out. */
+function warnOfInvalidKey(index: string, key: unknown): void {
+  const parts: readonly unknown[] = Array.isArray(key) ? key : [key];
+  const isInvalid = parts.some((part) => part && typeof part !== 'string' && typeof part !== 'number');
+  if (!isInvalid || warnedIndexes.has(index)) return;
+  warnedIndexes.add(index);
+  process.emitWarning(
+    `the index ${index} leaves out a row, because its key is not a string, a number or a list of those. ` +
+      'Convert a date or a boolean with Number()',
+    { type: 'KontikiWarning', code: 'KONTIKI_INDEX_KEY_INVALID' },
+  );
 }
 
 function hashRow(keyHash: number, row: Encoded | undefined): number {

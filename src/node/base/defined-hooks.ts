@@ -12,6 +12,13 @@ const REMEDY = Symbol.for('kontiki.remedy');
  * every member has reported the same one. From then on the log decides which commands exist, and not each replica's code.
  */
 export interface DefinedHooks {
+  /**
+   * Reserves the state machine for the node with these options. Returns the function to call if that node
+   * fails to open.
+   *
+   * @throws InvalidOptions if another node has used the state machine, or the options do not suit it.
+   */
+  claim(options: { readonly stateMachine: object }): () => void;
   manifestOf(version: number): string;
   /**
    * Called at an activation, before `migrate`. Returns the function that stores the manifest after `migrate`.
