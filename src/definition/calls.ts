@@ -60,7 +60,7 @@ function dataOr(given: unknown, output: unknown): unknown {
   }
 }
 
-const OPTION_NAMES = ['idempotencyKey', 'timeoutMs', 'signal', 'forward', 'whenNoLeader', 'priority'];
+const OPTION_NAMES = ['idempotencyKey', 'timeoutMs', 'signal', 'forward', 'whenNoLeader', 'priority', 'pin'];
 
 /**
  * Returns the idempotency key of a call. A misplaced key would show only once a retry has been applied twice.

@@ -53,10 +53,13 @@ type CallInput<Name, Handler, Inputs> = Name extends keyof Inputs
 type Methods<Handlers, Inputs, CallOptions> = {
   readonly [Name in keyof Handlers]: Method<
     CallInput<Name, Handlers[Name], Inputs>,
-    CallOptions,
+    Fields<CallOptions>,
     Handlers[Name] extends (...parameters: never) => infer Result ? Result : never
   >;
 };
+
+/** A user's declaration file cannot name every interface that the options of a target consist of. */
+type Fields<Of> = { [Name in keyof Of]: Of[Name] };
 
 type Method<Input, CallOptions, Result> = undefined extends Input
   ? (input?: Input, options?: CallOptions) => Promise<Result>
@@ -118,7 +121,7 @@ export function defineStateMachine<
       /** The commands that it refuses. Their handlers stay until `minVersion` has reached it. */
       readonly retired?: readonly NoInference<keyof Commands>[];
       /** Converts the existing state when the version is activated. It may await only the rows of a table. */
-      migrate?(db: MigratingTables<Declared>): void | Promise<void>;
+      migrate?(db: MigratingTables<Declared>): unknown;
     }
   >;
   /** The oldest version that this code can run or replay. Default: 1. */

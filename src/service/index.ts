@@ -4,6 +4,7 @@
  * @module kontiki/service
  */
 
+export type { ClusterPin } from '../client/cluster-identity.ts';
 export { MemberFailed } from './errors.ts';
 export type { MemberModule, ServiceOptions } from './options.ts';
 export { serveMember } from './serve-member.ts';

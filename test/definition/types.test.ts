@@ -150,6 +150,19 @@ const notes = defineStateMachine({
   },
 }) satisfies Definition;
 
+defineStateMachine({
+  tables: {
+    users: table((user: { id: number; email: string | null }) => user.id, { email: (user) => user.email }),
+  },
+  commands: {},
+  queries: {
+    byEmail: (db, email: string) => db.users.list({ index: 'email', prefix: [email] }),
+    // @ts-expect-error The index leaves out such rows.
+    withoutEmail: (db) => db.users.list({ index: 'email', from: null }),
+  },
+  versions: { 2: { migrate: (db) => db.users.delete(0) } },
+});
+
 void function mistakes(): void {
   // @ts-expect-error There is no such command.
   defineStateMachine({ tables, commands: { a() {} }, queries: {}, versions: { 2: { retired: ['typo'] } } });

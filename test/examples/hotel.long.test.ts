@@ -49,7 +49,17 @@ it('the template has no cast, compiles under `strict` with declarations, and pas
     const code = readFileSync(join(cwd, file), 'utf8').replace(/\/\/.*|\/\*\*.*\*\//g, '');
     expect(code, file).not.toMatch(/\bas\b|\bany\b|[\w)\]]!|@ts-/);
   }
+  writeFileSync(
+    join(cwd, 'exported.ts'),
+    `import { table } from 'kontiki';
+    import { start } from 'kontiki/service';
+    import { hotel } from './hotel.ts';
+    export const rooms = table((room: { id: string }) => room.id);
+    export const desk = hotel.bind((await start()).machine());`,
+  );
   await compile('--declaration');
+  // Outside this package, a type that only an internal file exports fails the compilation (TS2742).
+  expect(readFileSync(join(cwd, 'dist/exported.d.ts'), 'utf8')).not.toMatch(/src\/(?!(service\/)?index\.)/);
   expect(await node('--test', '--test-reporter=tap', 'dist/hotel.test.js')).toContain('pass 2');
 }, 600_000);
 

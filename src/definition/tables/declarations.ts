@@ -60,7 +60,7 @@ export interface Cell<Value> {
 export interface TableDeclaration<Row, RowKey, IndexKeys> {
   readonly kind: 'table';
   key(row: Row): RowKey;
-  readonly indexes: { readonly [Name in keyof IndexKeys]: (row: Row) => IndexKeys[Name] | undefined };
+  readonly indexes: { readonly [Name in keyof IndexKeys]: (row: Row) => IndexKeys[Name] | null | undefined };
 }
 
 /** The result of `cell`. */
@@ -129,17 +129,17 @@ type OnlyData<Value> = [Value] extends [Data<Value>]
  *
  * @param key - Returns the key of a row. It cannot change once the table has rows.
  * @param indexes - Each function returns the key of a row in one index. Several rows may have the same one. A row for
- *   which it returns no key, such as `undefined`, is left out of the index.
+ *   which it returns no key, such as `null` or `undefined`, is left out of the index.
  */
 export function table<
   Row extends object,
   RowKey extends Key,
-  IndexKeys extends Record<string, Key> = Record<never, Key>,
+  IndexKeys extends Record<string, Key> = Record<never, never>,
 >(
   key: ((row: Row) => RowKey) & OnlyData<Row>,
-  indexes?: { readonly [Name in keyof IndexKeys]: (row: Row) => IndexKeys[Name] | undefined } & Record<
+  indexes?: { readonly [Name in keyof IndexKeys]: (row: Row) => IndexKeys[Name] | null | undefined } & Record<
     string,
-    (row: Row) => Key | undefined
+    (row: Row) => Key | null | undefined
   >,
 ): TableDeclaration<Row, RowKey, IndexKeys> {
   return { kind: 'table', key, indexes: indexes ?? ({} as never) };
