@@ -1,6 +1,9 @@
-import { hrtime } from 'node:process';
+import { uptime } from 'node:process';
 
-/** Returns real monotonic time in milliseconds, even if a test runner has installed fake timers. */
+/**
+ * Returns real monotonic time in milliseconds. Fake timers replace `hrtime` and `performance`, but not
+ * `uptime`.
+ */
 export function realNow(): number {
-  return Number(hrtime.bigint()) / 1_000_000;
+  return uptime() * 1000;
 }
