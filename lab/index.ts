@@ -45,6 +45,16 @@ export type {
   WorkloadSpec,
 } from './scenario/scenario.ts';
 export type { DurationRange } from './scenario/values/duration-range.ts';
+export { ScriptFailed } from './scripts/failure.ts';
+export type { FaultStep } from './scripts/fault-step.ts';
+export type { DefinitionSimulateOptions, SimulateOptions, SimulateReport } from './scripts/options.ts';
+export type {
+  InjectedFault,
+  ScriptedClient,
+  ScriptedCluster,
+  ScriptedNode,
+} from './scripts/scripted-cluster.ts';
+export { simulate } from './scripts/simulate.ts';
 export { replicaDirectory } from './state-machines/disk/directories.ts';
 export type { FaultKind } from './state-machines/fault.ts';
 export { StateMachineAtFault } from './state-machines/fault.ts';

@@ -58,6 +58,19 @@ export interface StandardCheckersOptions extends Pick<ExactlyOnceOptions, 'histo
 export function standardCheckers(options: StandardCheckersOptions): Checker[] {
   const { decodeResult } = options;
   return [
+    ...raftCheckers(),
+    new ReplicaEquality(options.digestOf),
+    new NoFalseAlarm(),
+    new AcknowledgedWrites(options.history, options.decodeCommand),
+    ...(decodeResult === null ? [] : [new ExactlyOnce({ ...options, decodeResult })]),
+    new Linearizability(options.history),
+    new MonotonicReads(options.history),
+  ];
+}
+
+/** Creates those of the standard checkers that work with any state machine. */
+export function raftCheckers(): Checker[] {
+  return [
     new PersistedSurvives(),
     new DamageRemembered(),
     new DurableBeforeSend(),
@@ -69,11 +82,5 @@ export function standardCheckers(options: StandardCheckersOptions): Checker[] {
     new ConfigurationOverlap(),
     new LeaderCompleteness(),
     new StateMachineSafety(),
-    new ReplicaEquality(options.digestOf),
-    new NoFalseAlarm(),
-    new AcknowledgedWrites(options.history, options.decodeCommand),
-    ...(decodeResult === null ? [] : [new ExactlyOnce({ ...options, decodeResult })]),
-    new Linearizability(options.history),
-    new MonotonicReads(options.history),
   ];
 }

@@ -18,13 +18,15 @@ type AnyOptions = UnderFaultsOptions<AnyStateMachine>;
  *
  * @throws InvalidOptions
  */
-export function withoutDefinition(given: object): AnyOptions {
+export function withoutDefinition(given: object, { needsCommands = true } = {}): AnyOptions {
   const options: Readonly<Record<string, unknown>> = Object(given);
   const plan = planOfDefinition(options.stateMachine);
   if (plan === undefined) return given as AnyOptions;
   const { stateMachine, previous, commands, queries, invariant } = options;
   const problems = [
-    ...generatorProblems('commands', commands, [...plan.commands.keys()]),
+    ...(commands === undefined && !needsCommands
+      ? []
+      : generatorProblems('commands', commands, [...plan.commands.keys()])),
     ...(queries === undefined ? [] : generatorProblems('queries', queries, [...plan.queries.keys()])),
     ...(previous === undefined || planOfDefinition(previous) ? [] : ['previous: expected a definition']),
     ...['model', 'codec', 'state']
@@ -36,7 +38,7 @@ export function withoutDefinition(given: object): AnyOptions {
     ...options,
     stateMachine: (stateMachine as Definition).create,
     previous: (previous as Definition | undefined)?.create,
-    commands: callsOf(plan, 'commands', commands as object),
+    commands: commands === undefined ? undefined : callsOf(plan, 'commands', commands as object),
     queries: queries === undefined ? undefined : callsOf(plan, 'queries', queries as object),
     invariant:
       typeof invariant === 'function'

@@ -111,7 +111,7 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
  * Shortens a long message but keeps both of its ends, because the expected value often follows a long actual
  * value.
  */
-function abbreviate(message: string): string {
+export function abbreviate(message: string): string {
   if (message.length <= MESSAGE_LENGTH_MAX) return message;
   const half = MESSAGE_LENGTH_MAX / 2;
   const left = message.length - MESSAGE_LENGTH_MAX;

@@ -9,7 +9,7 @@ interface Expected {
 }
 
 const aFunction = { what: 'a function', isValid: (value: unknown) => typeof value === 'function' };
-const anArbitrary = {
+export const anArbitrary = {
   what: 'a fast-check arbitrary',
   isValid: (value: unknown) => typeof (value as { generate?: unknown } | null)?.generate === 'function',
 };
@@ -17,12 +17,12 @@ const anObject = {
   what: 'an object',
   isValid: (value: unknown) => typeof value === 'object' && value !== null,
 };
-const integer = (min: number, max = Number.MAX_SAFE_INTEGER): Expected => ({
+export const integer = (min: number, max = Number.MAX_SAFE_INTEGER): Expected => ({
   what: `an integer from ${min}${max === Number.MAX_SAFE_INTEGER ? '' : ` to ${max}`}`,
   isValid: (value) => Number.isSafeInteger(value) && Number(value) >= min && Number(value) <= max,
 });
 
-const options: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expected>> = {
+const usual: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expected>> = {
   stateMachine: { ...aFunction, isRequired: true },
   commands: { ...anArbitrary, isRequired: true },
   previous: aFunction,
@@ -48,11 +48,16 @@ const options: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expect
 /**
  * Validates the options of `underFaults`.
  *
+ * @param changes - The options that another function adds, or checks differently.
  * @throws InvalidOptions listing every problem found.
  */
-export function validateOptions(given: unknown): void {
+export function validateOptions(given: unknown, changes: Readonly<Record<string, Expected>> = {}): void {
+  const options = { ...usual, ...changes };
   if (typeof given !== 'object' || given === null) {
-    throw new InvalidOptions(['expected an object with at least `stateMachine` and `commands`']);
+    const required = Object.entries(options).flatMap(([name, { isRequired }]) =>
+      isRequired ? `\`${name}\`` : [],
+    );
+    throw new InvalidOptions([`expected an object with at least ${required.join(' and ')}`]);
   }
   const values = new Map(Object.entries(given));
   const problems = Object.entries(options).flatMap(([name, { what, isValid, isRequired = false }]) => {

@@ -56,6 +56,7 @@ export interface TimelineOptions {
 export class Timeline {
   readonly #options: TimelineOptions;
   readonly #injections: InjectedFault[] = [];
+  readonly #withdrawn = new Set<TimelineStep>();
   #waiting = 0;
   #isOver = false;
   /**
@@ -116,13 +117,30 @@ export class Timeline {
     this.#startedAtMs = this.#options.nowMs();
     for (const [position, step] of steps.entries()) {
       this.#waiting += 1;
-      const { fault } = step;
-      this.#options.schedule(step.atMs, `fault ${position + 1}`, () => {
-        if (this.#isOver) return;
-        if (step.when === undefined) this.#afterBurst(step, fault);
-        else this.#awaitingTrigger.push(step);
-      });
+      this.#options.schedule(step.atMs, `fault ${position + 1}`, () => this.#onDue(step));
     }
+  }
+
+  /**
+   * Adds a step whose time counts from now. If it is due and has its targets, it is injected before this
+   * method returns.
+   *
+   * @returns A function that heals the fault, or withdraws the step if it has not begun.
+   */
+  add(step: TimelineStep): () => void {
+    this.#waiting += 1;
+    if (step.atMs === 0) this.#onDue(step);
+    else this.#options.schedule(step.atMs, 'an added fault', () => this.#onDue(step));
+    return () => {
+      this.#withdrawn.add(step);
+      for (const injected of this.#injections) if (injected.step === step) this.#heal(injected);
+    };
+  }
+
+  #onDue(step: TimelineStep): void {
+    if (this.#isOver) return;
+    if (step.when === undefined) this.#afterBurst(step, step.fault);
+    else this.#awaitingTrigger.push(step);
   }
 
   /**
@@ -132,7 +150,10 @@ export class Timeline {
   observe(observation: WorldObservation): void {
     if (this.#awaitingTrigger.length === 0) return;
     const trigger = triggerOf(observation);
-    const at = trigger === null ? -1 : this.#awaitingTrigger.findIndex(({ when }) => when === trigger);
+    const at =
+      trigger === null
+        ? -1
+        : this.#awaitingTrigger.findIndex((one) => one.when === trigger && !this.#withdrawn.has(one));
     const [step] = at < 0 ? [] : this.#awaitingTrigger.splice(at, 1);
     if (step === undefined) return;
     // Inject the triggered fault in a separate event, because the replica that reported the trigger is still
@@ -174,6 +195,7 @@ export class Timeline {
     this.#whenResolved(
       () => resolveTargets(fault, world, random),
       (targets) => {
+        if (this.#withdrawn.has(step)) return this.#miss(step, 'was withdrawn', 0);
         const { on } = targets;
         const atMs = nowMs();
         this.#options.onInject({ step, on, atMs });
@@ -221,6 +243,10 @@ export class Timeline {
       next();
     };
     const proceed = (requested: ResolvedChange): void => {
+      if (this.#withdrawn.has(step)) {
+        missed('was withdrawn', 0);
+        return;
+      }
       const change = legalPart(requested, world);
       const atMs = nowMs();
       if (change === null) {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CommandRefused, StorageRefused } from 'kontiki';
 import { connect } from 'kontiki/client';
-import { fc, underFaults } from 'kontiki/lab';
+import { fc, simulate, underFaults } from 'kontiki/lab';
 import { Counter, openCounter } from './counter';
 
 jest.setTimeout(60_000);
@@ -31,3 +31,21 @@ it.each(['files', 'level'] as const)('a counter on %s survives a restart', async
 
 it('the lab runs the counter under faults', () =>
   underFaults({ stateMachine: () => new Counter(), commands: fc.integer({ min: -3, max: 5 }), runs: 1 }));
+
+it('a script runs under fake timers', async () => {
+  jest.useFakeTimers();
+  await simulate({ stateMachine: () => new Counter(), runs: 1 }, async (cluster) => {
+    const client = cluster.client();
+    cluster.inject({ crash: { on: 'all', power: true }, for: '1s' });
+    expect(await client.propose(5)).toBe(5);
+    await expect(client.propose(-100)).rejects.toBeInstanceOf(CommandRefused);
+  }).finally(() => jest.useRealTimers());
+});
+
+it('a script that never ends fails under fake timers', async () => {
+  jest.useFakeTimers();
+  const outcome = simulate({ stateMachine: () => new Counter(), replicas: 1, timeMs: 1 }, async (cluster) => {
+    while (true) await cluster.sleep(1000);
+  }).finally(() => jest.useRealTimers());
+  await expect(outcome).rejects.toThrow('endless loop');
+});

@@ -78,6 +78,7 @@ export class RunRecorder {
     const result = await this.#world.runner(scenario, {
       ...options,
       observe: (observation) => recording.observe(observation),
+      onCalls: (calls) => recording.showCalls(calls),
       onOperations: (operations) => {
         recording.operations = operations;
       },

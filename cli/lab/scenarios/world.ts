@@ -4,9 +4,9 @@ import type { ShownRun } from '../../../lab/applications/scenario/play-on-applic
 import { replayCommand } from '../../../lab/report/replay.ts';
 import { idsUpTo } from '../../../lab/scenario/checks/membership-checks.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
+import type { ScenarioPlayOptions } from '../../../lab/state-machines/cluster/scenario-play.ts';
 import { whyNotRunnable } from '../../../lab/world/processes/unsupported-features.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
-import type { PlayOptions } from '../../../lab/world/scenario-run.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { RunArguments } from './run-request.ts';
 
@@ -17,8 +17,8 @@ import type { RunArguments } from './run-request.ts';
 export type Runner = (
   scenario: Scenario,
   options: { readonly seed: number; readonly tellsSteps?: boolean } & Pick<
-    PlayOptions,
-    'onProgress' | 'signal' | 'observe' | 'onOperations' | 'onInjection'
+    ScenarioPlayOptions,
+    'onProgress' | 'signal' | 'observe' | 'onOperations' | 'onCalls' | 'onInjection'
   >,
 ) => Promise<RunResult>;
 

@@ -5,9 +5,9 @@ import type { ServiceGroup } from '../../../src/service/options.ts';
 import { formatPage, type RecordedRun } from '../../report/page/page.ts';
 import { RunRecording } from '../../report/page/run-recording.ts';
 import { longestOutage } from '../../workload/availability.ts';
-import type { Operation, OperationOutcome } from '../../workload/history.ts';
 import { latenciesOf } from '../../workload/latencies.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
+import { operationOf } from '../../world/results/shown-call.ts';
 import { type Call, describeCall, groupOf } from '../calls.ts';
 import type { Observer, RunContext } from '../run-context.ts';
 import { renderCalls } from './calls-table.ts';
@@ -96,22 +96,4 @@ export class FailurePage {
         .map(({ atMs, text }) => lineAt(atMs, text())),
     };
   }
-}
-
-/** The report draws only the times and the outcome of an operation, so each call is presented to it as a read. */
-function operationOf({ text, atMs, outcome }: Call, id: number, client: number): Operation {
-  const ended: OperationOutcome | null = outcome && {
-    ...outcome,
-    sequence: outcome.atMs,
-    error: outcome.text,
-    result: { kind: 'read', value: null },
-  };
-  return {
-    id,
-    client,
-    call: { kind: 'read', key: text },
-    calledAtMs: atMs,
-    calledSequence: atMs,
-    outcome: ended,
-  };
 }

@@ -69,6 +69,7 @@ export function buildPageData(
     violation === null ? eventTimes : [violation.atMs, ...eventTimes],
     bytesMax,
   );
+  const shown = recording.calls === null ? operationsName(result) : 'operations';
   const timeline: TimelineData = {
     endMs,
     lanes: recording.lanesUntil(endMs).map((lane) => ({
@@ -78,7 +79,7 @@ export function buildPageData(
     })),
     faults,
     operations: columnsOf(recording.operations, endMs),
-    operationsName: operationsName(result),
+    operationsName: shown,
     outage,
     violation,
     blocks: blocks.map((block) => ({
@@ -87,10 +88,12 @@ export function buildPageData(
       isKept: kept.has(block),
     })),
     replay:
-      result.world === undefined ? replayCommand(result).replace('kontiki run', 'kontiki replay') : null,
+      result.world === undefined && recording.calls === null
+        ? replayCommand(result).replace('kontiki run', 'kontiki replay')
+        : null,
   };
   const operationLines = packLines(
-    recording.operations.map(result.probes ? describeProbe : recording.describeOperation),
+    recording.operations.map(shown === 'probes' ? describeProbe : recording.describeOperation),
   );
   return { timeline, operationLines, blocks: blocks.map((block) => (kept.has(block) ? block : null)) };
 }

@@ -7,6 +7,7 @@ import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
 import { rerunCommand } from '../replay.ts';
 import { operationsLine, repeatsTestOutput, testOutputLines } from '../terminal.ts';
+import { callsMarkup } from './calls-markup.ts';
 import { evidenceMarkup } from './evidence-markup.ts';
 import { element, escapeHtml } from './markup.ts';
 import { buildPageData } from './page-data.ts';
@@ -58,7 +59,7 @@ ${renderOmissions(result)}${renderTestOutput(result)}${renderApplication(recordi
 <p id="seen" role="status"></p>
 </section>
 <section id="moment" aria-live="polite"><p>Click on the timeline, or press <kbd>.</kbd>, to see each replica's state at that moment and what changed. Zoom in to see messages.</p></section>
-${renderTrace(result)}
+${recording.calls === null ? '' : callsMarkup(recording.calls, timeline)}${renderTrace(result)}
 </main>
 ${embedData('timeline', deflateSync(JSON.stringify(timeline)))}
 ${embedData('operations', deflateSync(JSON.stringify(operationLines)))}

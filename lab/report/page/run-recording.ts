@@ -6,6 +6,7 @@ import type { RaftState } from '../../../src/raft/state.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import { describeCall } from '../../workload/describe-operation.ts';
 import type { Operation } from '../../workload/history.ts';
+import { describeShownCall, operationOf, type ShownCall } from '../../world/results/shown-call.ts';
 import { RecordedSteps } from './recorded-steps.ts';
 import type { Impairment, ImpairmentKind, Lane, RoleInterval } from './timeline.ts';
 
@@ -35,6 +36,8 @@ export class RunRecording {
   readonly #lanes = new Map<NodeId, MutableLane>();
   readonly #hasFullState: boolean;
   operations: readonly Operation[] = [];
+  /** The calls to a user's state machine, or null if the run has none. */
+  calls: readonly ShownCall[] | null = null;
   /** For a user's application: the HTML that precedes the timeline, and the group that the timeline shows. */
   application: { markup(): string; readonly group: string } | null = null;
   describeOperation = (operation: Operation): string =>
@@ -62,6 +65,13 @@ export class RunRecording {
     return [...this.#lanes.values()].sort((a, b) =>
       a.replica.localeCompare(b.replica, 'en', { numeric: true }),
     );
+  }
+
+  /** Puts the calls to a user's state machine on the timeline, in place of any probes. */
+  showCalls(calls: readonly ShownCall[]): void {
+    this.calls = calls;
+    this.operations = calls.map((call, id) => operationOf(call, id, 0));
+    this.describeOperation = ({ id }) => describeShownCall(calls[id] as ShownCall);
   }
 
   observe(world: WorldObservation): void {

@@ -24,7 +24,7 @@ export interface TimelineData {
   readonly blocks: readonly { readonly fromMs: number; readonly toMs: number; readonly isKept: boolean }[];
   /**
    * The `kontiki replay` command with which a reader can print events that were omitted from the HTML report.
-   * Null for a run on real processes, which cannot be replayed.
+   * Null for a run on real processes or with a user's state machine, which that command cannot repeat.
    */
   readonly replay: string | null;
 }

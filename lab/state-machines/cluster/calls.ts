@@ -1,5 +1,7 @@
+import { remoteCodec } from '../../../src/common/codec/command-codec.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
-import { print, printResult } from '../instance/print.ts';
+import type { ShownCall } from '../../world/results/shown-call.ts';
+import { print, printBriefly, printResult } from '../instance/print.ts';
 
 /** The outcome of one command or query. */
 export interface Outcome {
@@ -13,10 +15,16 @@ export interface Outcome {
 
 /** One client call and its response. Times are simulated milliseconds. */
 export interface Call {
+  /** The position among all calls of the run. */
   readonly operation: number;
+  readonly caller: string;
   readonly kind: 'command' | 'query';
   readonly value: unknown;
   readonly calledAtMs: number;
+  /** Whether the answer has passed through the codec of a production client. */
+  readonly isRemote?: boolean;
+  /** Set for a query whose answer may be stale, or may come from the previous code. */
+  isUnchecked?: boolean;
   /** The response, or null while the call is pending. */
   response: CallResponse | null;
 }
@@ -29,8 +37,8 @@ export interface CallResponse {
    */
   readonly kind: 'answer' | 'nothing' | 'refused';
   /**
-   * The state machine's result or refusal as canonical text, which is equal for equal answers. Empty unless
-   * `kind` is `answer`.
+   * The state machine's result or refusal as canonical text, which is equal for equal answers. Unless
+   * `kind` is `answer`, it describes the error, or is empty.
    */
   readonly text: string;
 }
@@ -43,4 +51,48 @@ export function textOf(result: unknown): string {
   if (!(result instanceof CommandRefused)) return printResult(result);
   const { message, details } = result;
   return `the refusal ${print(message)}${details === undefined ? '' : ` with ${print(details)}`}`;
+}
+
+const remoteValues = remoteCodec<unknown>('answerCodec', undefined);
+
+/** Returns a value as it arrives between a production client and a node, which keeps no classes. */
+export function transmitted(value: unknown): unknown {
+  return remoteValues.decode(remoteValues.encode(value));
+}
+
+/** Returns whether the caller has received this outcome. */
+export function hasReceived({ response, isRemote }: Call, { kind, text, value }: Outcome): boolean {
+  if (response?.text === text) return true;
+  if (isRemote !== true) return false;
+  try {
+    const received = transmitted(value);
+    if (kind === 'result') return response?.text === textOf(received);
+    return response?.text === text.replace(` with ${print(value)}`, () => ` with ${print(received)}`);
+  } catch {
+    // A node sends what it can of a result that the codec refuses.
+    return true;
+  }
+}
+
+const SHOWN_LENGTH_MAX = 300;
+const SHOWN_KINDS = { answer: 'ok', refused: 'failed', nothing: 'unknown' } as const;
+
+export function describeCall({ kind, value }: Pick<Call, 'kind' | 'value'>): string {
+  return `${kind === 'command' ? 'propose' : 'read'}(${value === undefined ? '' : printBriefly(value)})`;
+}
+
+export function shownCall(call: Call, isDefined: boolean): ShownCall {
+  const { caller, calledAtMs: atMs, response } = call;
+  const shown = { caller, text: describeCall(call), atMs };
+  if (response === null) return { ...shown, outcome: null };
+  const whole = response.text || (response.kind === 'refused' ? 'no replica accepted it' : 'outcome unknown');
+  const answer = call.kind === 'query' && isDefined ? withoutEnvelope(whole) : whole;
+  const text = answer.length > SHOWN_LENGTH_MAX ? `${answer.slice(0, SHOWN_LENGTH_MAX)}…` : answer;
+  return { ...shown, outcome: { kind: SHOWN_KINDS[response.kind], atMs: response.atMs, text } };
+}
+
+/** A definition answers a query with `[1, answer]`, or with `[0, message, details]` for a refusal. */
+function withoutEnvelope(text: string): string {
+  const [, isAnswer, content = text] = /^\[ ([01]),\s(.*) \]$/s.exec(text) ?? [];
+  return isAnswer === '0' ? `the refusal ${content.replace(/, undefined$/, '')}` : content;
 }

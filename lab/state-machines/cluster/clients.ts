@@ -21,7 +21,7 @@ export interface ClientsOptions {
   /** Whether a query may wait for a later command. A client then does not wait long for the answer. */
   readonly queriesWait: boolean;
   /** Sends a command or query to the replica on a machine. Returns null if no replica is running there. */
-  readonly send: (machine: NodeId, step: Step & { readonly operation: number }) => Promise<unknown> | null;
+  readonly send: (machine: NodeId, call: Call) => Promise<unknown> | null;
 }
 
 const CLIENTS = 4;
@@ -51,6 +51,18 @@ export class Clients {
     for (let client = 0; client < CLIENTS; client += 1) void this.#runClient(client);
   }
 
+  /** Adds a call that begins now to `calls`. */
+  record(made: Omit<Call, 'operation' | 'calledAtMs' | 'response'>): Call {
+    const call: Call = {
+      ...made,
+      operation: this.calls.length,
+      calledAtMs: this.#options.clock.now(),
+      response: null,
+    };
+    this.calls.push(call);
+    return call;
+  }
+
   /** Stops the clients from starting new calls. */
   stop(): void {
     this.#stopped = true;
@@ -62,7 +74,7 @@ export class Clients {
   }
 
   async #runClient(client: number): Promise<void> {
-    const { random, steps, clock, durationMs } = this.#options;
+    const { random, steps, durationMs } = this.#options;
     const pauseMaxMs = Math.max(PAUSE_RANGE_MIN_MS, Math.ceil((2 * CLIENTS * durationMs) / steps.length));
     this.#activeClients += 1;
     let at = client;
@@ -70,10 +82,8 @@ export class Clients {
       await this.#sleep(random.integer(1, pauseMaxMs));
       const step = steps[this.#next];
       if (step === undefined || this.#stopped) break;
-      const operation = this.#next;
       this.#next += 1;
-      const call: Call = { operation, ...step, calledAtMs: clock.now(), response: null };
-      this.calls.push(call);
+      const call = this.record({ ...step, caller: `load ${client + 1}` });
       const done = this.#performCall(call, at);
       at = await (call.kind === 'query' && this.#options.queriesWait ? this.#leaveWaiting(done, at) : done);
     }
@@ -140,5 +150,5 @@ export class Clients {
  */
 const UNREACHABLE = { error: { outcomeKnown: true } };
 
-const isOutcomeKnown = (error: unknown): boolean =>
+export const isOutcomeKnown = (error: unknown): boolean =>
   (error as { readonly outcomeKnown?: unknown } | null)?.outcomeKnown === true;

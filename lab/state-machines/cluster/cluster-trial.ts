@@ -1,25 +1,11 @@
-import type { NodeId } from '../../../src/raft/identity.ts';
-import { emptyConfiguration, members } from '../../../src/raft/membership/configuration.ts';
-import type { WorldObservation } from '../../checkers/checker.ts';
-import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
-import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { Injection, RunResult } from '../../world/results/run-result.ts';
-import { SimulatedCluster } from '../../world/simulated/cluster.ts';
-import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
-import { Simulation, SimulationFailed } from '../../world/simulated/engine/simulation.ts';
 import { Timeline } from '../../world/timeline.ts';
 import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
-import { Clients, type Step } from './clients.ts';
-import { checkFinalState } from './final-state.ts';
-import { LogWitness } from './log-witness.ts';
-import { RealCalls } from './real-calls.ts';
-import { ReplicaMachines } from './replica-machines.ts';
-import { Rollout } from './rollout.ts';
+import type { Step } from './clients.ts';
 import { ScenarioPlay, type ScenarioPlayOptions } from './scenario-play.ts';
-import { type SentCommand, sentCommandCodec } from './sent-command.ts';
+import { CONVERGES_WITHIN_MS, WitnessedCluster } from './witnessed-cluster.ts';
 
 export interface ClusterTrial {
   readonly scenario: Scenario;
@@ -65,9 +51,6 @@ export interface ClusterOutcome {
 
 class OutOfTime extends Error {}
 
-const SLICE_MS = 50;
-const FIRST_LEADER_WITHIN_MS = 30_000;
-const CONVERGES_WITHIN_MS = 30_000;
 /**
  * The minimum simulated time for which clients run and faults are injected, even if the machine is so slow
  * that the real-time budget is already used up.
@@ -95,9 +78,10 @@ export async function runClusterTrial(
     else if (error instanceof OutOfTime) isAborted = true;
     else throw error;
   } finally {
-    await run.release();
+    await run.cluster.release();
   }
-  const { commands, injections, endsAfterMs } = run;
+  const { injections, endsAfterMs } = run;
+  const { commands } = run.cluster;
   return { fault, commands, injections, trial: { ...trial, endsAfterMs }, isAborted };
 }
 
@@ -116,28 +100,20 @@ export async function playClusterTrial(
     if (!(error instanceof FaultFound)) throw error;
     return play.resultOf(error.fault);
   } finally {
-    await run.release();
+    options.onCalls?.(run.cluster.shownCalls);
+    await run.cluster.release();
   }
 }
 
 class ClusterRun {
   /** Null unless the scenario's `expect` is checked. */
   readonly play: ScenarioPlay | null;
-  readonly #witness: LogWitness;
+  readonly cluster: WitnessedCluster;
   readonly #subject: Subject;
   readonly #scenario: Scenario;
-  readonly #simulation: Simulation;
-  readonly #cluster: SimulatedCluster<SentCommand, unknown, unknown, unknown>;
-  readonly #clients: Clients;
   readonly #timeline: Timeline;
-  readonly #machines: ReplicaMachines;
-  readonly #realCalls: RealCalls;
-  readonly #rollout: Rollout;
-  /** The queries that were sent to the previous code, which need not answer as the new code does. */
-  readonly #uncheckedQueries = new Set<number>();
   readonly #time: TimeBudget;
   endsAfterMs: number | null;
-  #found: Fault | null = null;
 
   constructor(
     subject: Subject,
@@ -149,52 +125,24 @@ class ClusterRun {
     this.endsAfterMs = endsAfterMs;
     this.#subject = subject;
     this.#scenario = scenario;
-    this.#witness = new LogWitness(subject);
-    this.#simulation = new Simulation({ seed });
-    const simulation = this.#simulation;
-    this.#realCalls = new RealCalls(simulation);
-    this.#machines = new ReplicaMachines(subject, simulation, this.#realCalls, (fault) =>
-      this.#recordFault(fault),
-    );
-    this.#rollout = new Rollout(
-      subject,
-      () => this.#cluster,
-      (delayMs, callback) => simulation.schedule(delayMs * 1000, 'the operator asks again', callback),
-    );
-    this.#cluster = new SimulatedCluster({
-      simulation,
+    this.cluster = new WitnessedCluster(subject, {
       scenario,
-      stateMachine: (name) => this.#machines.create(this.#cluster.machine(name), this.#rollout.codeOf(name)),
-      codec: sentCommandCodec(subject.codec),
-      observe: (observation) => this.#observe(observation),
-      found: (violation) => {
-        this.play?.run.found(violation);
-        this.#recordFault({ kind: 'stopped', message: violation.message });
+      seed,
+      steps,
+      observe: (observation) => (this.play ?? this.#timeline).observe(observation),
+      onViolation: (violation) => this.play?.run.found(violation),
+      afterSlice: () => {
+        if (!time.hasTimeLeft()) throw new OutOfTime();
       },
     });
-    this.#extendCluster();
-    const process = new SimulatedProcess(simulation, 'clients');
-    this.#clients = new Clients({
-      clock: new SimulatedClock({ simulation, name: 'clients', originUs: 0 }).forProcess(process),
-      random: simulation.random.stream('clients'),
-      machines: this.#cluster.machineIds,
-      steps,
-      durationMs: scenario.durationMs,
-      queriesWait: subject.queriesWait === true,
-      send: (machine, { kind, value, operation }) =>
-        this.#cluster.machine(machine).call((node) => {
-          if (kind === 'command') return node.propose({ operation, command: value });
-          if (this.#rollout.codeOf(machine) === 'previous') this.#uncheckedQueries.add(operation);
-          return node.read(value);
-        }),
-    });
-    this.play = playOptions ? new ScenarioPlay(scenario, simulation, this.#cluster, playOptions) : null;
+    const { simulation, world } = this.cluster;
+    this.play = playOptions ? new ScenarioPlay(scenario, simulation, world, playOptions) : null;
     this.#timeline =
       this.play?.run.timeline ??
       new Timeline({
-        world: this.#cluster,
+        world,
         random: simulation.random.stream('timeline'),
-        nowMs: () => this.#nowMs,
+        nowMs: () => this.cluster.nowMs,
         schedule: (delayMs, label, callback) => {
           simulation.schedule(delayMs * 1000, label, callback);
         },
@@ -203,80 +151,21 @@ class ClusterRun {
       });
   }
 
-  /** Most features of the lab need its key-value workload. These two change only the network, so they apply here too. */
-  #extendCluster(): void {
-    const { network, extensions } = this.#cluster;
-    const { tcp } = this.#scenario.network;
-    const { failover } = this.#scenario.cluster;
-    const report = (_checker: string, message: string | null): void => {
-      if (message !== null) this.#recordFault({ kind: 'stopped', message });
-    };
-    if (tcp) extensions.push({ wiring: new TcpNetwork(network, tcp, report), servesClients: true });
-    if (failover) extensions.push(new SimulatedFailover(network, failover, this.#scenario.network));
-    extensions.push({
-      inject: (step, { on }) => {
-        if (step.kind === 'group') throw new RangeError(`there is no group ${step.group}`);
-        this.#rollout.act(step, on);
-        return step.kind === 'upgrade' && step.action !== 'dry-run'
-          ? { heal: () => {}, whyNoEffect: () => null }
-          : undefined;
-      },
-    });
-  }
-
-  /** The applied commands in log order, followed by the command that stopped a replica, if any. */
-  get commands(): readonly unknown[] {
-    return [...this.#witness.commands, ...this.#machines.fatal];
-  }
-
   get injections(): readonly Injection[] {
     return this.#timeline.injections;
   }
 
-  get #nowMs(): number {
-    return this.#simulation.nowUs / 1000;
-  }
-
   /** @throws FaultFound */
   async run(): Promise<void> {
-    this.#cluster.start();
-    await this.#runUntil(FIRST_LEADER_WITHIN_MS, () => this.#cluster.leader() !== null);
-    const { before } = this.#subject.versions;
-    this.#rollout.activate(before);
-    await this.#runUntil(FIRST_LEADER_WITHIN_MS, () => this.#rollout.active >= before);
-    this.#clients.start();
+    await this.cluster.start(this.#subject.versions.before);
+    this.cluster.clients.start();
     if (this.play === null) await this.#runFaultPhase();
-    else await this.#runUntil(Number.POSITIVE_INFINITY, this.play.start());
+    else await this.cluster.runUntil(Number.POSITIVE_INFINITY, this.play.start());
     if (this.play?.run.isViolated) return;
     this.#timeline.healAll();
     await this.#finishRollout();
-    this.#clients.stop();
-    const deadlineMs = this.#nowMs + CONVERGES_WITHIN_MS;
-    await this.#runUntil(deadlineMs, () => this.#clients.idle && this.#hasConverged());
-    if (!this.#hasConverged()) {
-      fail(
-        'stopped',
-        `the replicas did not converge within ${CONVERGES_WITHIN_MS / 1000} s after the last fault`,
-      );
-    }
-    const expected = await this.#witness.check(
-      this.#clients.calls.map((call) =>
-        this.#uncheckedQueries.has(call.operation) ? { ...call, response: null } : call,
-      ),
-    );
-    const queries = this.#clients.calls.filter(({ kind }) => kind === 'query').map(({ value }) => value);
-    for (const { id } of members(this.#cluster.settled() ?? emptyConfiguration)) {
-      const replica = this.#machines.running.get(id);
-      if (replica?.code === 'new')
-        await checkFinalState(this.#subject, id, replica.machine, expected, queries);
-    }
-  }
-
-  /** Closes the state machines, after the calls in progress have ended. */
-  async release(): Promise<void> {
-    this.#machines.endAll();
-    await this.#realCalls.drain().catch(() => {});
-    await this.#subject.releaseAll();
+    await this.cluster.converge();
+    await this.cluster.check();
   }
 
   /**
@@ -284,18 +173,18 @@ class ClusterRun {
    * the real-time budget is used up.
    */
   async #runFaultPhase(): Promise<void> {
-    const beganAt = this.#nowMs;
+    const beganAt = this.cluster.nowMs;
     this.#timeline.start(this.#scenario.timeline);
     if (this.endsAfterMs !== null) {
-      await this.#runUntil(beganAt + this.endsAfterMs, () => false);
+      await this.cluster.runUntil(beganAt + this.endsAfterMs, () => false);
       return;
     }
     const { durationMs } = this.#scenario;
-    const isOver = (): boolean => this.#nowMs >= beganAt + durationMs && this.#timeline.done;
-    await this.#runUntil(beganAt + 2 * durationMs, () => {
+    const isOver = (): boolean => this.cluster.nowMs >= beganAt + durationMs && this.#timeline.done;
+    await this.cluster.runUntil(beganAt + 2 * durationMs, () => {
       if (isOver()) return true;
-      const ranMs = this.#nowMs - beganAt;
-      if (ranMs < RUN_MIN_MS || this.commands.length === 0 || this.#time.mayContinue()) return false;
+      const ranMs = this.cluster.nowMs - beganAt;
+      if (ranMs < RUN_MIN_MS || this.cluster.commands.length === 0 || this.#time.mayContinue()) return false;
       this.endsAfterMs = ranMs;
       return true;
     });
@@ -303,94 +192,15 @@ class ClusterRun {
 
   /** Completes the upgrade while the clients still run, because the faults or the time budget can delay it. */
   async #finishRollout(): Promise<void> {
-    const version = this.#rollout.finish(this.#scenario.timeline);
+    const version = this.cluster.rollout.finish(this.#scenario.timeline);
     if (version === this.#subject.versions.before) return;
     const isUsed = (): boolean =>
-      this.#clients.idle || this.#witness.countUnder(version) >= COMMANDS_AFTER_ACTIVATION;
-    await this.#runUntil(
-      this.#nowMs + CONVERGES_WITHIN_MS,
-      () => this.#rollout.active >= version && isUsed(),
+      this.cluster.clients.idle || this.cluster.witness.countUnder(version) >= COMMANDS_AFTER_ACTIVATION;
+    await this.cluster.runUntil(
+      this.cluster.nowMs + CONVERGES_WITHIN_MS,
+      () => this.cluster.rollout.active >= version && isUsed(),
     );
-    if (this.#rollout.active >= version) return;
+    if (this.cluster.rollout.active >= version) return;
     fail('stopped', `version ${version} was not active ${CONVERGES_WITHIN_MS / 1000} s after the last fault`);
-  }
-
-  #observe(world: WorldObservation): void {
-    if (this.play === null) this.#timeline.observe(world);
-    else this.play.observe(world);
-    try {
-      this.#check(world);
-    } catch (error) {
-      if (!(error instanceof FaultFound)) throw error;
-      this.#recordFault(error.fault);
-    }
-  }
-
-  #check(world: WorldObservation): void {
-    this.#machines.observe(world);
-    if (world.kind !== 'replica') return;
-    const { replica, observation, atMs } = world;
-    if (observation.kind === 'applied') {
-      this.#witness.onApplied(
-        replica,
-        observation.entry,
-        observation.result,
-        atMs,
-        this.#rollout.codeOf(replica),
-      );
-      this.#checkInvariant(replica, observation.entry.index);
-    } else if (observation.kind === 'restored') this.#checkInvariant(replica, observation.meta.index);
-    else if (observation.kind === 'alarm') {
-      // Different snapshot bytes raise an alarm too, but they are allowed.
-      if (this.#cluster.machine(replica).node?.status().consistency.verdict === 'diverged')
-        fail('replicas-differ', observation.reason);
-    } else if (observation.kind === 'stopped' && !this.#cluster.mayStop(replica, observation.error)) {
-      fail('stopped', `${replica} stopped: ${String((observation.error as Error | null)?.message)}`);
-    }
-  }
-
-  #checkInvariant(replica: NodeId, index: number): void {
-    const { machine, code } = this.#machines.running.get(replica) ?? {};
-    // The invariant describes the new code at its latest version.
-    if (machine === undefined || code === 'previous' || this.#subject.isPersistent) return;
-    if (this.#witness.versionAt(index) < this.#subject.versions.after) return;
-    const broken = this.#subject.checkInvariant(machine);
-    if (broken !== null) fail('invariant', `${broken}, on ${replica}`);
-  }
-
-  /** Records a failure. Only the first one is kept. */
-  #recordFault(fault: Fault): void {
-    this.#found ??= fault;
-  }
-
-  async #runUntil(atMs: number, when: () => boolean): Promise<void> {
-    const isOver = (): boolean =>
-      this.#found !== null || this.#machines.pendingCalls.size > 0 || this.#realCalls.isBusy;
-    while (this.#nowMs < atMs && !when()) {
-      const sliceEndMs = Math.min(atMs, this.#nowMs + SLICE_MS);
-      try {
-        await this.#simulation.run({ atUs: Math.round(sliceEndMs * 1000), when: isOver });
-      } catch (error) {
-        if (!(error instanceof SimulationFailed)) throw error;
-        this.#recordFault({ kind: 'stopped', message: error.message });
-      }
-      await this.#realCalls.drain();
-      if (!this.#time.hasTimeLeft()) throw new OutOfTime();
-      if (this.#found !== null) throw new FaultFound(this.#found);
-      this.#machines.checkNothingWaits();
-    }
-  }
-
-  /** Returns whether every member is running and has applied its entire log, up to the same index. */
-  #hasConverged(): boolean {
-    const configuration = this.#cluster.settled();
-    if (configuration === null) return false;
-    const applied = members(configuration).map(({ id, incarnation }) => {
-      const status = this.#cluster.machine(id).node?.status();
-      return status?.incarnation === incarnation && status.lastIndex === status.appliedIndex
-        ? status.appliedIndex
-        : null;
-    });
-    return applied[0] !== null && new Set(applied).size === 1;
   }
 }

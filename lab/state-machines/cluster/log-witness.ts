@@ -1,3 +1,4 @@
+import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
 import {
@@ -8,12 +9,13 @@ import {
   type Stamp,
 } from '../../../src/storage/library-format.ts';
 import { parseTimeRecord, type TimeRecord } from '../../../src/storage/time-record.ts';
+import { commandIn } from '../../checkers/applied-command.ts';
 import { fail } from '../fault.ts';
 import { BLANK, Instance } from '../instance/instance.ts';
 import { describeQuery, printBriefly } from '../instance/print.ts';
 import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
-import { type Call, textOf } from './calls.ts';
+import { type Call, hasReceived, textOf } from './calls.ts';
 import { operationOf, userBytes } from './sent-command.ts';
 
 /**
@@ -64,15 +66,16 @@ export class LogWitness {
    */
   onApplied(replica: NodeId, entry: Entry, result: unknown, atMs: number, code: Code): void {
     if (entry.kind === 'session') this.#onLibraryRecord(entry, atMs);
-    if (entry.kind !== 'command') return;
-    const text = textOf(result);
+    const executed = executedBy(entry, result);
+    if (executed === null) return;
+    const { bytes, text } = executed;
     const known = this.#committed.get(entry.index);
     if (known === undefined) {
-      const { index, term, payload: bytes } = entry;
+      const { index, term } = entry;
       this.#committed.set(index, { index, term, bytes, text, by: replica, code, atMs });
       return;
     }
-    if (Buffer.compare(known.bytes, entry.payload) !== 0) {
+    if (Buffer.compare(known.bytes, bytes) !== 0) {
       fail('lost-or-late', `${replica} and ${known.by} applied different commands as entry ${entry.index}`);
     }
     if (known.text === text) return;
@@ -117,7 +120,9 @@ export class LogWitness {
     const { before, after } = this.#subject.versions;
     const checkAgainstModel = before === after ? createModelCheck(this.#subject) : null;
     const queries = calls
-      .filter(({ kind, response }) => kind === 'query' && response?.kind === 'answer')
+      .filter(
+        ({ kind, response, isUnchecked }) => kind === 'query' && !isUnchecked && response?.kind === 'answer',
+      )
       .map(
         (call): QueryCheck => ({ call, from: positionKnownBefore(call, positions, calls), position: null }),
       )
@@ -167,12 +172,17 @@ export class LogWitness {
     nextAtMs: number,
   ): Promise<void> {
     for (const query of queries) {
-      if (query.position !== null || position < earliestPosition(query, queries)) continue;
+      if (query.position !== null || position < query.from || position < earliestPosition(query, queries))
+        continue;
       const { value, response } = query.call;
-      const { kind, text } = await instance.query(value);
+      const outcome = await instance.query(value);
       // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
       // accepted. The same holds for a query that waits here: its answer depends on where a replica's batch ended.
-      if (text === response?.text || kind === 'waiting' || instance.queries.isNondeterministic)
+      if (
+        hasReceived(query.call, outcome) ||
+        outcome.kind === 'waiting' ||
+        instance.queries.isNondeterministic
+      )
         query.position = position;
       else if (nextAtMs > (response?.atMs ?? 0)) {
         if (!(await isReplicaSpecific(this.#subject, value))) {
@@ -195,7 +205,8 @@ export class LogWitness {
 
   async #replayEntry(instance: Instance, entry: Committed, calls: readonly Call[]): Promise<void> {
     const { index, term } = entry;
-    const { text } = await instance.apply(userBytes(entry.bytes), { index, term });
+    const outcome = await instance.apply(userBytes(entry.bytes), { index, term });
+    const { text } = outcome;
     const call = `apply(${this.#describeCommand(entry)})`;
     if (text !== entry.text) {
       if (entry.code === 'previous') this.#failBetweenCodes(entry, text, 'new');
@@ -204,9 +215,9 @@ export class LogWitness {
         `${call} returned ${entry.text} on ${entry.by}, but ${text} on a state machine that was never restarted`,
       );
     }
-    const response = calls[operationOf(entry.bytes)]?.response;
-    if (response?.kind === 'answer' && response.text !== text) {
-      fail('replicas-differ', `${call} returned ${text}, but its caller received ${response.text}`);
+    const made = calls[operationOf(entry.bytes)];
+    if (made?.response?.kind === 'answer' && !hasReceived(made, outcome)) {
+      fail('replicas-differ', `${call} returned ${text}, but its caller received ${made.response.text}`);
     }
   }
 
@@ -249,6 +260,19 @@ export class LogWitness {
   #describeCommand({ bytes }: Committed): string {
     return printBriefly(this.#subject.decode(userBytes(bytes)));
   }
+}
+
+/**
+ * Returns the command that an entry has passed to the state machine, directly or in a session, and its
+ * answer.
+ */
+function executedBy(entry: Entry, result: unknown): Pick<Committed, 'bytes' | 'text'> | null {
+  if (entry.kind === 'command') return { bytes: entry.payload, text: textOf(result) };
+  const outcome = result as SessionOutcome | null;
+  if (entry.kind !== 'session' || outcome?.kind !== 'executed') return null;
+  const { answer } = outcome;
+  const bytes = commandIn(entry.payload);
+  return bytes && { bytes, text: textOf(answer.kind === 'result' ? answer.value : answer.error) };
 }
 
 interface Committed {

@@ -41,6 +41,8 @@ export class ReplicaMachines {
   readonly pendingCalls = new Set<PendingCall>();
   /** The command whose `apply` threw and stopped a replica, if any. It never appears among the applied commands. */
   fatal: readonly unknown[] = [];
+  /** Whether a query may stay pending although the subject is not known to have waiting queries. */
+  mayQueriesWait = false;
   readonly #subject: Subject;
   readonly #simulation: Simulation;
   readonly #realCalls: RealCalls;
@@ -173,7 +175,7 @@ export class ReplicaMachines {
     });
     // A query that waits often sets a timeout, which would outlast the test.
     const outcome = withEnvironment({ ...environment, captureTimers: () => () => {}, onYield }, call);
-    if (!isPromiseLike(outcome) || queriesWait === true) return outcome;
+    if (!isPromiseLike(outcome) || queriesWait === true || this.mayQueriesWait) return outcome;
     const pending = { name: `query(${printBriefly(value)})`, query: { value } };
     unanswered = pending;
     addTurns(0);

@@ -2,6 +2,7 @@ import type { WorldObservation } from '../../checkers/checker.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { latenciesOf } from '../../workload/latencies.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
+import type { ShownCall } from '../../world/results/shown-call.ts';
 import { StepTrace } from '../../world/results/step-trace.ts';
 import type { PlayOptions } from '../../world/scenario-run.ts';
 import type { SimulatedCluster } from '../../world/simulated/cluster.ts';
@@ -14,6 +15,8 @@ import type { SentCommand } from './sent-command.ts';
 
 export interface ScenarioPlayOptions extends PlayOptions {
   readonly seed: number;
+  /** Called once at the end with the calls to the state machine. */
+  readonly onCalls?: (calls: readonly ShownCall[]) => void;
 }
 
 const MACHINE_CHECKER = 'state-machine';

@@ -35,13 +35,7 @@ const QUERIES_PER_MILLE = 250;
  */
 export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial {
   const random = SimulatedRandom.fromSeed(seed).stream('trial');
-  const { commands, queries } = search;
-  const sampledCommands = asManyAsFit(search.subject, fc.sample(commands, { numRuns: STEPS, seed }));
-  const sampledQueries = queries === null ? [] : fc.sample(queries, { numRuns: STEPS, seed });
-  const steps = sampledCommands.map((value, at): Step => {
-    const isQuery = queries !== null && random.chance(QUERIES_PER_MILLE);
-    return isQuery ? { kind: 'query', value: sampledQueries[at] } : { kind: 'command', value };
-  });
+  const steps = generateSteps(search, seed, random);
   const scenario = search.scenario ?? defaultScenario(search.replicas);
   const faults =
     search.scenario?.timeline ??
@@ -53,6 +47,16 @@ export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial
     );
   const timeline = [...faults, ...generateRollout(random.stream('rollout'), search.subject, scenario)];
   return { scenario: { ...scenario, timeline }, seed, steps, endsAfterMs: null };
+}
+
+export function generateSteps(search: StandaloneSearch, seed: number, random: SimulatedRandom): Step[] {
+  const { commands, queries } = search;
+  const sampledCommands = asManyAsFit(search.subject, fc.sample(commands, { numRuns: STEPS, seed }));
+  const sampledQueries = queries === null ? [] : fc.sample(queries, { numRuns: STEPS, seed });
+  return sampledCommands.map((value, at): Step => {
+    const isQuery = queries !== null && random.chance(QUERIES_PER_MILLE);
+    return isQuery ? { kind: 'query', value: sampledQueries[at] } : { kind: 'command', value };
+  });
 }
 
 function asManyAsFit({ codec }: Subject, commands: readonly unknown[]): readonly unknown[] {
@@ -68,7 +72,10 @@ function asManyAsFit({ codec }: Subject, commands: readonly unknown[]): readonly
  * Returns the kinds of fault that the cluster can tolerate. A cluster of fewer than three replicas cannot
  * survive a wiped disk.
  */
-function tolerableFaults({ families, replicas }: ClusterSearch): readonly FaultFamily[] {
+export function tolerableFaults({
+  families,
+  replicas,
+}: Pick<ClusterSearch, 'families' | 'replicas'>): readonly FaultFamily[] {
   return replicas < 3 ? families.filter((family) => family !== 'wipe') : families;
 }
 
@@ -118,7 +125,7 @@ function* smallerThan(trial: ClusterTrial): Generator<ClusterTrial> {
  * Returns a short scenario with frequent snapshots, so that restarted replicas restore a snapshot and lagging
  * replicas receive one from the leader.
  */
-function defaultScenario(replicas: number): Scenario {
+export function defaultScenario(replicas: number): Scenario {
   const text = `
 duration: 3s
 cluster:

@@ -46,9 +46,9 @@ export function findUnsupported(
   const isMachine = subject === 'state machine';
   const noun = `${subject === 'application' ? 'an' : 'a'} ${subject}`;
   const steps = timeline.flatMap((step) =>
-    namesIn(step)
-      .filter((name) => !STEPS[subject].includes(name))
-      .map((name) => `${file}:${step.line}: \`${name}\` cannot be injected into ${noun}`),
+    unsupportedIn(step, subject).map(
+      (name) => `${file}:${step.line}: \`${name}\` cannot be injected into ${noun}`,
+    ),
   );
   const expectations = expectationsIn(expect)
     .filter((name) => !(isMachine ? CHECKED_FOR_MACHINES : CHECKED_FOR_ALL).includes(name))
@@ -58,6 +58,11 @@ export function findUnsupported(
   const tcp =
     network.tcp && subject === 'application' ? [`${file}: ${noun} cannot have \`network.tcp\``] : [];
   return [...new Set(steps), ...expectations, ...spares, ...tcp];
+}
+
+/** Returns the names of the step's kind and settings that do not work with the subject. */
+export function unsupportedIn(step: TimelineStep, subject: SubjectKind): string[] {
+  return namesIn(step).filter((name) => !STEPS[subject].includes(name));
 }
 
 /** Returns the keys, as a scenario file spells them, of the expectations that are in force. */

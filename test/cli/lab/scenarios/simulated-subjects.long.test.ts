@@ -28,6 +28,7 @@ it.each([
   expect(strict.violation.checker).toBe('unavailable-at-most');
   for (const file of ['out.xml', 'out.html'])
     expect(read(file)).toContain(`kontiki run strict.yaml --seed 1 ${options.join(' ')}`);
+  if (subject === 'machine') expect(read('out.html')).toMatch(/propose\(3\)<\/code><\/td><td><code>■ 3</);
   await kontiki('run', 'strict.yaml', ...options, '--no-report', '--json', 'again.json');
   expect(JSON.parse(read('again.json')).results).toEqual([strict]);
   const replay = await kontiki('replay', 'strict.yaml', ...options);

@@ -1,0 +1,54 @@
+import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
+import { fail } from '../state-machines/fault.ts';
+import { Instance } from '../state-machines/instance/instance.ts';
+import { PENDING, settledWithoutIo } from '../state-machines/instance/settle.ts';
+import { QueryWaits, type Subject } from '../state-machines/instance/subject.ts';
+import { faultOf } from '../state-machines/standalone/search-standalone.ts';
+
+const STANDALONE_COMMANDS_MAX = 40;
+const STANDALONE_QUERIES_MAX = 5;
+
+/**
+ * Runs the checks of `underFaults` on the calls of a cluster that has converged.
+ *
+ * @throws FaultFound
+ */
+export async function checkCalls(subject: Subject, cluster: WitnessedCluster): Promise<void> {
+  // The standalone checks would open dozens of databases for each seed.
+  if (subject.hasFiles) return cluster.check();
+  const commands = cluster.commands.slice(0, STANDALONE_COMMANDS_MAX);
+  const queries = cluster.clients.calls.filter(({ kind }) => kind === 'query').map(({ value }) => value);
+  const trial = {
+    commands,
+    snapshotAfter: Math.ceil(commands.length / 2),
+    queries: queries.slice(0, STANDALONE_QUERIES_MAX),
+  };
+  // The standalone checks come first, because they also learn which fields may differ between replicas.
+  const check = async (): Promise<void> => {
+    const fault = await faultOf(subject, trial);
+    if (fault !== null)
+      fail(fault.kind, `${fault.message}, when the run's commands were repeated without a cluster`);
+    await cluster.check();
+  };
+  try {
+    await check();
+  } catch (error) {
+    if (!(error instanceof QueryWaits)) throw error;
+    subject.queriesWait = true;
+    await ignoreWaiters(subject, queries);
+    await check();
+  }
+}
+
+/** Excludes the fields in which the state machine registers its waiting queries from the comparisons. */
+async function ignoreWaiters(subject: Subject, queries: readonly unknown[]): Promise<void> {
+  const instance = new Instance(subject, 1);
+  const abort = new AbortController();
+  await instance.ready;
+  for (const query of queries) {
+    const before = subject.stateOf(instance.machine);
+    if ((await settledWithoutIo(instance.queries.start(query, abort))) === PENDING)
+      subject.ignoreChangedFields(before, instance.machine);
+  }
+  abort.abort();
+}

@@ -1,0 +1,58 @@
+import type { Definition } from '../../src/definition/define.ts';
+import { withoutDefinition } from '../state-machines/definition.ts';
+import type {
+  AnyStateMachine,
+  DefinitionUnderFaultsOptions,
+  FaultFamily,
+  UnderFaultsOptions,
+  UnderFaultsReport,
+} from '../state-machines/options.ts';
+import { anArbitrary, integer, validateOptions } from '../state-machines/validate-options.ts';
+
+/** The options that `underFaults` lacks, or for which it has other defaults. */
+interface ScriptOptions<Commands> {
+  /** Generates a background load. Default: only the script makes calls. */
+  readonly commands?: Commands;
+  /** The kinds of fault to inject at random, beside those of the script. Default: none. */
+  readonly faults?: readonly FaultFamily[];
+  /** The number of seeds, each with a new cluster. Default: 5, or as many of those as fit in `timeMs`. */
+  readonly runs?: number;
+  /**
+   * The real time for the test, in milliseconds. A run fails if it alone takes longer and its script seems to
+   * loop forever. Default: 4,000.
+   */
+  readonly timeMs?: number;
+  /** The file for the HTML report of the run that failed, or else of the last one. Default: no report. */
+  readonly html?: string | undefined;
+}
+
+type Replaced = keyof ScriptOptions<unknown> | 'replay';
+
+/** The options of `simulate` for a hand-written state machine. Only `stateMachine` is required. */
+export interface SimulateOptions<Machine extends AnyStateMachine>
+  extends Omit<UnderFaultsOptions<Machine>, Replaced>,
+    ScriptOptions<UnderFaultsOptions<Machine>['commands']> {}
+
+/** The options of `simulate` for the result of `defineStateMachine`. */
+export interface DefinitionSimulateOptions<Of extends Definition>
+  extends Omit<DefinitionUnderFaultsOptions<Of>, Replaced>,
+    ScriptOptions<DefinitionUnderFaultsOptions<Of>['commands']> {}
+
+/** Statistics of a `simulate` test that passed. `seed` is that of the first cluster. */
+export interface SimulateReport extends Omit<UnderFaultsReport, 'sequences'> {}
+
+export type AnyOptions = SimulateOptions<AnyStateMachine>;
+
+export const TIME_MS = 4_000;
+
+/** @throws InvalidOptions listing every problem found. */
+export function checkedOptions(given: object): AnyOptions {
+  const options = withoutDefinition(given, { needsCommands: false });
+  validateOptions(options, {
+    commands: anArbitrary,
+    runs: integer(1),
+    html: { what: 'a path', isValid: (path) => typeof path === 'string' && path !== '' },
+    replay: { what: 'no value, because `seed` repeats the run of a script', isValid: () => false },
+  });
+  return options;
+}

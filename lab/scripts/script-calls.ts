@@ -1,0 +1,186 @@
+import { connect } from '../../src/client/index.ts';
+import { Closed, CommandRefused } from '../../src/common/errors.ts';
+import type { ReadOptions } from '../../src/common/requests/read-options.ts';
+import type { ProposeOptions } from '../../src/common/requests/request.ts';
+import type { SubscribeOptions, Subscription } from '../../src/common/subscriptions/subscription.ts';
+import type { StateMachine } from '../../src/node/base/state-machine.ts';
+import type { RaftNode } from '../../src/node/raft-node.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
+import { type Call, describeCall, textOf, transmitted } from '../state-machines/cluster/calls.ts';
+import { isOutcomeKnown } from '../state-machines/cluster/clients.ts';
+import { type SentCommand, sentCommandCodec } from '../state-machines/cluster/sent-command.ts';
+import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
+import { copyQuery, printBriefly, printedAsCall } from '../state-machines/instance/print.ts';
+import type { Subject } from '../state-machines/instance/subject.ts';
+import { describeThrown } from './failure.ts';
+import type { ReplicaId } from './fault-step.ts';
+import type { ScriptThread } from './script-thread.ts';
+import type { ScriptedClient, ScriptedNode } from './scripted-cluster.ts';
+
+export type Untyped = StateMachine<unknown, unknown, unknown, unknown>;
+type Node = RaftNode<SentCommand, unknown, unknown, unknown>;
+
+/** The way to a node or a client. */
+interface Route {
+  readonly caller: string;
+  readonly isRemote: boolean;
+  send<Result>(call: (target: Pick<Node, 'propose' | 'read'>) => Promise<Result>): Promise<Result>;
+}
+
+const POLL_US = 5_000;
+
+/** Makes the nodes and clients of a script, and records their calls for the checks. */
+export class ScriptCalls {
+  readonly #subject: Subject;
+  readonly #cluster: WitnessedCluster;
+  readonly #thread: ScriptThread;
+  #clients = 0;
+
+  constructor(subject: Subject, cluster: WitnessedCluster, thread: ScriptThread) {
+    this.#subject = subject;
+    this.#cluster = cluster;
+    this.#thread = thread;
+  }
+
+  /** The client has a machine of its own, which no fault can select. */
+  client(): ScriptedClient<Untyped> {
+    const { world } = this.#cluster;
+    this.#clients += 1;
+    const [number, name] = [this.#clients, `client ${this.#clients}`];
+    const client = connect<SentCommand, unknown, unknown, unknown>({
+      members: world.members.map((id) => ({ id, address: world.machine(id).address })),
+      codec: sentCommandCodec(this.#subject.codec),
+      platform: world.wiring.clientPlatform({ number, name, machine: 'clients', breaksPerMille: 0 }),
+    });
+    return {
+      ...this.#callsOn({ caller: name, isRemote: true, send: (call) => call(client) }),
+      subscribe: (stream, options) => this.#subscribe(client, stream, options, (call) => call()),
+    };
+  }
+
+  node(id: NodeId): ScriptedNode<Untyped> {
+    const machine = this.#cluster.world.machine(id);
+    const send = <Result>(call: (node: Node) => Promise<Result>): Promise<Result> => this.#onNode(id, call);
+    return {
+      id: id as ReplicaId,
+      ...this.#callsOn({ caller: id, isRemote: false, send }),
+      subscribe: (stream, options) => {
+        const { node } = machine;
+        if (node === null) throw new Closed(new Error(`${id} is down, or still starting`));
+        return this.#subscribe(node, stream, options, (call) =>
+          machine.node === node
+            ? send(call)
+            : Promise.reject(new Closed(new Error(`the process of ${id} died`))),
+        );
+      },
+      snapshot: () =>
+        this.#thread.wait(
+          () => `snapshot() on ${id}`,
+          () => send(async (node) => void (await node.snapshot())),
+        ),
+      status: () => this.#thread.call(() => machine.node?.status() ?? null),
+    };
+  }
+
+  async leader(): Promise<NodeId> {
+    const { world, simulation } = this.#cluster;
+    while (!world.leaderHasQuorum) await simulation.sleep(POLL_US);
+    return world.leader() as NodeId;
+  }
+
+  async #onNode<Result>(id: NodeId, call: (node: Node) => Promise<Result>): Promise<Result> {
+    const { world, simulation } = this.#cluster;
+    const machine = world.machine(id);
+    while (machine.node === null && machine.livedSince(Number.POSITIVE_INFINITY))
+      await simulation.sleep(POLL_US);
+    return machine.call(call) ?? Promise.reject(new Closed(new Error(`${id} is down`)));
+  }
+
+  #callsOn(route: Route): Pick<ScriptedNode<Untyped>, 'propose' | 'read'> {
+    return {
+      propose: (command: unknown, options?: ProposeOptions) =>
+        this.#call(route, { kind: 'command', value: command }, options?.timeoutMs, ({ operation }) =>
+          route.send((target) => target.propose({ operation, command }, options)),
+        ),
+      read: (query?: unknown, options?: ReadOptions) =>
+        this.#call(route, { kind: 'query', value: query }, options?.timeoutMs, (call) => {
+          const markIfUnchecked = (): void => {
+            call.isUnchecked ||=
+              (options?.consistency ?? 'linearizable') !== 'linearizable' || this.#hasPreviousCode;
+          };
+          markIfUnchecked();
+          return route.send((target) => target.read(query, options)).finally(markIfUnchecked);
+        }),
+    };
+  }
+
+  get #hasPreviousCode(): boolean {
+    const { world, rollout } = this.#cluster;
+    return world.members.some((id) => rollout.codeOf(id) === 'previous');
+  }
+
+  #call(
+    { caller, isRemote }: Route,
+    { kind, value: given }: Pick<Call, 'kind' | 'value'>,
+    timeoutMs: number | undefined,
+    send: (call: Call) => Promise<unknown>,
+  ): Promise<unknown> {
+    const cluster = this.#cluster;
+    const named = (value: unknown): unknown => (this.#subject.isDefined ? printedAsCall(value) : value);
+    const perform = async (): Promise<unknown> => {
+      // The script may change its object afterwards.
+      const value = named(isRemote && kind === 'query' ? transmitted(given) : copyQuery(given));
+      const call = cluster.clients.record({ caller, isRemote, kind, value });
+      try {
+        const result = await send(call);
+        call.response = { atMs: cluster.nowMs, kind: 'answer', text: textOf(result) };
+        return result;
+      } catch (error) {
+        call.response =
+          error instanceof CommandRefused
+            ? { atMs: cluster.nowMs, kind: 'answer', text: textOf(error) }
+            : {
+                atMs: cluster.nowMs,
+                kind: isOutcomeKnown(error) ? 'refused' : 'nothing',
+                text: describeThrown(error),
+              };
+        throw error;
+      }
+    };
+    return this.#thread.wait(
+      () => `${describeCall({ kind, value: named(given) })} on ${caller}`,
+      perform,
+      timeoutMs,
+    );
+  }
+
+  #subscribe<Event>(
+    target: Pick<Node, 'subscribe'>,
+    stream: string,
+    options: SubscribeOptions | undefined,
+    send: <Result>(call: () => Promise<Result>) => Promise<Result>,
+  ): Subscription<Event> {
+    const thread = this.#thread;
+    const inner = thread.call(() => target.subscribe<Event>(stream, options));
+    const wait = <Result>(what: string, call: () => Promise<Result>): Promise<Result> =>
+      thread.wait(
+        () => `${what} ${printBriefly(stream)}`,
+        () => send(call),
+        options?.timeoutMs,
+      );
+    const close = (): void => thread.call(() => inner.close());
+    const subscription: Subscription<Event> = {
+      get cursor() {
+        return inner.cursor;
+      },
+      ready: () => wait('its subscription to', () => inner.ready()),
+      next: () => wait('an event of', () => inner.next()),
+      return: async () => ({ done: true, value: close() }),
+      close,
+      [Symbol.asyncIterator]: () => subscription,
+      [Symbol.dispose]: close,
+      [Symbol.asyncDispose]: async () => close(),
+    };
+    return subscription;
+  }
+}

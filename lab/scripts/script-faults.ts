@@ -1,0 +1,77 @@
+import type { NodeId } from '../../src/raft/identity.ts';
+import { captureStack } from '../applications/sandbox/call-site.ts';
+import { healAll } from '../faults/active-fault.ts';
+import type { TimelineStep } from '../scenario/scenario.ts';
+import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
+import { printBriefly } from '../state-machines/instance/print.ts';
+import { Timeline } from '../world/timeline.ts';
+import type { FaultStep, ReplicaId } from './fault-step.ts';
+import { parseStep } from './parse-step.ts';
+import type { ScriptThread } from './script-thread.ts';
+import type { InjectedFault } from './scripted-cluster.ts';
+
+/**
+ * Injects the faults of one run. A script whose fault never begins fails, because it has not tested what it
+ * says.
+ */
+export class ScriptFaults {
+  readonly timeline: Timeline;
+  readonly #cluster: WitnessedCluster;
+  readonly #thread: ScriptThread;
+  readonly #targets = new Map<TimelineStep, readonly NodeId[]>();
+  readonly #heals: (() => void)[] = [];
+
+  constructor(cluster: WitnessedCluster, thread: ScriptThread) {
+    const { simulation, world } = cluster;
+    this.#cluster = cluster;
+    this.#thread = thread;
+    this.timeline = new Timeline({
+      world,
+      random: simulation.random.stream('timeline'),
+      nowMs: () => cluster.nowMs,
+      schedule: (delayMs, label, callback) => simulation.schedule(delayMs * 1000, label, callback),
+      onInject: ({ step, on }) => {
+        this.#targets.set(step, on);
+        thread.expectChangeIn(step.forMs ?? 0);
+      },
+      onMissed: () => {},
+    });
+  }
+
+  /** Starts the faults of the options `scenario` and `faults`. */
+  start(steps: readonly TimelineStep[]): void {
+    for (const step of steps) this.#heals.push(this.timeline.add(step));
+  }
+
+  inject(given: FaultStep): InjectedFault {
+    const steps = parseStep(given, this.#cluster.world);
+    const [text, site] = [printBriefly(given), captureStack()];
+    const end = healAll(steps.map((step) => this.timeline.add(step)));
+    this.#thread.expectChangeIn(steps.at(-1)?.atMs ?? 0);
+    const targets = (): readonly NodeId[] | undefined =>
+      steps.map((step) => this.#targets.get(step)).findLast(Boolean);
+    const heal = (): void => {
+      if (targets() === undefined)
+        this.#thread.fail({ message: `the fault ${text} never began: ${whyNotBegun(given)}`, site });
+      end();
+    };
+    this.#heals.push(heal);
+    return {
+      get on() {
+        return [...(targets() ?? [])] as ReplicaId[];
+      },
+      heal: () => this.#thread.call(heal),
+    };
+  }
+
+  healAll(): void {
+    for (const heal of this.#heals) heal();
+  }
+}
+
+function whyNotBegun({ at, when, membership }: FaultStep): string {
+  if (when !== undefined) return `${when} did not happen in time`;
+  if (membership !== undefined) return 'the change was not valid for the members, or its turn had not come';
+  const noLeader = 'there was no leader to select by. Await cluster.leader() first, or name the nodes';
+  return at === undefined ? noLeader : `its time had not come, or ${noLeader}`;
+}

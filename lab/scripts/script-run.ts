@@ -1,0 +1,158 @@
+import type { Violation, WorldObservation } from '../checkers/checker.ts';
+import { CheckerSet } from '../checkers/checker-set.ts';
+import { raftCheckers } from '../checkers/standard-checkers.ts';
+import { RunRecording } from '../report/page/run-recording.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { describeStep } from '../state-machines/cluster/rollout.ts';
+import { CONVERGES_WITHIN_MS, WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
+import { abbreviate } from '../state-machines/describe-failure.ts';
+import { FaultFound, rules, StateMachineAtFault } from '../state-machines/fault.ts';
+import { printBriefly } from '../state-machines/instance/print.ts';
+import type { Subject } from '../state-machines/instance/subject.ts';
+import type { Injection } from '../world/results/run-result.ts';
+import type { ShownCall } from '../world/results/shown-call.ts';
+import { generateBackground } from './background.ts';
+import type { Failure } from './failure.ts';
+import { checkCalls } from './final-checks.ts';
+import { type AnyOptions, TIME_MS } from './options.ts';
+import { ScriptCalls, type Untyped } from './script-calls.ts';
+import { ScriptFaults } from './script-faults.ts';
+import { ScriptThread } from './script-thread.ts';
+import type { ScriptedCluster, ScriptedNode } from './scripted-cluster.ts';
+
+export type Script = (cluster: ScriptedCluster<Untyped>) => unknown;
+
+/** Runs a script on one new cluster, heals its faults, and checks the outcome. */
+export class ScriptRun {
+  readonly seed: number;
+  readonly cluster: WitnessedCluster;
+  /** Null unless a report is wanted. A script has effects of its own, so it is not run again for that. */
+  readonly recording: RunRecording | null;
+  readonly #subject: Subject;
+  readonly #scenario: Scenario;
+  readonly #hasLoad: boolean;
+  readonly #thread: ScriptThread;
+  readonly #faults: ScriptFaults;
+  readonly #checkers = new CheckerSet(raftCheckers());
+
+  constructor(subject: Subject, options: AnyOptions, seed: number) {
+    const { scenario, steps } = generateBackground(subject, options, seed);
+    this.seed = seed;
+    this.recording = options.html === undefined ? null : new RunRecording();
+    this.#subject = subject;
+    this.#scenario = scenario;
+    this.#hasLoad = steps.length > 0;
+    this.cluster = new WitnessedCluster(subject, {
+      scenario,
+      seed,
+      steps,
+      mayQueriesWait: true,
+      observe: (observation) => this.#observe(observation),
+      onSimulationFailed: ({ during, cause }) => {
+        if (during === 'unhandled rejection')
+          this.#thread.onThrown(cause, 'nothing handled a promise that rejected with');
+      },
+    });
+    this.cluster.world.extensions.push({ servesClients: true });
+    this.#thread = new ScriptThread(this.cluster.simulation, options.timeMs ?? TIME_MS);
+    this.#faults = new ScriptFaults(this.cluster, this.#thread);
+  }
+
+  get failure(): Failure | null {
+    return this.#thread.failure;
+  }
+
+  get calls(): ShownCall[] {
+    return this.cluster.shownCalls;
+  }
+
+  /** The faults that have begun, including those without an effect so far. */
+  get faults(): Injection[] {
+    const { injections, withoutEffect } = this.#faults.timeline;
+    return [...injections, ...withoutEffect]
+      .map((fault) => ({ ...fault, what: describeStep(fault.what) }))
+      .sort((a, b) => a.atMs - b.atMs);
+  }
+
+  get withoutEffect(): string[] {
+    return this.#faults.timeline.withoutEffect.map(
+      ({ what, why }) => `the fault "${what}" had no effect: ${why}`,
+    );
+  }
+
+  async run(script: Script): Promise<void> {
+    try {
+      await this.#play(script);
+    } catch (error) {
+      if (!(error instanceof FaultFound)) throw error;
+      const { kind, message } = error.fault;
+      this.#thread.fail({
+        message: `this rule was violated: ${rules[kind]}\n  ${abbreviate(message)}`,
+        cause: new StateMachineAtFault(abbreviate(message), kind),
+        site: this.#thread.site,
+      });
+    } finally {
+      this.#thread.release();
+      await this.cluster.release();
+    }
+  }
+
+  async #play(script: Script): Promise<void> {
+    const { cluster } = this;
+    const { hasPrevious, versions } = this.#subject;
+    await cluster.start(hasPrevious ? versions.before : versions.after);
+    const hasAllVoters = (): boolean => cluster.world.replicas.length === this.#scenario.cluster.replicas;
+    await cluster.runUntil(
+      cluster.nowMs + CONVERGES_WITHIN_MS,
+      () => hasAllVoters() && cluster.hasConverged(),
+    );
+    if (this.#hasLoad) cluster.clients.start();
+    this.#faults.start(this.#scenario.timeline);
+    const scripted = this.#scriptedCluster();
+    this.#thread.start(() => script(scripted));
+    await cluster.runUntil(Number.POSITIVE_INFINITY, () => this.#thread.isOver(), { isExact: true });
+    if (this.failure !== null) return;
+    this.#faults.healAll();
+    await cluster.converge();
+    this.#report(this.#checkers.finish(cluster.nowMs));
+    if (this.failure === null) await checkCalls(this.#subject, cluster);
+  }
+
+  #scriptedCluster(): ScriptedCluster<Untyped> {
+    const thread = this.#thread;
+    const { machineIds } = this.cluster.world;
+    const calls = new ScriptCalls(this.#subject, this.cluster, thread);
+    const nodes = machineIds.map((id) => calls.node(id));
+    const node = (id: string): ScriptedNode<Untyped> => {
+      const found = nodes.find((one) => one.id === id);
+      if (found !== undefined) return found;
+      throw new RangeError(`node: expected one of ${machineIds.join(', ')}, found ${printBriefly(id)}`);
+    };
+    return {
+      nodes: [...nodes],
+      node,
+      leader: () =>
+        thread.wait(
+          () => 'a leader with a quorum',
+          () => calls.leader().then(node),
+        ),
+      client: () => thread.call(() => calls.client()),
+      sleep: (ms) => thread.sleep(ms),
+      inject: (step) => thread.call(() => this.#faults.inject(step)),
+    };
+  }
+
+  #observe(observation: WorldObservation): void {
+    this.#faults.timeline.observe(observation);
+    this.recording?.observe(observation);
+    this.#report(this.#checkers.observe(observation));
+  }
+
+  #report(violation: Violation | null): void {
+    if (violation === null) return;
+    this.#thread.fail({
+      message: `the checker ${violation.checker} failed: ${violation.message}. Unless the faults have destroyed the data of a majority, this is a bug in Kontiki`,
+      site: this.#thread.site,
+    });
+  }
+}

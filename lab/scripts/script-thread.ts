@@ -1,0 +1,230 @@
+import { AsyncResource } from 'node:async_hooks';
+import { captureStack, ownLineOf } from '../applications/sandbox/call-site.ts';
+import { randomFraction } from '../state-machines/instance/environment.ts';
+import { realNow } from '../state-machines/real-clock.ts';
+import { SimulatedClock } from '../world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../world/simulated/engine/process.ts';
+import type { Simulation } from '../world/simulated/engine/simulation.ts';
+import { describeThrown, type Failure } from './failure.ts';
+import { RealWork } from './real-work.ts';
+
+/** A script is stuck after this long without an answer, a sleep or a planned change of the faults. */
+const PATIENCE_MS = 30_000;
+/** Every answer takes this long to reach the script, so that time passes in a loop that retries at once. */
+const ANSWER_US = 1_000;
+/** A script may be in an endless loop once it has been active for this long. */
+const ACTIVE_MAX_MS = 60_000;
+/** A long sleep is no sign of a loop, so only this much of it counts as activity. */
+const COUNTED_GAP_MS = 1_000;
+/** Code that waits for the clock in a loop would otherwise never end. */
+const CLOCK_READ_MS = 0.001;
+
+interface Wait {
+  readonly what: () => string;
+  readonly site: object;
+  /** The time by which the wait ends at the latest, if it has a duration or a timeout. */
+  readonly dueMs: number;
+}
+
+/**
+ * Runs a script inside a simulation, and knows what it waits for. The script runs only in the events that
+ * answer it. If it is unfinished after such an event and has no wait in the simulation, no later event can
+ * wake it.
+ */
+export class ScriptThread {
+  failure: Failure | null = null;
+  readonly #simulation: Simulation;
+  readonly #timeMs: number;
+  readonly #beganAt = realNow();
+  readonly #realWork = new RealWork(
+    (failure) => this.fail(failure),
+    () => {
+      // Quick I/O can end before the next event. The verdict must not depend on that.
+      this.#wokenInEvent = -1;
+    },
+  );
+  /** The async context of the lab. A replica that a call starts must not inherit that of the script. */
+  readonly #lab = new AsyncResource('KontikiLab');
+  readonly #waits = new Set<Wait>();
+  /** The script's stack for each error of a call. The error's own stack shows only the replica. */
+  readonly #sites = new WeakMap<object, object>();
+  #state: 'new' | 'running' | 'ended' = 'new';
+  #lastWait: Wait | null = null;
+  #isReleased = false;
+  #wokenInEvent = 0;
+  #wokenAtMs = 0;
+  #changeAtMs = 0;
+  #activeMs = 0;
+
+  constructor(simulation: Simulation, timeMs: number) {
+    this.#simulation = simulation;
+    this.#timeMs = timeMs;
+  }
+
+  /** The script's stack at its latest wait, or undefined once it has returned. */
+  get site(): object | undefined {
+    return this.#state === 'running' ? ([...this.#waits].at(-1) ?? this.#lastWait)?.site : undefined;
+  }
+
+  start(script: () => unknown): void {
+    const simulation = this.#simulation;
+    const clock = new SimulatedClock({ simulation, name: 'script' }).forProcess(
+      new SimulatedProcess(simulation, 'script'),
+    );
+    const random = simulation.random.stream('script');
+    let readMs = 0;
+    const now = (): number => {
+      readMs = Math.max(readMs + CLOCK_READ_MS, clock.wall());
+      return readMs;
+    };
+    simulation.schedule(0, 'the script starts', () => {
+      this.#state = 'running';
+      this.#wake();
+      this.#realWork
+        .watch({ now, random: () => randomFraction(random) }, async () => script())
+        .then(
+          () => {
+            if (this.#checkWoken()) this.#stop();
+          },
+          (error) => this.onThrown(error, 'the script threw'),
+        );
+    });
+  }
+
+  /** Refuses all further calls. */
+  release(): void {
+    this.#isReleased = true;
+    this.#stop();
+  }
+
+  /** Abandons the script's waits, which then never settle. */
+  #stop(): void {
+    this.#state = 'ended';
+    this.#realWork.stop();
+  }
+
+  /** Only the first failure is kept. */
+  fail(failure: Failure): void {
+    this.failure ??= failure;
+  }
+
+  onThrown(error: unknown, how: string): void {
+    const site = this.#sites.get(Object(error)) ?? (ownLineOf(error) === null ? this.site : Object(error));
+    this.fail({ message: `${how} ${describeThrown(error)}`, cause: error, site });
+  }
+
+  /** Returns whether the script has ended, has failed or is stuck. Call it after every event. */
+  isOver(): boolean {
+    if (this.#state === 'running' && this.failure === null) {
+      if (this.#waits.size === 0) this.#failOutside();
+      else this.#checkPatience();
+    }
+    return this.#state === 'ended' || this.failure !== null;
+  }
+
+  /** Notes that a fault will begin or end, so that the script may wait for that. */
+  expectChangeIn(ms: number): void {
+    this.#changeAtMs = Math.max(this.#changeAtMs, this.#nowMs + ms);
+  }
+
+  /** Makes a synchronous call of the script. */
+  call<Result>(work: () => Result): Result {
+    if (this.#isReleased) throw new Error('this simulated cluster has ended: use it only inside its script');
+    this.#checkWoken();
+    return this.#lab.runInAsyncScope(work);
+  }
+
+  /**
+   * Makes an asynchronous call of the script.
+   *
+   * @param what - Returns the words that follow "waits for".
+   * @param withinMs - The duration or timeout that the script has chosen.
+   */
+  wait<Result>(what: () => string, work: () => Promise<Result>, withinMs = 0): Promise<Result> {
+    // A failed script may still be woken by real work, and a rejection could make it retry forever.
+    if (this.failure !== null) return new Promise(() => {});
+    const wait = {
+      what,
+      site: captureStack(),
+      dueMs: this.#nowMs + (Number.isFinite(withinMs) ? withinMs : 0),
+    };
+    return new Promise((resolve, reject) => {
+      const onError = (error: unknown): void =>
+        this.#answer(wait, () => {
+          this.#sites.set(Object(error), wait.site);
+          reject(error);
+        });
+      this.call(async () => work()).then((result) => this.#answer(wait, () => resolve(result)), onError);
+      this.#waits.add(wait);
+      this.#checkLoop(wait);
+    });
+  }
+
+  /** @throws RangeError */
+  sleep(ms: number): Promise<void> {
+    if (typeof ms !== 'number' || !(ms >= 0 && ms < 2 ** 40))
+      throw new RangeError(`sleep: expected a number of milliseconds, found ${describeThrown(ms)}`);
+    const delayUs = Math.max(0, Math.round(ms * 1000) - ANSWER_US);
+    return this.wait(
+      () => `sleep(${ms})`,
+      () => this.#simulation.sleep(delayUs),
+      ms,
+    );
+  }
+
+  get #nowMs(): number {
+    return this.#simulation.nowUs / 1000;
+  }
+
+  #answer(wait: Wait, settle: () => void): void {
+    this.#simulation.schedule(ANSWER_US, 'the script is answered', () => {
+      if (this.#state === 'ended') return;
+      this.#waits.delete(wait);
+      this.#lastWait = wait;
+      this.#wake();
+      settle();
+    });
+  }
+
+  #wake(): void {
+    this.#activeMs += Math.min(COUNTED_GAP_MS, this.#nowMs - this.#wokenAtMs);
+    this.#wokenAtMs = this.#nowMs;
+    this.#wokenInEvent = this.#simulation.events;
+  }
+
+  /** Fails the run if something outside the simulation has woken the script. */
+  #checkWoken(): boolean {
+    const isAnswered = this.#wokenInEvent === this.#simulation.events;
+    if (!isAnswered) this.#failOutside();
+    return isAnswered;
+  }
+
+  #failOutside(): void {
+    const { latest } = this.#realWork;
+    const what =
+      latest === null ? 'such as a timer, I/O or a promise that is never settled' : `probably ${latest.what}`;
+    this.fail({
+      message: `the script waits for something outside the simulation, ${what}. Await only the cluster, and do other work before simulate()`,
+      site: latest?.site ?? this.site,
+    });
+  }
+
+  #checkPatience(): void {
+    const sinceMs = this.#nowMs - PATIENCE_MS;
+    if (this.#wokenAtMs > sinceMs || this.#changeAtMs > sinceMs) return;
+    for (const { dueMs } of this.#waits) if (dueMs > sinceMs) return;
+    const awaited = [...new Set([...this.#waits].map(({ what }) => what()))].slice(-3).join(', and for ');
+    this.fail({
+      message: `after ${PATIENCE_MS / 1000} s of simulated time, the script still waits for ${awaited}. Heal the fault that prevents it, or sleep until it is due`,
+      site: this.site,
+    });
+  }
+
+  #checkLoop({ what, site }: Wait): void {
+    if (this.#activeMs < ACTIVE_MAX_MS || realNow() - this.#beganAt < this.#timeMs) return;
+    this.fail({
+      message: `the script has not ended after ${Math.round(this.#nowMs / 1000)} s of simulated time, and now waits for ${what()}. If it is not in an endless loop, raise \`timeMs\` (${this.#timeMs})`,
+      site,
+    });
+  }
+}

@@ -1,0 +1,124 @@
+import { resolve } from 'node:path';
+import { emitWarning } from 'node:process';
+import { InvalidOptions } from '../../src/common/errors.ts';
+import type { Definition } from '../../src/definition/define.ts';
+import { captureStack } from '../applications/sandbox/call-site.ts';
+import { interceptTimeAndRandomness } from '../state-machines/instance/environment.ts';
+import { examineNewInstances } from '../state-machines/instance/new-instances.ts';
+import { Subject } from '../state-machines/instance/subject.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../state-machines/options.ts';
+import { realNow } from '../state-machines/real-clock.ts';
+import { ignoredExpectations } from '../state-machines/warnings.ts';
+import { describeThrown, errorOf } from './failure.ts';
+import {
+  type AnyOptions,
+  checkedOptions,
+  type DefinitionSimulateOptions,
+  type SimulateOptions,
+  type SimulateReport,
+  TIME_MS,
+} from './options.ts';
+import { writePage } from './script-page.ts';
+import { type Script, ScriptRun } from './script-run.ts';
+import type { ScriptedCluster } from './scripted-cluster.ts';
+
+const RUNS = 5;
+const SEEDS = 2 ** 31;
+
+/**
+ * Runs an asynchronous test against simulated clusters of a hand-written state machine, once for each of
+ * several seeds. The script makes the calls and injects the faults, and the checks of `underFaults` apply.
+ * See docs/reference/simulate.md.
+ *
+ * ```ts
+ * await simulate({ stateMachine: () => new Counter() }, async (cluster) => {
+ *   const client = cluster.client();
+ *   const fault = cluster.inject({ partition: 'leader' });
+ *   await client.propose(5);
+ *   fault.heal();
+ *   assert.equal(await client.read(), 5);
+ * });
+ * ```
+ *
+ * @throws ScriptFailed if the script throws or is stuck, or a check fails.
+ * @throws InvalidOptions listing every problem in the options.
+ */
+export function simulate<Machine extends AnyStateMachine>(
+  options: SimulateOptions<Machine>,
+  script: (cluster: ScriptedCluster<Machine>) => Promise<unknown>,
+): Promise<SimulateReport>;
+/** Tests the result of `defineStateMachine` in the same way. Pass a client or a node to its `bind`. */
+export function simulate<Of extends Definition>(
+  options: DefinitionSimulateOptions<Of>,
+  script: (cluster: ScriptedCluster) => Promise<unknown>,
+): Promise<SimulateReport>;
+export async function simulate(given: object, script: (cluster: never) => unknown): Promise<SimulateReport> {
+  const options = checkedOptions(given);
+  if (typeof script !== 'function')
+    throw new InvalidOptions(['script: expected an async function as the second argument of simulate()']);
+  const site = captureStack();
+  const { seed = Math.floor(Math.random() * SEEDS), runs = RUNS, scenario } = options;
+  const untilMs =
+    realNow() + (options.timeMs ?? (options.runs === undefined ? TIME_MS : Number.POSITIVE_INFINITY));
+  const report = { seed, clusters: 0, commands: 0, faults: 0 };
+  const [omissions, uses] = [
+    new Set(scenario === undefined ? [] : ignoredExpectations(scenario)),
+    new Set<string>(),
+  ];
+  for (let isLast = false; !isLast; ) {
+    const beganAt = realNow();
+    const run = await runSeed(options, script as Script, (seed + report.clusters) % SEEDS, uses);
+    if (run.failure !== null)
+      throw errorOf({ ...run.failure, site: run.failure.site ?? site }, run, reportFailure(run, options));
+    report.clusters += 1;
+    report.commands += run.cluster.commands.length;
+    report.faults += run.faults.length - run.withoutEffect.length;
+    for (const sentence of run.withoutEffect) omissions.add(sentence);
+    isLast = report.clusters === runs || realNow() - beganAt > untilMs - realNow();
+    if (isLast) writeReport(run, options);
+  }
+  warn('KONTIKI_TESTED_LITTLE', 'tested less than it was asked to', omissions);
+  warn('KONTIKI_NONDETERMINISM', 'the state machine uses values that can differ between servers', uses);
+  return omissions.size + uses.size === 0 ? report : { ...report, warnings: [...omissions, ...uses] };
+}
+
+/** Each seed has a new subject, so that its verdict does not depend on what earlier seeds have learned. */
+async function runSeed(
+  options: AnyOptions,
+  script: Script,
+  seed: number,
+  uses: Set<string>,
+): Promise<ScriptRun> {
+  const subject = new Subject(options as UnderFaultsOptions<AnyStateMachine>);
+  const restoreGlobals = interceptTimeAndRandomness();
+  try {
+    examineNewInstances(subject);
+    const run = new ScriptRun(subject, options, seed);
+    await run.run(script);
+    for (const use of subject.uses.describe()) uses.add(use);
+    return run;
+  } finally {
+    await subject.releaseAll();
+    restoreGlobals();
+  }
+}
+
+function writeReport(run: ScriptRun, { html }: AnyOptions): void {
+  if (html !== undefined && run.recording !== null) writePage(html, run, run.recording);
+}
+
+/** Returns a line about the report. A file that cannot be written must not hide the failure. */
+function reportFailure(run: ScriptRun, options: AnyOptions): string {
+  if (options.html === undefined) return "For a timeline of the run, add `html: 'run.html'`.";
+  try {
+    writeReport(run, options);
+    return `Report: ${resolve(options.html)}`;
+  } catch (error) {
+    return `The report could not be written: ${describeThrown(error)}`;
+  }
+}
+
+function warn(code: string, what: string, sentences: ReadonlySet<string>): void {
+  if (sentences.size > 0)
+    emitWarning(`simulate passed, but ${what}.`, { code, detail: [...sentences].join('\n') });
+}

@@ -1,0 +1,268 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { emptyConfiguration, members } from '../../../src/raft/membership/configuration.ts';
+import type { Violation, WorldObservation } from '../../checkers/checker.ts';
+import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
+import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
+import type { ShownCall } from '../../world/results/shown-call.ts';
+import { SimulatedCluster } from '../../world/simulated/cluster.ts';
+import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
+import { Simulation, SimulationFailed } from '../../world/simulated/engine/simulation.ts';
+import { type Fault, FaultFound, fail } from '../fault.ts';
+import type { Subject } from '../instance/subject.ts';
+import { shownCall } from './calls.ts';
+import { Clients, type Step } from './clients.ts';
+import { checkFinalState } from './final-state.ts';
+import { LogWitness } from './log-witness.ts';
+import { RealCalls } from './real-calls.ts';
+import { ReplicaMachines } from './replica-machines.ts';
+import { Rollout } from './rollout.ts';
+import { type SentCommand, sentCommandCodec } from './sent-command.ts';
+
+export interface WitnessedClusterOptions {
+  readonly scenario: Scenario;
+  readonly seed: number;
+  /** The commands and queries of the lab's own clients. */
+  readonly steps: readonly Step[];
+  /** Set for a run that cannot be started again when the first query turns out to wait. */
+  readonly mayQueriesWait?: boolean;
+  readonly observe: (observation: WorldObservation) => void;
+  readonly onViolation?: (violation: Violation) => void;
+  readonly onSimulationFailed?: (error: SimulationFailed) => void;
+  /** Called between two slices of the simulation. It may throw to abandon the run. */
+  readonly afterSlice?: () => void;
+}
+
+const SLICE_MS = 50;
+const EXACT_SLICE_MS = 10_000;
+const FIRST_LEADER_WITHIN_MS = 30_000;
+export const CONVERGES_WITHIN_MS = 30_000;
+
+/**
+ * A simulated cluster of the user's state machine, whose replicas and callers are compared with a replay of
+ * its log.
+ */
+export class WitnessedCluster {
+  readonly witness: LogWitness;
+  readonly #subject: Subject;
+  readonly #scenario: Scenario;
+  readonly simulation: Simulation;
+  readonly world: SimulatedCluster<SentCommand, unknown, unknown, unknown>;
+  readonly clients: Clients;
+  readonly #machines: ReplicaMachines;
+  readonly #realCalls: RealCalls;
+  readonly rollout: Rollout;
+  readonly #options: WitnessedClusterOptions;
+  #found: Fault | null = null;
+
+  constructor(subject: Subject, options: WitnessedClusterOptions) {
+    const { scenario, seed, steps, mayQueriesWait = false } = options;
+    this.#options = options;
+    this.#subject = subject;
+    this.#scenario = scenario;
+    this.witness = new LogWitness(subject);
+    this.simulation = new Simulation({ seed });
+    const simulation = this.simulation;
+    this.#realCalls = new RealCalls(simulation);
+    this.#machines = new ReplicaMachines(subject, simulation, this.#realCalls, (fault) =>
+      this.#recordFault(fault),
+    );
+    this.#machines.mayQueriesWait = mayQueriesWait;
+    this.rollout = new Rollout(
+      subject,
+      () => this.world,
+      (delayMs, callback) => simulation.schedule(delayMs * 1000, 'the operator asks again', callback),
+    );
+    this.world = new SimulatedCluster({
+      simulation,
+      scenario,
+      stateMachine: (name) => this.#machines.create(this.world.machine(name), this.rollout.codeOf(name)),
+      codec: sentCommandCodec(subject.codec),
+      observe: (observation) => this.#observe(observation),
+      found: (violation) => {
+        options.onViolation?.(violation);
+        this.#recordFault({ kind: 'stopped', message: violation.message });
+      },
+    });
+    this.#extendCluster();
+    const process = new SimulatedProcess(simulation, 'clients');
+    this.clients = new Clients({
+      clock: new SimulatedClock({ simulation, name: 'clients', originUs: 0 }).forProcess(process),
+      random: simulation.random.stream('clients'),
+      machines: this.world.machineIds,
+      steps,
+      durationMs: scenario.durationMs,
+      queriesWait: subject.queriesWait === true || mayQueriesWait,
+      send: (machine, call) =>
+        this.world.machine(machine).call((node) => {
+          const { kind, value, operation } = call;
+          if (kind === 'command') return node.propose({ operation, command: value });
+          if (this.rollout.codeOf(machine) === 'previous') call.isUnchecked = true;
+          return node.read(value);
+        }),
+    });
+  }
+
+  /**
+   * Most features of the lab need its key-value workload. These two change only the network, so they apply
+   * here too.
+   */
+  #extendCluster(): void {
+    const { network, extensions } = this.world;
+    const { tcp } = this.#scenario.network;
+    const { failover } = this.#scenario.cluster;
+    const report = (_checker: string, message: string | null): void => {
+      if (message !== null) this.#recordFault({ kind: 'stopped', message });
+    };
+    if (tcp) extensions.push({ wiring: new TcpNetwork(network, tcp, report), servesClients: true });
+    if (failover) extensions.push(new SimulatedFailover(network, failover, this.#scenario.network));
+    extensions.push({
+      inject: (step, { on }) => {
+        if (step.kind === 'group') throw new RangeError(`there is no group ${step.group}`);
+        this.rollout.act(step, on);
+        return step.kind === 'upgrade' && step.action !== 'dry-run'
+          ? { heal: () => {}, whyNoEffect: () => null }
+          : undefined;
+      },
+    });
+  }
+
+  /** The applied commands in log order, followed by the command that stopped a replica, if any. */
+  get commands(): readonly unknown[] {
+    return [...this.witness.commands, ...this.#machines.fatal];
+  }
+
+  get shownCalls(): ShownCall[] {
+    return this.clients.calls.map((call) => shownCall(call, this.#subject.isDefined));
+  }
+
+  get nowMs(): number {
+    return this.simulation.nowUs / 1000;
+  }
+
+  /** Starts the replicas, and waits until they have a leader and have activated `version`. */
+  async start(version: number): Promise<void> {
+    this.world.start();
+    await this.runUntil(FIRST_LEADER_WITHIN_MS, () => this.world.leader() !== null);
+    this.rollout.activate(version);
+    await this.runUntil(FIRST_LEADER_WITHIN_MS, () => this.rollout.active >= version);
+  }
+
+  /** Stops the clients, and waits until all members have applied the same entries. Heal the faults first. */
+  async converge(): Promise<void> {
+    this.clients.stop();
+    const deadlineMs = this.nowMs + CONVERGES_WITHIN_MS;
+    await this.runUntil(deadlineMs, () => this.clients.idle && this.hasConverged());
+    if (!this.hasConverged()) {
+      fail(
+        'stopped',
+        `the replicas did not converge within ${CONVERGES_WITHIN_MS / 1000} s after the last fault`,
+      );
+    }
+  }
+
+  /** Checks the calls and the final states of a cluster that has converged. */
+  async check(): Promise<void> {
+    const expected = await this.witness.check(this.clients.calls);
+    const queries = this.clients.calls.filter(({ kind }) => kind === 'query').map(({ value }) => value);
+    for (const { id } of members(this.world.settled() ?? emptyConfiguration)) {
+      const replica = this.#machines.running.get(id);
+      if (replica?.code === 'new')
+        await checkFinalState(this.#subject, id, replica.machine, expected, queries);
+    }
+  }
+
+  /** Closes the state machines, after the calls in progress have ended. */
+  async release(): Promise<void> {
+    this.#machines.endAll();
+    await this.#realCalls.drain().catch(() => {});
+    await this.#subject.releaseAll();
+  }
+
+  #observe(world: WorldObservation): void {
+    this.#options.observe(world);
+    try {
+      this.#check(world);
+    } catch (error) {
+      if (!(error instanceof FaultFound)) throw error;
+      this.#recordFault(error.fault);
+    }
+  }
+
+  #check(world: WorldObservation): void {
+    this.#machines.observe(world);
+    if (world.kind !== 'replica') return;
+    const { replica, observation, atMs } = world;
+    if (observation.kind === 'applied') {
+      this.witness.onApplied(
+        replica,
+        observation.entry,
+        observation.result,
+        atMs,
+        this.rollout.codeOf(replica),
+      );
+      this.#checkInvariant(replica, observation.entry.index);
+    } else if (observation.kind === 'restored') this.#checkInvariant(replica, observation.meta.index);
+    else if (observation.kind === 'alarm') {
+      // Different snapshot bytes raise an alarm too, but they are allowed.
+      if (this.world.machine(replica).node?.status().consistency.verdict === 'diverged')
+        fail('replicas-differ', observation.reason);
+    } else if (observation.kind === 'stopped' && !this.world.mayStop(replica, observation.error)) {
+      fail('stopped', `${replica} stopped: ${String((observation.error as Error | null)?.message)}`);
+    }
+  }
+
+  #checkInvariant(replica: NodeId, index: number): void {
+    const { machine, code } = this.#machines.running.get(replica) ?? {};
+    // The invariant describes the new code at its latest version.
+    if (machine === undefined || code === 'previous' || this.#subject.isPersistent) return;
+    if (this.witness.versionAt(index) < this.#subject.versions.after) return;
+    const broken = this.#subject.checkInvariant(machine);
+    if (broken !== null) fail('invariant', `${broken}, on ${replica}`);
+  }
+
+  /** Records a failure. Only the first one is kept. */
+  #recordFault(fault: Fault): void {
+    this.#found ??= fault;
+  }
+
+  /**
+   * @param isExact - Whether `when` is evaluated after every event, and not only between slices.
+   * @throws FaultFound
+   */
+  async runUntil(atMs: number, when: () => boolean, { isExact = false } = {}): Promise<void> {
+    const isOver = (): boolean =>
+      this.#found !== null ||
+      this.#machines.pendingCalls.size > 0 ||
+      this.#realCalls.isBusy ||
+      (isExact && when());
+    while (this.nowMs < atMs && !when()) {
+      const sliceEndMs = Math.min(atMs, this.nowMs + (isExact ? EXACT_SLICE_MS : SLICE_MS));
+      try {
+        await this.simulation.run({ atUs: Math.round(sliceEndMs * 1000), when: isOver });
+      } catch (error) {
+        if (!(error instanceof SimulationFailed)) throw error;
+        this.#options.onSimulationFailed?.(error);
+        this.#recordFault({ kind: 'stopped', message: error.message });
+      }
+      await this.#realCalls.drain();
+      this.#options.afterSlice?.();
+      if (this.#found !== null) throw new FaultFound(this.#found);
+      this.#machines.checkNothingWaits();
+    }
+  }
+
+  /** Returns whether every member is running and has applied its entire log, up to the same index. */
+  hasConverged(): boolean {
+    const configuration = this.world.settled();
+    if (configuration === null) return false;
+    const applied = members(configuration).map(({ id, incarnation }) => {
+      const status = this.world.machine(id).node?.status();
+      return status?.incarnation === incarnation && status.lastIndex === status.appliedIndex
+        ? status.appliedIndex
+        : null;
+    });
+    return applied[0] !== null && new Set(applied).size === 1;
+  }
+}
