@@ -97,7 +97,8 @@ export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
   async 'one failure among concurrent calls'({ sql }, key) {
     await sql.execute(insert(key));
     const write = (): Promise<unknown> => sql.execute(increment(key));
-    const fail = (): Promise<void> => expectFailure(sql.execute(insert(key)), /UNIQUE.*, at 0$/);
+    const duplicate = { sql: 'INSERT INTO registers (key, value) VALUES (:key, 1)', args: { key } };
+    const fail = (): Promise<void> => expectFailure(sql.execute(duplicate), /UNIQUE.*, at 0$/);
     await Promise.all([write(), write(), fail(), write()]);
     await Promise.all([
       expectValue(sql, key, 4),
