@@ -4,7 +4,7 @@ import type { Term } from '../log/entry.ts';
 import { isInContact } from '../replication/presence.ts';
 import { type Progress, progressOf } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
-import { compareFitness, fitnessOf, reportOf } from './fitness.ts';
+import { compareFitness, fitnessOf, fitnessOfPeer, reportOf } from './fitness.ts';
 import { beginLeadershipTransfer, bestTransferTarget } from './leadership-transfer.ts';
 import { isStalled } from './stall.ts';
 import type { FitnessReport, Handicap, ReportedFitness } from './state.ts';
@@ -86,8 +86,9 @@ function handOverIfDue(context: Context): void {
   const [handicap] = fitness.handicaps;
   // A transfer would end a membership change or the trial of a migration, and a mere preference is not worth that.
   if (handicap === undefined && (state.change !== null || state.expectsPauses)) return;
-  const to = bestTransferTarget(state, (progress) => fitterForMs(state, progress) !== null);
-  if (to === null) return;
+  const best = bestTransferTarget(state, (progress) => fitterForMs(state, progress) !== null);
+  if (best === null) return;
+  const to = handicap === 'apply-backlog' ? firstToCatchUp(state, best) : best;
   const backoffMs = handicap === undefined ? handBackWaitMs(state, to.member.id) : currentBackoffMs(state);
   const waitMs = Math.max(CLEARLY_FITTER_FOR * options.electionTimeoutMaxMs, backoffMs);
   if ((fitterForMs(state, to) ?? 0) < waitMs) return;
@@ -96,6 +97,15 @@ function handOverIfDue(context: Context): void {
   fitness.peers = fitness.peers.map((peer) => ({ ...peer, at: now, fitterSince: null }));
   const reason = handicap === undefined ? `${to.member.id} has a higher electionPriority` : reasons[handicap];
   beginLeadershipTransfer(context, to, { thenStepDown: false, isNamed: false, reason });
+}
+
+/** Of the voters that are as fit as `best`, the one whose state machine has been idle for longest is the fastest. */
+function firstToCatchUp(state: RaftState, best: Progress): Progress {
+  const isEarlier = (other: Progress): boolean =>
+    compareFitness(fitnessOfPeer(state, other), fitnessOfPeer(state, best)) === 0 &&
+    (fitterForMs(state, other) ?? 0) > (fitterForMs(state, best) ?? 0);
+  const earlier = bestTransferTarget(state, isEarlier);
+  return earlier === null ? best : firstToCatchUp(state, earlier);
 }
 
 /** Returns for how long the peer's reports have been clearly fitter, or null if it is not fitter now. */

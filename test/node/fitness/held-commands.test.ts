@@ -163,3 +163,15 @@ it.each([
   for (const entries of [50, 100]) cost.onBatch(entries, msOf(entries));
   expect(cost.entriesMin).toBe(entriesMin);
 });
+
+it('health checks succeed behind the patient commands of their member, while another member is overloaded', () =>
+  SlowCluster.play(async (cluster) => {
+    await cluster.lead('n1', equals);
+    cluster.setApplyMs(20);
+    const [checks] = await Promise.all([
+      cluster.offer(cluster.node('n1'), { perSecond: 1, seconds: 20, timeoutMs: 2000 }),
+      cluster.offer(cluster.node('n1'), { perSecond: 19, seconds: 20, timeoutMs: 5000 }),
+      cluster.offer(cluster.node('n3'), { perSecond: 46, seconds: 20, timeoutMs: 5000 }),
+    ]);
+    expect(countOf(await checks.outcomes, 'ok')).toBe(20);
+  }));

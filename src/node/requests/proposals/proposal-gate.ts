@@ -128,8 +128,10 @@ export class ProposalGate implements BootService {
     const { held } = this.#parts.queue;
     this.#wasLeader = role === 'leader';
     this.#leaderBehindAt = Number.NEGATIVE_INFINITY;
-    if (fitness.heir?.term === hardState.term) this.#release(held.length);
-    else for (const proposal of held.takeAll()) this.#hold(proposal);
+    // Commands that are too late stay, because the successor's callers would wait behind them for nothing.
+    if (fitness.heir?.term === hardState.term)
+      this.#release(1 + held.all.findLastIndex((proposal, ahead) => this.canFinish(proposal, ahead)));
+    for (const proposal of held.takeAll()) this.#hold(proposal);
   }
 
   /** A proposal that cannot reach a leader is refused at once. In the queue, it could overtake the held ones. */
@@ -166,9 +168,11 @@ export class ProposalGate implements BootService {
     held.forgetSettled();
     const [first] = held.all;
     if (first === undefined) return 0;
-    // A command with a long timeout must not make way for so long that the ordinary ones behind it fail.
-    const urgency = (now - first.begunAt + waitMs) / Math.min(first.timeoutMs, limits.timeoutMs);
-    let count = Math.min(held.length, this.#roomOf(this.#state.self.id, Math.min(1, urgency)));
+    // The first command must not make way for so long that those behind it with shorter timeouts fail.
+    const timeoutMs = Math.min(first.timeoutMs, limits.timeoutMs);
+    const isHurried = held.all.some((one, at) => 2 * one.timeoutMs <= timeoutMs && this.canFinish(one, at));
+    const urgency = isHurried ? 1 : Math.min(1, (now - first.begunAt + waitMs) / timeoutMs);
+    let count = Math.min(held.length, this.#roomOf(this.#state.self.id, urgency));
     // Commands that do not fit into memory wait in the log instead, if they can finish in time. So do all those of a
     // follower that alone is far behind, because the log would grow anyway, and they would only come later.
     const isAlone = !this.#wasLeader && !this.#isLeaderBehind && this.pace.isBehindBy(1);
