@@ -105,6 +105,27 @@ export const acceptedKinds: readonly AcceptedKind[] = [
       (one.difference.group === null || isHighPriority(groupOf(one))),
   },
   {
+    name: 'share beside high priority',
+    reason:
+      "Beside saturating work of high priority, a member's ordinary commands get at most 1/(n+1) of the state machine.",
+    since: '0.6.0',
+    includes: (one) =>
+      one.workload.groups.some((group) => 'callers' in group.load && isHighPriority(group)) &&
+      one.difference.measure === 'calls' &&
+      !isHighPriority(groupOf(one)) &&
+      keepsTheTotal(one),
+  },
+  {
+    name: 'hand-back',
+    reason: 'A preferred member gets leadership back, so each outage of the leader hits its callers again.',
+    since: '0.6.0',
+    includes: ({ workload: { members, outages, groups }, difference }) =>
+      difference.measure === 'calls' &&
+      members.some(({ priority }) => priority < 100) &&
+      outages.filter(({ member }) => member === 'leader').length > 1 &&
+      groups.every(({ place }) => place === members[0]?.id),
+  },
+  {
     name: 'no flapping',
     reason:
       'Members that are slow only while they lead do not take turns, although each turn began without a backlog.',
@@ -152,7 +173,9 @@ function isAtTheLimit(one: Case): boolean {
 
 function handOversMax(workload: Workload): number {
   const { members, outages } = workload;
-  const forSpeed = mayLeadSlowly(workload) ? 1 + outages.length : 0;
+  // A report says only that a member is faster, so a successor may hand over to a still faster one.
+  const steps = Math.max(1, new Set(members.map(({ slowdown }) => slowdown)).size - 1);
+  const forSpeed = mayLeadSlowly(workload) ? steps * (1 + outages.length) : 0;
   if (members.every(({ priority }) => priority === 100)) return forSpeed;
   // A hand-back costs two changes if the next outage hits the same member. After a failure, each member tries only one.
   const handBacks =

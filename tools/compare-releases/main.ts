@@ -3,6 +3,7 @@ import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
 import type { CliEnvironment } from '../../cli/environment.ts';
 import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
 import { integerOption, invalidOption } from '../../cli/option-values.ts';
+import { tuneV8ForShortRuns } from '../../lab/short-runs.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { builtRelease, noHistory, type ReleaseName, releaseNames } from '../releases.ts';
 import { refuseInput, runTool } from '../tool.ts';
@@ -21,7 +22,7 @@ const definition = {
       help: 'the seed of the first workload; the others follow it',
       default: process.env.KONTIKI_SEED ?? '1',
     },
-    '--runs <n>': { help: 'the number of workloads, at about 3 s each', default: '1000' },
+    '--runs <n>': { help: 'the number of workloads, at about 2 s each', default: '1000' },
     '--release <version>': 'judge this release by the two before it, instead of this build',
   },
   help: `
@@ -54,6 +55,7 @@ async function main(args: ArgumentsOf<typeof definition>, env: CliEnvironment): 
   }
   const build = releases.get(args.release ?? '') ?? (await loadBuild(packageFolder));
   releases.delete(args.release ?? '');
+  tuneV8ForShortRuns();
   // Most of a surge's cost would be the stacks of its errors.
   Error.stackTraceLimit = 0;
   return compareAll({ firstSeed, runs }, build, releases, env);
