@@ -7,7 +7,7 @@ import { collectMetrics, type MetricsSources } from '../../src/adapters/prom-cli
 import { memoryHooks } from '../../src/common/memory-hooks.ts';
 import { hooks, type RaftHost } from '../../src/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
-import { grow, onSharedDisks } from '../sqlite/database/space/shared-disks.ts';
+import { insertPages, onSharedDisks } from '../sqlite/database/space/shared-disks.ts';
 import { SimulatedHosts } from '../support/simulated-hosts.ts';
 import { certificateOf } from '../transport/certificates.ts';
 import { evaluate, type Scrape, type Series, secondsOf } from './promql.ts';
@@ -171,7 +171,7 @@ it.each(Object.entries(causes))(
 );
 
 it('KontikiSqlRoomLow is silent on a disk of four times the database, and fires before an insert fails', () =>
-  onSharedDisks([8], async (cluster, { node }) => {
+  onSharedDisks({ sizesMiB: [8] }, async (cluster, { node }) => {
     const isFiringAfter = async (sql: string) => {
       await cluster.client().execute(sql);
       await cluster.sleep(1000);
@@ -179,9 +179,9 @@ it('KontikiSqlRoomLow is silent on a disk of four times the database, and fires 
         evaluate(ruleOf('KontikiSqlRoomLow').expr, [{ atS: 0, series: await seriesOf([node]) }]).length > 0
       );
     };
-    expect(await isFiringAfter(grow(500))).toBe(false);
-    expect(await isFiringAfter(grow(60))).toBe(true);
-    expect(await isFiringAfter(grow(20))).toBe(true);
+    expect(await isFiringAfter(insertPages(500))).toBe(false);
+    expect(await isFiringAfter(insertPages(60))).toBe(true);
+    expect(await isFiringAfter(insertPages(20))).toBe(true);
     expect(await isFiringAfter('DELETE FROM bulk WHERE id <= 80')).toBe(false);
   }));
 

@@ -94,7 +94,7 @@ const directory = temporaryFolderForFile();
 
 // Some series exist only on a leader with peers, after a failure, with TLS, with SQL, or on a real disk.
 beforeAll(async () => {
-  await onSharedDisks([8], async (_, { node }) => capture(node));
+  await onSharedDisks({ sizesMiB: [8] }, async (_, { node }) => capture(node));
   await VirtualCluster.play(async (cluster) => {
     const { followers } = await cluster.bootstrap(['a', 'b']);
     cluster.partition(followers);

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { valuesOf } from '../sql-cluster.ts';
-import { FULL, grow, KIB, MIB, onSharedDisks, PAGE, rewrite, SCHEMA } from './shared-disks.ts';
+import { FULL, insertPages, KIB, MIB, onSharedDisks, PAGE, rewrite, SCHEMA } from './shared-disks.ts';
 
 describe('behind a long reader', () => {
   /** Adds rows that only the WAL has, and then updates them until it would have taken 4 MiB. */
   async function churn(cluster): Promise<void> {
     const db = cluster.client();
-    await db.execute(grow(150));
+    await db.execute(insertPages(150));
     for (let round = 0; round < 28; round += 1) {
       await db.execute(rewrite(30));
       await cluster.sleep(50);
@@ -14,7 +14,7 @@ describe('behind a long reader', () => {
   }
 
   it('a follower pauses while its checkpoint still fits, opens again, and resumes when the reader ends', () =>
-    onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
+    onSharedDisks({ sizesMiB: [40, 40, 4] }, async (cluster, _n1, _n2, n3) => {
       const endReader = n3.files.beginReader();
       await churn(cluster);
       expect(n3.events).toEqual(['writer-paused']);
@@ -31,7 +31,7 @@ describe('behind a long reader', () => {
     }));
 
   it('a follower with room does not pause, and frees its WAL although no write follows', () =>
-    onSharedDisks([40, 40, 8], async (cluster, _n1, _n2, n3) => {
+    onSharedDisks({ sizesMiB: [40, 40, 8] }, async (cluster, _n1, _n2, n3) => {
       const endReader = n3.files.beginReader();
       await churn(cluster);
       expect(n3.files.sizeOf('state.db-wal')).toBeGreaterThan(4 * MIB);
@@ -42,7 +42,7 @@ describe('behind a long reader', () => {
     }));
 
   it('the log of a paused follower leaves the space of the checkpoint', () =>
-    onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
+    onSharedDisks({ sizesMiB: [40, 40, 4] }, async (cluster, _n1, _n2, n3) => {
       const endReader = n3.files.beginReader();
       await churn(cluster);
       for (let round = 0; round < 30; round += 1) {
@@ -57,9 +57,9 @@ describe('behind a long reader', () => {
     }));
 
   it('neither entries without SQL nor a snapshot take the space of the checkpoint', () =>
-    onSharedDisks([40, 40, 4], async (cluster, n1, _n2, n3) => {
+    onSharedDisks({ sizesMiB: [40, 40, 4] }, async (cluster, n1, _n2, n3) => {
       const [db, endReader] = [cluster.client(), n3.files.beginReader()];
-      await db.execute(grow(150));
+      await db.execute(insertPages(150));
       await cluster.sleep(100);
       const snapshotBytes = n3.files.databaseBytes + 70 * KIB;
       while (n3.device.freeBytes > 150 * PAGE + snapshotBytes + 150 * KIB) {
@@ -78,9 +78,9 @@ describe('behind a long reader', () => {
     }));
 
   it('a follower does not commit a large write that would take the space of the checkpoint', () =>
-    onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
+    onSharedDisks({ sizesMiB: [40, 40, 4] }, async (cluster, _n1, _n2, n3) => {
       const [db, endReader] = [cluster.client(), n3.files.beginReader()];
-      for (const sql of [grow(280), rewrite(280), rewrite(280)]) await db.execute(sql);
+      for (const sql of [insertPages(280), rewrite(280), rewrite(280)]) await db.execute(sql);
       await cluster.sleep(40_000);
       expect(n3.isPaused).toBe(true);
       expect(n3.device.freeBytes).toBeGreaterThan(280 * PAGE);
@@ -94,9 +94,9 @@ describe('behind a long reader', () => {
     { name: 'its disk has space', fills: false },
     { name: 'another program has taken all free space', fills: true },
   ])('a sole member refuses writes, answers queries, and resumes if $name', ({ fills }) =>
-    onSharedDisks([4], async (cluster, n1) => {
+    onSharedDisks({ sizesMiB: [4] }, async (cluster, n1) => {
       const db = cluster.client();
-      await db.execute(grow(30));
+      await db.execute(insertPages(30));
       await cluster.sleep(100);
       const endReader = n1.files.beginReader();
       const updates = async () => {
@@ -122,12 +122,12 @@ describe('during a slow snapshot', () => {
     { name: 'wait for it on a tight disk', mib: 4.5, waits: true },
     { name: 'go on beside it on a large disk', mib: 12, waits: false },
   ])('heavy writes $name', ({ mib, waits }) =>
-    onSharedDisks([40, 40, mib], async (cluster, n1, _n2, n3) => {
+    onSharedDisks({ sizesMiB: [40, 40, mib] }, async (cluster, n1, _n2, n3) => {
       const db = cluster.client();
-      await db.execute(grow(250));
+      await db.execute(insertPages(250));
       await cluster.sleep(500);
       await n3.node.snapshot();
-      await db.execute(grow(1));
+      await db.execute(insertPages(1));
       await cluster.sleep(500);
       const finishSnapshot = n3.beginSnapshot();
       for (let round = 0; round < 25; round += 1) {
@@ -143,11 +143,11 @@ describe('during a slow snapshot', () => {
   );
 
   it('a large write takes its space, and it is taken again afterwards', () =>
-    onSharedDisks([4.7], async (cluster, n1) => {
+    onSharedDisks({ sizesMiB: [4.7] }, async (cluster, n1) => {
       const db = cluster.client();
-      await db.execute(grow(250));
+      await db.execute(insertPages(250));
       await n1.node.snapshot();
-      await db.execute(grow(1));
+      await db.execute(insertPages(1));
       const finishSnapshot = n1.beginSnapshot();
       await cluster.sleep(600);
       const { appliedIndex } = n1.node.status();
@@ -159,9 +159,9 @@ describe('during a slow snapshot', () => {
     }));
 
   it('a trial that has met the floor of free space is repeated without the snapshot', () =>
-    onSharedDisks([20], async (cluster, n1) => {
+    onSharedDisks({ sizesMiB: [20] }, async (cluster, n1) => {
       const db = cluster.client();
-      await db.execute(grow(250));
+      await db.execute(insertPages(250));
       const finishSnapshot = n1.beginSnapshot();
       await cluster.sleep(100);
       n1.files.writer.exceedsNext = 'freeBytes';

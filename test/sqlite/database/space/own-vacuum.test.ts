@@ -4,7 +4,7 @@ import { logEvents } from '../../../../src/node/status/logging.ts';
 import { WalDatabase } from '../../../../src/sqlite/files/wal-database.ts';
 import type { Deployments } from '../../migrations/deployments.ts';
 import { valuesOf } from '../sql-cluster.ts';
-import { grow, type Member, MIB, onSharedDisks, PAGE } from './shared-disks.ts';
+import { insertPages, type Member, MIB, onSharedDisks, PAGE } from './shared-disks.ts';
 
 const [AMPLE_MIB, TIGHT_MIB] = [40, 5];
 /** The second table's row in `sqlite_sequence` has the rowid 2, and no row precedes it. */
@@ -14,10 +14,10 @@ const COPY_SEQUENCE = "INSERT INTO runs SELECT rowid || ' ' || name || ' ' || se
 
 /** Runs a script on a database of 2 MiB, of which a delete has freed three quarters. */
 const afterDelete: typeof onSharedDisks = (sizes, script) =>
-  onSharedDisks(sizes, async (cluster, ...members) => {
+  onSharedDisks({ sizesMiB: sizes }, async (cluster, ...members) => {
     const [db, pages] = [cluster.client(), (2 * MIB) / PAGE];
     await db.executeMultiple(LEAVE_GAP);
-    await db.execute(grow(pages));
+    await db.execute(insertPages(pages));
     await db.execute('DELETE FROM bulk WHERE id > ?', [pages / 4]);
     await cluster.sleep(1000);
     await script(cluster, ...members);

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { Writer } from '../../../../src/sqlite/database/writer/writer.ts';
 import { StateDirectory } from '../../../../src/sqlite/files/state-directory.ts';
 import { step } from '../../migrations/deployments.ts';
-import { FULL, grow, MIB, onSharedDisks, PAGE, SCHEMA } from './shared-disks.ts';
+import { FULL, insertPages, MIB, onSharedDisks, PAGE, SCHEMA } from './shared-disks.ts';
 
 /** Makes the next call of a method fail. */
 function failOnce(prototype: object, method: string, error: Error): void {
@@ -22,7 +22,7 @@ it.each([
   },
   { name: 'another program has deleted it', pauses: false, events: ['stopped'] },
 ])('a member whose WAL is gone stops only if it was lost: $name', ({ pauses, events }) =>
-  onSharedDisks([40, 40, 40], async (cluster, _n1, _n2, n3) => {
+  onSharedDisks({ sizesMiB: [40, 40, 40] }, async (cluster, _n1, _n2, n3) => {
     n3.files.checkIntervalMs = 100;
     await cluster.restart('n3', SCHEMA);
     n3.listen();
@@ -31,7 +31,7 @@ it.each([
     n3.files.writer.taps.push({ toChild() {}, toParent: ([, id]: number[]) => id === -2 && deleteWal() });
     n3.device.resize(1 * MIB);
     await cluster.sleep(1000);
-    if (pauses) await cluster.client().execute(grow(300));
+    if (pauses) await cluster.client().execute(insertPages(300));
     else deleteWal();
     await cluster.sleep(5000);
     n3.device.resize(40 * MIB);
@@ -42,13 +42,13 @@ it.each([
 );
 
 it('a paused member stays paused if it has no space to lock its directory', () =>
-  onSharedDisks([40, 40, 1], async (cluster, _n1, _n2, n3) => {
+  onSharedDisks({ sizesMiB: [40, 40, 1] }, async (cluster, _n1, _n2, n3) => {
     failOnce(
       StateDirectory.prototype,
       'open',
       new Error('IO error: MANIFEST-000004: No space left on device'),
     );
-    await cluster.client().execute(grow(300));
+    await cluster.client().execute(insertPages(300));
     await cluster.sleep(5000);
     n3.device.resize(40 * MIB);
     await cluster.sleep(2000);
@@ -59,9 +59,9 @@ it.each([
   { name: 'a write', pagesLeft: 50 },
   { name: 'a checkpoint', pagesLeft: 130 },
 ])('a follower whose quota refuses $name pauses, and resumes when it is raised', ({ pagesLeft }) =>
-  onSharedDisks([40, 40, 40], async (cluster, _n1, _n2, n3) => {
+  onSharedDisks({ sizesMiB: [40, 40, 40] }, async (cluster, _n1, _n2, n3) => {
     const [db, raise] = [cluster.client(), n3.files.setQuota(pagesLeft * PAGE)];
-    for (const pages of [100, 10]) await db.execute(grow(pages)).then(() => cluster.sleep(2000));
+    for (const pages of [100, 10]) await db.execute(insertPages(pages)).then(() => cluster.sleep(2000));
     expect(n3.events).toContain('writer-paused');
     raise();
     await cluster.sleep(30_000);
@@ -72,10 +72,10 @@ it.each([
 );
 
 it('a follower pauses for its quota also on a disk that is too full for the probe', () =>
-  onSharedDisks([40, 40, 0.6], async (cluster, _n1, _n2, n3) => {
+  onSharedDisks({ sizesMiB: [40, 40, 0.6] }, async (cluster, _n1, _n2, n3) => {
     n3.device.resize(0.85 * MIB - n3.device.freeBytes);
     n3.files.setQuota(0);
-    await cluster.client().execute(grow(5));
+    await cluster.client().execute(insertPages(5));
     await cluster.sleep(2000);
     expect([...new Set(n3.events)]).toEqual(['writer-restarted', 'writer-paused']);
   }));
@@ -89,16 +89,16 @@ const IO_ERRORS = [
 ];
 
 it.each(IO_ERRORS)('a member stops for the error %j if no quota explains it', (fields) =>
-  onSharedDisks([40], async (cluster, n1) => {
+  onSharedDisks({ sizesMiB: [40] }, async (cluster, n1) => {
     failOnce(Writer.prototype, 'run', Object.assign(new Error('disk I/O error'), fields));
-    await expect(cluster.client().execute(grow(1))).rejects.toThrow();
+    await expect(cluster.client().execute(insertPages(1))).rejects.toThrow();
     await cluster.sleep(100);
     expect(n1.events).toEqual(['stopped']);
   }),
 );
 
 it.each(IO_ERRORS)('a member pauses for the error %j if a quota explains it', (fields) =>
-  onSharedDisks([40], async (cluster, n1) => {
+  onSharedDisks({ sizesMiB: [40] }, async (cluster, n1) => {
     const raise = n1.files.setQuota(10 * PAGE);
     failOnce(Writer.prototype, 'commit', Object.assign(new Error('disk I/O error'), fields));
     await cluster.client().execute(step('kept'));
@@ -111,10 +111,10 @@ it.each(IO_ERRORS)('a member pauses for the error %j if a quota explains it', (f
 );
 
 it('a leader whose quota refuses a trial says so, and hands over', () =>
-  onSharedDisks([40, 40, 40], async (cluster, n1) => {
+  onSharedDisks({ sizesMiB: [40, 40, 40] }, async (cluster, n1) => {
     n1.files.setQuota(50 * PAGE);
     const refusal = { ...FULL, message: expect.stringContaining('quota') };
-    await expect(cluster.client().execute(grow(100))).rejects.toMatchObject(refusal);
+    await expect(cluster.client().execute(insertPages(100))).rejects.toMatchObject(refusal);
     await cluster.sleep(9000);
-    await cluster.client().execute(grow(100));
+    await cluster.client().execute(insertPages(100));
   }));

@@ -3,7 +3,7 @@ import { Negotiation } from '../../../../src/node/peers/negotiation/negotiation.
 import { WalDatabase } from '../../../../src/sqlite/files/wal-database.ts';
 import type { Deployments } from '../../migrations/deployments.ts';
 import { valuesOf } from '../sql-cluster.ts';
-import { FULL, grow, type Member, MIB, onSharedDisks, SCHEMA } from './shared-disks.ts';
+import { FULL, insertPages, type Member, MIB, onSharedDisks, SCHEMA } from './shared-disks.ts';
 
 /** What an ORM writes for a changed column. */
 const REBUILD = [
@@ -29,8 +29,8 @@ const WAYS: Record<string, (cluster: Deployments) => Promise<unknown>> = {
 
 /** Runs a script on a database of 1 MiB that has a snapshot. */
 const onDatabase: typeof onSharedDisks = (sizes, script) =>
-  onSharedDisks(sizes, async (cluster, ...members) => {
-    await cluster.client().execute(grow(240));
+  onSharedDisks({ sizesMiB: sizes }, async (cluster, ...members) => {
+    await cluster.client().execute(insertPages(240));
     await cluster.sleep(100);
     for (const { node } of members) await node.snapshot();
     await cluster.sleep(1000);
@@ -43,7 +43,7 @@ it.each(Object.keys(WAYS))(
     onDatabase([5.8, 5.8, 5.8], async (cluster, ...members) => {
       await WAYS[way](cluster);
       for (let round = 0; round < 2; round += 1) {
-        await cluster.client().execute(grow(50));
+        await cluster.client().execute(insertPages(50));
         await cluster.sleep(100);
         for (const { node } of members) await node.snapshot();
       }
@@ -62,17 +62,18 @@ it.each([
 ])('neither snapshots nor inserts take the space of a VACUUM that $name delays', ({ hold }) =>
   onDatabase([40, 40, 5.8], async (cluster, _n1, _n2, n3) => {
     const db = cluster.client();
-    await db.execute(grow(1));
+    await db.execute(insertPages(1));
     await cluster.sleep(100);
     const release = hold(n3);
     await cluster.sleep(100);
     await WAYS['a batch'](cluster);
     await cluster.sleep(100);
     const next = n3.node.snapshot().catch(() => {});
-    for (let round = 0; round < 6; round += 1) await db.execute(grow(25)).then(() => cluster.sleep(100));
+    for (let round = 0; round < 6; round += 1)
+      await db.execute(insertPages(25)).then(() => cluster.sleep(100));
     await Promise.all([release(), next]);
     for (let round = 0; round < 2; round += 1) {
-      await db.execute(grow(1));
+      await db.execute(insertPages(1));
       await cluster.sleep(2000);
       await n3.node.snapshot();
     }
@@ -92,7 +93,7 @@ it('a member removes the free pages before its first snapshot after a time witho
     while (n3.node.status().appliedIndex < n3.node.status().commitIndex) await cluster.sleep(1);
     await n3.node.snapshot();
     for (let round = 0; round < 2; round += 1) {
-      await cluster.client().execute(grow(1));
+      await cluster.client().execute(insertPages(1));
       await cluster.sleep(2000);
       await n3.node.snapshot();
     }

@@ -9,7 +9,7 @@ export const PAGE = 4 * KIB;
 export const SCHEMA = [`${FIRST}; CREATE TABLE bulk (id INTEGER PRIMARY KEY, body)`];
 export const FULL = { code: 'SQLITE_FULL' };
 /** Inserts rows that take one page each. */
-export const grow = (pages: number) =>
+export const insertPages = (pages: number) =>
   `WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ${pages}) INSERT INTO bulk (body) SELECT zeroblob(4000) FROM s`;
 export const rewrite = (pages: number) => `UPDATE bulk SET body = randomblob(4000) WHERE id <= ${pages}`;
 
@@ -93,13 +93,13 @@ export class Member {
 
 /** Runs a script on members with disks of these sizes in MiB, of which the first leads. */
 export const onSharedDisks = (
-  sizes: number[],
+  { sizesMiB }: { sizesMiB: number[] },
   script: (cluster: Deployments, ...members: Member[]) => Promise<unknown>,
   storageOptions = {},
 ) =>
   Deployments.play(async (cluster) => {
-    cluster.ids = cluster.ids.slice(0, sizes.length);
-    const members = cluster.ids.map((id, at) => new Member(cluster, id, sizes[at] * MIB, storageOptions));
+    cluster.ids = cluster.ids.slice(0, sizesMiB.length);
+    const members = cluster.ids.map((id, at) => new Member(cluster, id, sizesMiB[at] * MIB, storageOptions));
     await cluster.deploy(SCHEMA);
     await cluster.lead('n1');
     for (const member of members) member.listen();
