@@ -45,8 +45,11 @@ function runPrograms(section) {
 }
 
 async function tryNextSteps() {
-  const [commands] = codeBlocks(join(checkout, 'docs/guide/quick-start.md'), 'Other ways to start', 'sh');
-  for (const command of commands.trimEnd().split('\n')) runShell(command, first);
+  const commandsOf = (section) => codeBlocks(join(checkout, 'docs/guide/quick-start.md'), section, 'sh');
+  const [init, requests] = commandsOf('Replicate a state machine');
+  runShell(init, first);
+  runShell(commandsOf('Run a fault scenario')[0], first);
+  runShell(commandsOf('Use the ready-made service').at(-1), first);
   const project = join(first, 'counters');
   runShell('node --test', project);
   const terminals = new Terminals(project);
@@ -56,6 +59,7 @@ async function tryNextSteps() {
     // Request an unusual path that names no counter. No request may crash a server.
     for (const port of [8001, 8002, 8003]) await fetchWithRetry(`http://127.0.0.1:${port}//:x`);
     expectIn(await fetchWithRetry('http://127.0.0.1:8002/apples'), value);
+    expectIn(runShell(requests, project).stdout, `${Number(value) + 5}`);
     await terminals.stop('cluster.mjs');
   } finally {
     terminals.killAll();

@@ -30,9 +30,9 @@ export async function tryStateMachines(docs, first) {
  */
 export async function tryOperations(docs, project) {
   const page = join(docs, 'guide', 'operating-nodes.md');
-  const [line] = codeBlocks(page, 'Add, replace and remove servers', 'text');
+  const [line] = codeBlocks(page, 'Add, replace and remove members', 'text');
   const connect = 'export KONTIKI_CONFIG=kontiki.yaml\n';
-  const [, add, remove] = codeBlocks(page, 'Add, replace and remove servers', 'sh');
+  const [, add, remove] = codeBlocks(page, 'Add, replace and remove members', 'sh');
   const [backup, , restore, recover] = codeBlocks(page, 'Back up and restore', 'sh');
   const members = join(project, 'members.mjs');
   const originalMembers = readFileSync(members, 'utf8');

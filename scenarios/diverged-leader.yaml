@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The leader has no special weight in a comparison. It is repaired at the end of the run. See docs/internals/upgrade-scenarios.md.
+# The leader has no special weight in a comparison. It is repaired at the end of the run.
+# See docs/internals/lab-features.md#upgrades.
 name: diverged-leader
 description: >-
   The state of the leader is changed from outside. A check must blame and isolate the leader, and a repair must restore agreement.

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The migration fails on most states, and each trial blocks the leader for longer than an election timeout. See docs/internals/upgrade-scenarios.md.
+# The migration fails on most states, and each trial blocks the leader for longer than an election timeout.
+# See docs/internals/lab-features.md#upgrades.
 name: failing-migration
 description: >-
   A migration is tried while commands and timers keep changing the data. A failed trial must stop no replica and cause no election.

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The first activation must be refused, because n3 still runs the old code. See docs/internals/upgrade-scenarios.md.
+# The first activation must be refused, because n3 still runs the old code.
+# See docs/internals/lab-features.md#upgrades.
 name: rolling-deploy
 description: >-
   Replicas are upgraded one by one. The activation must wait for the last of them, and a replica that is rolled back afterwards must stop.

@@ -2,7 +2,7 @@
 
 import type { DurationRange } from './values/duration-range.ts';
 
-/** The kinds of call in `workload.calls`. See docs/internals/api-calls.md. */
+/** The kinds of call in `workload.calls`. See docs/internals/lab-features.md#calls. */
 export const callKinds = [
   'pipeline',
   'session',
@@ -92,7 +92,7 @@ export interface Drill {
 /** The action that a `group` fault takes on one of the groups of a host. */
 export type GroupAction = 'close' | 'remove' | 'recreate' | 'fail-snapshots' | 'leave' | 'demote';
 
-/** The settings under `workload.coordination`. See docs/internals/coordination-scenarios.md. */
+/** The settings under `workload.coordination`. See docs/internals/lab-features.md#coordination. */
 export interface CoordinationSpec {
   /** The numbers of participants that run at a time, in external clients and inside members. */
   readonly clients: number;
@@ -143,14 +143,14 @@ export interface TcpSpec {
   };
 }
 
-/** The settings under `workload.placement`. See docs/internals/placement-scenarios.md. */
+/** The settings under `workload.placement`. See docs/internals/lab-features.md#placement. */
 export interface PlacementSpec {
   readonly zones?: number | undefined;
   readonly replicas?: number | undefined;
   readonly operators: number;
 }
 
-/** The settings under `workload.service`. See docs/internals/service-scenarios.md. */
+/** The settings under `workload.service`. See docs/internals/lab-features.md#services. */
 export interface ServiceSpec {
   readonly load?: ServiceLoad | undefined;
   /** Whether the service runs in place of the key-value cluster. */

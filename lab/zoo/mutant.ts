@@ -16,7 +16,7 @@ export interface Mutant {
   readonly instrument?: 'fuzz' | 'certify' | 'processes';
   /**
    * Marks a deliberate bug that the general-purpose tools, such as the fuzzer, are not expected to find. A
-   * dedicated test in test/lab/zoo/detection.long.test.ts detects it instead. `kontiki zoo` skips it unless it is
+   * dedicated test in test/lab/zoo, or a campaign, detects it instead. `kontiki zoo` skips it unless it is
    * named on the command line.
    */
   readonly testOnly?: true;

@@ -12,22 +12,25 @@ kubectl() { test "$1" = exec || return 0; while test "$1" != --; do shift; done;
 `;
 
 it.skipIf(process.platform === 'win32').each([
-  ['backup-and-recovery.md', 'n1'],
-  ['containers.md', 'app-0'],
-])('the loop in %s replaces the data in a volume only once the restored data has arrived', (page, id) => {
-  const cwd = temporaryFolder();
-  const write = (path: string, text: string): void => {
-    mkdirSync(dirname(join(cwd, path)), { recursive: true });
-    writeFileSync(join(cwd, path), text);
-  };
-  const loop = new Guide([page]).block('restored/$id').replace(/for id in [^;]+/, `for id in ${id}`);
-  const runLoop = (): string[] => {
-    spawnSync('bash', ['-c', STAND_INS + loop.replaceAll('/data', './volume')], { cwd });
-    return [readFileSync(join(cwd, 'volume/raft/identity'), 'utf8'), ...readdirSync(join(cwd, 'volume'))];
-  };
-  write('volume/raft/identity', 'former');
-  write('volume/sql/state.db', 'former');
-  expect(runLoop()).toEqual(expect.arrayContaining(['former', 'sql']));
-  write(`restored/${id}/raft/identity`, 'restored');
-  expect(runLoop()).toEqual(['restored', 'raft']);
-});
+  ['docker compose run --rm --no-TTY', 'n1'],
+  ['kubectl exec --stdin', 'app-0'],
+])(
+  'the loop with `%s` replaces the data in a volume only once the restored data has arrived',
+  (command, id) => {
+    const cwd = temporaryFolder();
+    const write = (path: string, text: string): void => {
+      mkdirSync(dirname(join(cwd, path)), { recursive: true });
+      writeFileSync(join(cwd, path), text);
+    };
+    const loop = new Guide(['containers.md']).block(command).replace(/for id in [^;]+/, `for id in ${id}`);
+    const runLoop = (): string[] => {
+      spawnSync('bash', ['-c', STAND_INS + loop.replaceAll('/data', './volume')], { cwd });
+      return [readFileSync(join(cwd, 'volume/raft/identity'), 'utf8'), ...readdirSync(join(cwd, 'volume'))];
+    };
+    write('volume/raft/identity', 'former');
+    write('volume/sql/state.db', 'former');
+    expect(runLoop()).toEqual(expect.arrayContaining(['former', 'sql']));
+    write(`restored/${id}/raft/identity`, 'restored');
+    expect(runLoop()).toEqual(['restored', 'raft']);
+  },
+);

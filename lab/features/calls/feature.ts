@@ -7,7 +7,10 @@ import { serveAdminOn } from './intruder.ts';
 import { removeDelays } from './prompt-service.ts';
 import { calls } from './settings.ts';
 
-/** `workload.calls`: calls of the rest of the public API, each with a check of its outcome. See docs/internals/api-calls.md. */
+/**
+ * `workload.calls`: calls of the rest of the public API, each with a check of its outcome.
+ * See docs/internals/lab-features.md#calls.
+ */
 export const callsFeature: Feature = {
   name: 'calls',
   settings: { workload: { calls } },

@@ -10,7 +10,10 @@ import type { CoordinationRecord } from './records.ts';
 import { coordination } from './settings.ts';
 import { SimulatedCoordination } from './simulated-coordination.ts';
 
-/** `workload.coordination`: participants that use `kontiki/coordination`. See docs/internals/coordination-scenarios.md. */
+/**
+ * `workload.coordination`: participants that use `kontiki/coordination`.
+ * See docs/internals/lab-features.md#coordination.
+ */
 export const coordinationFeature: Feature = {
   name: 'coordination',
   settings: { workload: { coordination } },

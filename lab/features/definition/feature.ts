@@ -20,7 +20,7 @@ const definition = section({
     'Runs a ledger from `defineStateMachine` in the first group, beside the key-value workload. `upgrade` steps deploy its versions.',
   );
 
-/** `workload.definition`. See docs/internals/upgrade-scenarios.md#a-definition. */
+/** `workload.definition`. See docs/internals/lab-features.md#upgrades. */
 export const definitionFeature: Feature = {
   name: 'definition',
   settings: { workload: { definition } },

@@ -8,7 +8,10 @@ import { JobInstances } from './job-instances.ts';
 /** The share, in thousandths, of the scenarios with the coordination workload that also have a job. */
 const JOBS_PER_MILLE = 400;
 
-/** `workload.coordination.jobs`: instances that share a scheduled job. See docs/internals/coordination-scenarios.md. */
+/**
+ * `workload.coordination.jobs`: instances that share a scheduled job.
+ * See docs/internals/lab-features.md#coordination.
+ */
 export const jobsFeature: Feature = {
   name: 'jobs',
   needs: 'coordination',

@@ -18,7 +18,10 @@ const placement = section({
     'Operators move the `groups` between the hosts with `admin.hosts`, and are interrupted at random. The `spares` run as empty hosts. Only in the simulator.',
   );
 
-/** `workload.placement`: operators who move groups between hosts. See docs/internals/placement-scenarios.md. */
+/**
+ * `workload.placement`: operators who move groups between hosts.
+ * See docs/internals/lab-features.md#placement.
+ */
 export const placementFeature: Feature = {
   name: 'placement',
   settings: { workload: { placement } },

@@ -6,7 +6,10 @@ import { Services } from './services.ts';
 import { service, steps } from './settings.ts';
 import { findSqlDriver } from './sql-driver.ts';
 
-/** `workload.service` and `deploy` steps: real services with SQL and jobs. See docs/internals/service-scenarios.md. */
+/**
+ * `workload.service` and `deploy` steps: real services with SQL and jobs.
+ * See docs/internals/lab-features.md#services.
+ */
 export const serviceFeature: Feature = {
   name: 'service',
   settings: {

@@ -14,7 +14,10 @@ import {
   TcpNetwork,
 } from './tcp-network.ts';
 
-/** `network.tcp`: the production TCP transport over simulated byte streams. See docs/internals/simulated-tcp.md. */
+/**
+ * `network.tcp`: the production TCP transport over simulated byte streams.
+ * See docs/internals/lab-features.md#tcp.
+ */
 export const tcpFeature: Feature = {
   name: 'tcp',
   settings: { network: { tcp } },

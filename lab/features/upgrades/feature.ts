@@ -7,7 +7,10 @@ import { withStamps, withTimers } from './generate-trials.ts';
 import { consistency, hooks, upgrade } from './settings.ts';
 import { Upgrades } from './upgrades.ts';
 
-/** `cluster.hooks`, and the `upgrade` and `consistency` steps. See docs/internals/upgrade-scenarios.md. */
+/**
+ * `cluster.hooks`, and the `upgrade` and `consistency` steps.
+ * See docs/internals/lab-features.md#upgrades.
+ */
 export const upgradesFeature: Feature = {
   name: 'upgrades',
   settings: {

@@ -1,4 +1,4 @@
-// Runs the guarded batch() of docs/guide/sql.md, taken from the page's text.
+// Runs the guarded batch() of docs/guide/sql.md, taken from the page's text, and its form for Drizzle.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -64,17 +64,21 @@ function contend(pay, connect, runs: number) {
 }
 
 describe.each([
-  { file: 'pay.mjs', connect: (client) => client },
-  { file: 'pay-drizzle.mjs', connect: (client) => drizzle({ client }) },
-])("the guide's $file, under contention", ({ file, connect }) => {
+  { file: 'pay.mjs', code: codeOf('pay.mjs'), connect: (client) => client },
+  {
+    file: 'pay-drizzle.mjs',
+    code: readFileSync(join(root, 'examples/sql/pay-drizzle.mjs'), 'utf8'),
+    connect: (client) => drizzle({ client }),
+  },
+])("the guide's $file, under contention", ({ code, connect }) => {
   it('keeps the balance equal to the payments through faults', async () => {
-    const { faults } = await contend(await load(codeOf(file)), connect, 4);
+    const { faults } = await contend(await load(code), connect, 4);
     expect(faults).toBeGreaterThan(0);
   });
 
   it('loses an update without its guard', async () => {
-    expect(codeOf(file)).toMatch(GUARD);
-    const unguarded = await load(codeOf(file).replace(GUARD, '$1 + 1'));
+    expect(code).toMatch(GUARD);
+    const unguarded = await load(code.replace(GUARD, '$1 + 1'));
     await expect(contend(unguarded, connect, 1)).rejects.toThrow('the balance does not match the payments');
   });
 });

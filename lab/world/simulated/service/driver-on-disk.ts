@@ -1,6 +1,6 @@
 /**
  * Infers from the calls of a driver what SQLite does to its files, because that happens in native code. See
- * docs/internals/sql-disk-model.md for what this cannot see.
+ * docs/internals/lab-features.md#sqlite-on-the-simulated-disk for what this cannot see.
  */
 
 import fs from 'node:fs';

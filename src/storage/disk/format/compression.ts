@@ -3,7 +3,10 @@ import type { GroupId } from '../../../raft/identity.ts';
 import type { CompressBody } from './block.ts';
 import type { CodecName } from './block-header.ts';
 
-/** Block bodies smaller than this are stored uncompressed. See docs/internals/decisions/0011 for the measurements. */
+/**
+ * Block bodies smaller than this are stored uncompressed. gzip takes 15 to 25 µs for anything up to 4 KiB, so
+ * below 1 KiB it saves at most 12 bytes per microsecond, while the disk writes more than 100.
+ */
 const COMPRESS_FROM_BYTES = 1024;
 /**
  * The limit of the compression backoff. After a block body compresses poorly, its group's next bytes are
