@@ -13,8 +13,8 @@ const LEAVE_GAP = `CREATE TABLE gone (id INTEGER PRIMARY KEY AUTOINCREMENT); CRE
 const COPY_SEQUENCE = "INSERT INTO runs SELECT rowid || ' ' || name || ' ' || seq FROM sqlite_sequence";
 
 /** Runs a script on a database of 2 MiB, of which a delete has freed three quarters. */
-const afterDelete: typeof onSharedDisks = (sizes, script) =>
-  onSharedDisks({ sizesMiB: sizes }, async (cluster, ...members) => {
+const afterDelete: typeof onSharedDisks = (disks, script) =>
+  onSharedDisks(disks, async (cluster, ...members) => {
     const [db, pages] = [cluster.client(), (2 * MIB) / PAGE];
     await db.executeMultiple(LEAVE_GAP);
     await db.execute(insertPages(pages));
@@ -38,7 +38,7 @@ function logOf({ node }: Member): string[] {
 }
 
 it('a member logs the start and the end of a VACUUM that it runs by itself', () =>
-  afterDelete([AMPLE_MIB], async (cluster, n1) => {
+  afterDelete({ sizesMiB: [AMPLE_MIB] }, async (cluster, n1) => {
     const lines = logOf(n1);
     await provokeVacuum(cluster, n1);
     expect(lines).toEqual([
@@ -52,14 +52,14 @@ it('a member logs the start and the end of a VACUUM that it runs by itself', () 
   }));
 
 it('the VACUUM of one member leaves the rowids of sqlite_sequence as the others have them', () =>
-  afterDelete([AMPLE_MIB, AMPLE_MIB, AMPLE_MIB], async (cluster, _n1, _n2, n3) => {
+  afterDelete({ sizesMiB: [AMPLE_MIB, AMPLE_MIB, AMPLE_MIB] }, async (cluster, _n1, _n2, n3) => {
     await provokeVacuum(cluster, n3);
     await cluster.client().execute(COPY_SEQUENCE);
     expect(await cluster.runs()).toEqual(['2 kept 7']);
   }));
 
 it('a writer that ends right after such a VACUUM leaves the rowids for its successor to restore', () =>
-  afterDelete([AMPLE_MIB], async (cluster, n1) => {
+  afterDelete({ sizesMiB: [AMPLE_MIB] }, async (cluster, n1) => {
     const spy = vi.spyOn(WalDatabase.prototype, 'dropVacuumPlaceholders').mockImplementationOnce(() => {});
     onTestFinished(() => spy.mockRestore());
     await provokeVacuum(cluster, n1);
@@ -71,7 +71,7 @@ it('a writer that ends right after such a VACUUM leaves the rowids for its succe
   }));
 
 it('an explicit VACUUM is not logged, and renumbers sqlite_sequence as in earlier releases', () =>
-  afterDelete([AMPLE_MIB], async (cluster, n1) => {
+  afterDelete({ sizesMiB: [AMPLE_MIB] }, async (cluster, n1) => {
     const lines = logOf(n1);
     await cluster.client().execute('VACUUM');
     await cluster.sleep(1000);

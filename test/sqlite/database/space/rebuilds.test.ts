@@ -28,8 +28,8 @@ const WAYS: Record<string, (cluster: Deployments) => Promise<unknown>> = {
 };
 
 /** Runs a script on a database of 1 MiB that has a snapshot. */
-const onDatabase: typeof onSharedDisks = (sizes, script) =>
-  onSharedDisks({ sizesMiB: sizes }, async (cluster, ...members) => {
+const onDatabase: typeof onSharedDisks = (disks, script) =>
+  onSharedDisks(disks, async (cluster, ...members) => {
     await cluster.client().execute(insertPages(240));
     await cluster.sleep(100);
     for (const { node } of members) await node.snapshot();
@@ -40,7 +40,7 @@ const onDatabase: typeof onSharedDisks = (sizes, script) =>
 it.each(Object.keys(WAYS))(
   '%s rebuilds a table whose peak fits, and the members remove the free pages',
   (way) =>
-    onDatabase([5.8, 5.8, 5.8], async (cluster, ...members) => {
+    onDatabase({ sizesMiB: [5.8, 5.8, 5.8] }, async (cluster, ...members) => {
       await WAYS[way](cluster);
       for (let round = 0; round < 2; round += 1) {
         await cluster.client().execute(insertPages(50));
@@ -60,7 +60,7 @@ it.each([
   { name: 'a snapshot in progress', hold: (member: Member) => member.beginSnapshot() },
   { name: 'a long reader', hold: (member: Member) => member.files.beginReader() },
 ])('neither snapshots nor inserts take the space of a VACUUM that $name delays', ({ hold }) =>
-  onDatabase([40, 40, 5.8], async (cluster, _n1, _n2, n3) => {
+  onDatabase({ sizesMiB: [40, 40, 5.8] }, async (cluster, _n1, _n2, n3) => {
     const db = cluster.client();
     await db.execute(insertPages(1));
     await cluster.sleep(100);
@@ -83,7 +83,7 @@ it.each([
 );
 
 it('a member removes the free pages before its first snapshot after a time without room', () =>
-  onDatabase([40, 40, 5.8], async (cluster, _n1, _n2, n3) => {
+  onDatabase({ sizesMiB: [40, 40, 5.8] }, async (cluster, _n1, _n2, n3) => {
     n3.device.resize(2.6 * MIB);
     await cluster.sleep(1000);
     await WAYS['a batch'](cluster);
@@ -101,7 +101,7 @@ it('a member removes the free pages before its first snapshot after a time witho
   }));
 
 it('a member keeps the free pages of a rebuild that are within its budget', () =>
-  onDatabase([9], async (cluster, n1) => {
+  onDatabase({ sizesMiB: [9] }, async (cluster, n1) => {
     await WAYS['a batch'](cluster);
     await cluster.sleep(2000);
     const { raft_sql_database_bytes: bytes, raft_sql_used_bytes: used } = n1.node.metrics();
@@ -109,7 +109,7 @@ it('a member keeps the free pages of a rebuild that are within its budget', () =
   }));
 
 it.each(Object.keys(WAYS))('the refusal of %s names a size of disk on which it runs', (way) =>
-  onDatabase([4.6], async (cluster, n1) => {
+  onDatabase({ sizesMiB: [4.6] }, async (cluster, n1) => {
     const { message } = await WAYS[way](cluster).catch((error) => error);
     const mib = Number(/needs disks of up to (\d+) MiB/.exec(message)?.[1]);
     expect(mib).toBeLessThanOrEqual(8);
@@ -121,7 +121,7 @@ it.each(Object.keys(WAYS))('the refusal of %s names a size of disk on which it r
 );
 
 it('a migration that cannot fit is refused before it overwrites the old table', () =>
-  onDatabase([4.6], async (cluster, n1) => {
+  onDatabase({ sizesMiB: [4.6] }, async (cluster, n1) => {
     await expect(WAYS['a migration'](cluster)).rejects.toThrow('FULL');
     let walBytes = 0;
     const { trimWal } = WalDatabase.prototype;
@@ -141,7 +141,7 @@ it('a rebuild must fit with its free pages on members of release 0.5.0', () => {
     return send.call(this, peer, topic, topic === 'disk-room' ? body.subarray(0, 16) : body);
   });
   onTestFinished(() => spy.mockRestore());
-  return onDatabase([5.8, 5.8, 5.8], async (cluster, ...members) => {
+  return onDatabase({ sizesMiB: [5.8, 5.8, 5.8] }, async (cluster, ...members) => {
     await expect(WAYS['a batch'](cluster)).rejects.toMatchObject(FULL);
     for (const { device } of members) device.resize(7.5 * MIB);
     await cluster.sleep(1000);
