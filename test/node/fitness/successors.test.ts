@@ -25,3 +25,21 @@ it('a slow leader does not fill the log of its successor with commands that are 
     );
     await outcomes;
   }));
+
+it.each([
+  { checkTimeoutMs: 1000, handOvers: 1 },
+  { checkTimeoutMs: 5000, handOvers: 0 },
+])(
+  'a slow leader hands over a lasting load that may not be forwarded only if calls fail: %o',
+  ({ checkTimeoutMs, handOvers }) =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n1 = 100;
+      const load = { seconds: 8, forward: false };
+      await Promise.all([
+        cluster.keepCalling(cluster.node('n1'), { ...load, callers: 30, timeoutMs: 5000 }),
+        cluster.keepCalling(cluster.node('n1'), { ...load, callers: 1, timeoutMs: checkTimeoutMs }),
+      ]);
+      expect(cluster.transfers).toHaveLength(handOvers);
+    }),
+);

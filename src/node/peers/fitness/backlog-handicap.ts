@@ -64,6 +64,8 @@ export class BacklogHandicap {
   #staysUntil = 0;
   /** The latest verdict on the held commands. It lasts until the gate opens, because the last of them are still in the log. */
   #holdsBurst = false;
+  /** When the gate closed, or null while it is open. */
+  #closedAt: number | null = null;
 
   constructor(state: RaftState, clock: Pick<Clock, 'now'>, gate: BacklogGate, held: HeldCommands) {
     this.#state = state;
@@ -80,12 +82,25 @@ export class BacklogHandicap {
   /** Whether this leader must not hand over for its backlog or its priority. */
   get mustStay(): boolean {
     if (this.#state.fitness.handicaps.includes('state-space')) return false;
-    // A hand-over rejects the held commands that may not be forwarded, which is worse than a slow answer to most of them.
-    let balance = 0;
-    for (const [ahead, call] of this.#held.all.entries())
-      if (!call.forwards) balance += this.#gate.canFinish(call, ahead) ? 1 : -1;
-    if (this.#held.all.length > 0) this.#holdsBurst = balance > 0;
+    if (this.#held.all.length > 0) this.#holdsBurst = this.#isWorthFinishing;
     return this.#holdsBurst || (this.#isRecentSuccessor && (this.#isSlowedByRole || !this.#gate.isClosed));
+  }
+
+  /**
+   * A hand-over rejects the held commands that may not be forwarded, which is worse than a slow answer to most of
+   * them. But a load that has outlasted its own timeouts is no burst, and would go on failing the others.
+   */
+  get #isWorthFinishing(): boolean {
+    const { all } = this.#held;
+    const closedForMs = this.#clock.now() - (this.#closedAt ?? this.#clock.now());
+    const isLasting = all.every(({ timeoutMs }) => timeoutMs < closedForMs);
+    let balance = 0;
+    for (const [ahead, call] of all.entries()) {
+      const canFinish = this.#gate.canFinish(call, ahead);
+      if (isLasting && !canFinish) return false;
+      if (!call.forwards) balance += canFinish ? 1 : -1;
+    }
+    return balance > 0;
   }
 
   onLeaderHandicapped({ isBusy: hasLongLog }: FitnessReport, isOwnBusy: boolean): void {
@@ -105,6 +120,7 @@ export class BacklogHandicap {
   update(): boolean {
     const { isClosed, pace } = this.#gate;
     this.#holdsBurst &&= isClosed;
+    this.#closedAt = isClosed ? (this.#closedAt ?? this.#clock.now()) : null;
     if (this.#state.role !== 'leader')
       return pace.isBehindBy(1) && !(this.#leader?.hasLongLog === true && this.#wasReportedWithin(1));
     if (this.#leader === null || !this.#isRecentSuccessor) return isClosed;
