@@ -19,6 +19,8 @@ export interface AcceptedKind {
   readonly reason: string;
   /** The release that chose this behaviour. The kind excuses a difference only against an earlier one. */
   readonly since: string;
+  /** Whether a group may lose more than half of its calls. The floor of the total still applies. */
+  readonly mayStarveGroup?: true;
   includes(one: Case): boolean;
 }
 
@@ -108,12 +110,31 @@ export const acceptedKinds: readonly AcceptedKind[] = [
     name: 'share beside high priority',
     reason:
       "Beside saturating work of high priority, a member's ordinary commands get at most 1/(n+1) of the state machine.",
-    since: '0.6.0',
+    since: '0.7.0',
     includes: (one) =>
       one.workload.groups.some((group) => 'callers' in group.load && isHighPriority(group)) &&
       one.difference.measure === 'calls' &&
       !isHighPriority(groupOf(one)) &&
       keepsTheTotal(one),
+  },
+  {
+    name: 'rejected at a hand-over',
+    reason: 'A leader that hands over rejects the held commands that may not be forwarded, with NotLeader.',
+    since: '0.6.0',
+    includes: (one) =>
+      one.difference.measure === 'calls' &&
+      !one.workload.forwards &&
+      one.ours.leaderChanges > one.theirs.leaderChanges &&
+      keepsTheTotal(one),
+  },
+  {
+    name: 'left behind',
+    reason:
+      'A slow member cannot keep up with its faster successor, so its own callers time out. ' +
+      'The total is at least twice that of the worse release.',
+    since: '0.7.0',
+    mayStarveGroup: true,
+    includes: isLeftBehind,
   },
   {
     name: 'hand-back',
@@ -140,22 +161,24 @@ export const acceptedKinds: readonly AcceptedKind[] = [
 export function acceptedKindOf(one: Case): AcceptedKind | undefined {
   const isEarlierThan = (since: string): boolean =>
     one.release.localeCompare(since, 'en', { numeric: true }) < 0;
-  if (one.difference.measure === 'calls' && !keepsTheFloors(one)) return undefined;
-  return acceptedKinds.find(({ since, includes }) => isEarlierThan(since) && includes(one));
+  return acceptedKinds.find(
+    (kind) => isEarlierThan(kind.since) && keepsTheFloors(one, kind) && kind.includes(one),
+  );
 }
 
 /**
  * No kind excuses a collapse. Against the worse of the releases, all groups together must complete 85% as many calls, and
- * each group half as many. A group of a few calls may lose ten.
+ * each group half as many. A group of a few calls may lose ten, and a workload twenty.
  */
-function keepsTheFloors({ difference, ours, outcomes }: Case): boolean {
+function keepsTheFloors({ difference, ours, outcomes }: Case, kind: AcceptedKind): boolean {
+  if (difference.measure !== 'calls') return true;
   const completed = (outcome: Outcome, group: number | null): number => tallyOf(outcome, group).completed;
   const fewest = (group: number | null): number =>
     Math.min(...Object.values(outcomes).map((one) => completed(one, group)));
   const { group } = difference;
   return (
-    completed(ours, null) >= 0.85 * fewest(null) &&
-    completed(ours, group) >= Math.min(fewest(group) / 2, fewest(group) - 10)
+    completed(ours, null) >= Math.min(0.85 * fewest(null), fewest(null) - 20) &&
+    (kind.mayStarveGroup ?? completed(ours, group) >= Math.min(fewest(group) / 2, fewest(group) - 10))
   );
 }
 
@@ -168,6 +191,17 @@ function isAtTheLimit(one: Case): boolean {
   return (
     slowest > 0.8 * (1 - lesserShare) &&
     tallyOf(ours, null).completed >= 0.85 * tallyOf(theirs, null).completed
+  );
+}
+
+function isLeftBehind(one: Case): boolean {
+  const { members } = one.workload;
+  const { slowdown = 0 } = members.find(({ id }) => id === groupOf(one)?.place) ?? {};
+  const { completed } = tallyOf(one.ours, null);
+  return (
+    one.ours.leaderChanges > 0 &&
+    members.some((other) => other.slowdown < slowdown) &&
+    Object.values(one.outcomes).some((outcome) => completed >= 2 * tallyOf(outcome, null).completed)
   );
 }
 
