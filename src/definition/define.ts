@@ -44,10 +44,10 @@ export interface Definition<
 /** What a caller passes to a handler: the input of its schema, or else its second parameter. */
 type CallInput<Name, Handler, Inputs> = Name extends keyof Inputs
   ? InputOf<Inputs[Name]>
-  : Handler extends (...parameters: infer Parameters) => unknown
-    ? Parameters extends readonly [unknown?]
+  : Handler extends (db: never, ...rest: infer Rest) => unknown
+    ? Rest extends readonly []
       ? undefined
-      : Parameters[1]
+      : Rest[0]
     : never;
 
 type Methods<Handlers, Inputs, CallOptions> = {
