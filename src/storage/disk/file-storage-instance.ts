@@ -480,7 +480,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     // Wait a second time for each storage shard's write queue to empty. New writes are rejected by now, but
     // those submitted during the first wait may still be in flight.
     for (const { shard } of this.#shards) await shard.idle();
-    for (const snapshots of this.#snapshots.values()) await snapshots.idle();
+    for (const snapshots of this.#snapshots.values()) await snapshots.close();
     await Promise.allSettled([...this.#removals, this.#spareSpaceChanges, this.#open?.eraser.idle()]);
     await this.#closeFiles();
     await this.#lock.release().finally(() => this.#settings.pin?.release());

@@ -49,3 +49,15 @@ it('an unfinished snapshot that has filled the disk fails only one opening', () 
     await expect(open()).rejects.toThrow('ENOSPC');
     await (await open()).close();
   }));
+
+it('closing a storage frees the space of the snapshot that it interrupts', () =>
+  simulate(async (_, platform) => {
+    const instance = await fileStorage({ directory: '/data', platform }).open({ id: 'a' });
+    async function* chunks() {
+      yield CONTENT;
+      await instance.close();
+    }
+    const at = { index: 1, term: 1, configuration: emptyConfiguration };
+    await expect(instance.snapshots('sql').write(at, chunks())).rejects.toThrow('closed');
+    expect(await platform.disk.list(FOLDER)).toEqual([]);
+  }));

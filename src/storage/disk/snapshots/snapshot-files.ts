@@ -89,6 +89,8 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
   #folderIsDurable = false;
   #cleared: Promise<void> | null = null;
   #tempCount = 0;
+  /** The temporary files that have been neither renamed nor deleted. */
+  readonly #unfinished = new Set<string>();
   /**
    * Counts the renames of snapshot files. The folder needs a sync while this exceeds `#durableRenames`. It
    * starts at 1 because an earlier process may have left an unsynced rename.
@@ -293,6 +295,15 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
   }
 
   /**
+   * Like `idle`, and then deletes the files of the writes that the storage's failure has interrupted. The next
+   * open would be too late: it waits for the command in progress, which may be waiting for their space.
+   */
+  async close(): Promise<void> {
+    await this.idle();
+    for (const name of this.#unfinished) await this.#disk.remove(this.#path(name)).catch(() => {});
+  }
+
+  /**
    * Deletes the remains of interrupted writes, and syncs file names that an earlier process may have left
    * only in the page cache, because a compaction point may come to rely on them.
    *
@@ -336,6 +347,7 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
     await this.dropSpares();
     this.#tempCount += 1;
     const tempName = `${name}.${this.#tempCount}.new`;
+    this.#unfinished.add(tempName);
     let meta: SnapshotMeta;
     try {
       const file = await this.#step(`opening ${tempName}`, () =>
@@ -343,10 +355,14 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
       );
       meta = await withFile(file, () => this.#stream(file, tempName, content));
       await this.#rename(tempName, name);
+      this.#unfinished.delete(tempName);
       this.#sizes.noteRenamed(tempName, name);
     } catch (error) {
-      // Delete the temporary file of the failed write. If that fails too, it is deleted at the next open.
-      await this.#remove(tempName).catch(() => {});
+      // Delete the temporary file of the failed write. If that fails too, `close` or the next open does it.
+      await this.#remove(tempName).then(
+        () => this.#unfinished.delete(tempName),
+        () => {},
+      );
       if (isDiskFull(error)) await this.#makeRoom().catch(() => {});
       throw error;
     }
