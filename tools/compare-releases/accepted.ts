@@ -137,6 +137,17 @@ export const acceptedKinds: readonly AcceptedKind[] = [
     includes: isLeftBehind,
   },
   {
+    name: 'long commits',
+    reason:
+      'A slow leader whose commits outlast an election timeout lets whole batches wait, and so hands over later.',
+    since: '0.7.0',
+    includes: ({ workload, difference, ours }) =>
+      difference.measure === 'calls' &&
+      workload.commitMs > 1000 &&
+      mayLeadSlowly(workload) &&
+      ours.leaderChanges > 0,
+  },
+  {
     name: 'hand-back',
     reason: 'A preferred member gets leadership back, so each outage of the leader hits its callers again.',
     since: '0.6.0',

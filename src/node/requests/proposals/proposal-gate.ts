@@ -169,9 +169,10 @@ export class ProposalGate implements BootService {
     const [first] = held.all;
     if (first === undefined) return 0;
     // The first command must not make way for so long that those behind it with shorter timeouts fail.
-    const timeoutMs = Math.min(first.timeoutMs, limits.timeoutMs);
-    const isHurried = held.all.some((one, at) => 2 * one.timeoutMs <= timeoutMs && this.canFinish(one, at));
-    const urgency = isHurried ? 1 : Math.min(1, (now - first.begunAt + waitMs) / timeoutMs);
+    // One that could only just finish does not count, because its member would take more turns in vain.
+    const dueMs = Math.min(first.timeoutMs, limits.timeoutMs);
+    const isHurried = held.all.some((one, at) => 2 * one.timeoutMs <= dueMs && this.canFinish(one, at, 1.5));
+    const urgency = isHurried ? 1 : Math.min(1, (now - first.begunAt + waitMs) / dueMs);
     let count = Math.min(held.length, this.#roomOf(this.#state.self.id, urgency));
     // Commands that do not fit into memory wait in the log instead, if they can finish in time. So do all those of a
     // follower that alone is far behind, because the log would grow anyway, and they would only come later.
