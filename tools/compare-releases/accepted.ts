@@ -1,5 +1,5 @@
 import { type Difference, isClearlyFewer, tallyOf } from './differences.ts';
-import type { Outcome } from './run.ts';
+import type { Outcome, Tally } from './run.ts';
 import type { CallerGroup, Workload } from './workload.ts';
 
 /** A difference, with everything that the runs of its workload have shown. */
@@ -148,6 +148,33 @@ export const acceptedKinds: readonly AcceptedKind[] = [
       ours.leaderChanges > 0,
   },
   {
+    name: 'surge at a hand-over',
+    reason:
+      'A slower leader hands over during a surge that no release can serve, and rejects what it may not forward.',
+    since: '0.7.0',
+    mayStarveGroup: true,
+    includes: ({ workload, difference: { measure, group }, ours, outcomes }) =>
+      measure === 'calls' &&
+      !workload.forwards &&
+      mayLeadSlowly(workload) &&
+      Object.values(outcomes).every(
+        (theirs) => ours.leaderChanges === theirs.leaderChanges + 1 && failsMany(tallyOf(theirs, group)),
+      ),
+  },
+  {
+    name: 'faster follower',
+    reason:
+      'A follower that applies faster than its leader sees a shorter log, and takes more turns. ' +
+      "The leader's callers wait longer, but none comes near its timeout.",
+    since: '0.7.0',
+    mayStarveGroup: true,
+    includes: (one) => {
+      const { failed, slowest } = tallyOf(one.ours, one.difference.group);
+      const waitsForAnswers = 'callers' in (groupOf(one)?.load ?? {});
+      return waitsForAnswers && hasReads(one.workload) && failed === 0 && slowest < 0.8;
+    },
+  },
+  {
     name: 'hand-back',
     reason: 'A preferred member gets leadership back, so each outage of the leader hits its callers again.',
     since: '0.6.0',
@@ -203,6 +230,10 @@ function isAtTheLimit(one: Case): boolean {
     slowest > 0.8 * (1 - lesserShare) &&
     tallyOf(ours, null).completed >= 0.85 * tallyOf(theirs, null).completed
   );
+}
+
+function failsMany({ completed, failed }: Tally): boolean {
+  return failed > 0.1 * (completed + failed);
 }
 
 function isLeftBehind(one: Case): boolean {
