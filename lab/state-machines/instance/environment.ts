@@ -150,7 +150,7 @@ function interceptedDate(date: DateConstructor): DateConstructor {
 const SETTERS = ['setTimeout', 'setInterval', 'setImmediate'] as const;
 const CLEARERS = ['clearTimeout', 'clearInterval', 'clearImmediate'] as const;
 
-/** @param noopTimer - Starts a real timer that does nothing, whose handle stands in for a captured one. */
+/** @param noopTimer - Starts a real timer that does nothing, whose handle replaces that of a captured one. */
 const interceptedSetter = (name: (typeof SETTERS)[number], noopTimer: () => object): unknown =>
   new Proxy<(...given: unknown[]) => object>(globalThis[name] as never, {
     apply: function set(target, _this, [callback, ...given]: unknown[]): object {

@@ -99,7 +99,7 @@ function handOverIfDue(context: Context): void {
   beginLeadershipTransfer(context, to, { thenStepDown: false, isNamed: false, reason });
 }
 
-/** Of the voters that are as fit as `best`, the one whose state machine has been idle for longest is the fastest. */
+/** Returns the voter that is as fit as `best` and caught up first, because its state machine is the fastest. */
 function firstToCatchUp(state: RaftState, best: Progress): Progress {
   const isEarlier = (other: Progress): boolean =>
     compareFitness(fitnessOfPeer(state, other), fitnessOfPeer(state, best)) === 0 &&

@@ -101,7 +101,7 @@ describe('a snapshot walk', () => {
       return this.#value;
     }
   }
-  /** A restore adds the prices up anew, which rounds differently than the running total did. */
+  /** A restore adds the prices up again, which rounds differently than the running total did. */
   const basket = (show: (total: number) => unknown) => () => {
     let prices = new Map();
     let total = new Total();
