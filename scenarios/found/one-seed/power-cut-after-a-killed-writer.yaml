@@ -82,9 +82,6 @@ timeline:
   - at: 5497ms
     for: 802ms
     wipe: n3
-  - at: 5866ms
-    for: 188ms
-    pause: n3
   - at: 6171ms
     writer:
       on: n1
