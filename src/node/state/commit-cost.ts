@@ -1,5 +1,7 @@
 /** The largest factor by which a batch may exceed the two before it. It limits the harm of a wrong estimate. */
 const GROWTH_MAX = 4;
+/** The least share by which the sizes of two batches must differ. The line through closer ones would only show their noise. */
+const STEP_MIN = 0.1;
 
 /**
  * Estimates the part of a persistent state machine's commit that costs the same for any number of entries.
@@ -23,8 +25,9 @@ export class CommitCost {
   }
 
   onBatch(entries: number, ms: number): void {
-    if (entries <= 0) return;
-    if (entries !== this.#entries && ms > 0) {
+    const step = Math.abs(entries - this.#entries);
+    if (entries <= 0 || (step > 0 && step < STEP_MIN * entries)) return;
+    if (step > 0 && ms > 0) {
       const eachMs = (ms - this.#ms) / (entries - this.#entries);
       this.#fixedShare = Math.max(0, Math.min(1, 1 - (entries * eachMs) / ms));
     } else if (entries <= 2) {

@@ -164,6 +164,27 @@ it.each([
   expect(cost.entriesMin).toBe(entriesMin);
 });
 
+it('a slow commit of nearly the same size does not hide a fixed cost', () => {
+  const cost = new CommitCost();
+  for (const entries of [50, 100]) cost.onBatch(entries, 300 + 3 * entries);
+  cost.onBatch(101, 700);
+  expect(cost.entriesMin).toBe(100);
+});
+
+it('a follower stops holding commands once the backlog has passed, although the leader stays busy', () =>
+  amongSlowMembers(async (cluster) => {
+    cluster.setApplyMs(100);
+    const follower = cluster.node('n2');
+    const early = cluster.keepCalling(follower, { callers: 20, seconds: 20 });
+    await cluster.sleep(4000);
+    expect(follower.metrics().raft_proposals_held).toBeGreaterThan(0);
+    cluster.setApplyMs(20);
+    await cluster.sleep(4000);
+    await cluster.keepCalling(cluster.leader, { callers: 20, seconds: 5 });
+    expect(follower.metrics().raft_proposals_held).toBe(0);
+    await early;
+  }));
+
 it('health checks succeed behind the patient commands of their member, while another member is overloaded', () =>
   SlowCluster.play(async (cluster) => {
     await cluster.lead('n1', equals);

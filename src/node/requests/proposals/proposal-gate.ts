@@ -69,9 +69,8 @@ export class ProposalGate implements BootService {
 
   get isClosed(): boolean {
     if (this.#state.stall.isolated) return false;
-    return (
-      this.#parts.queue.held.length > 0 || this.#isLeaderBehind || (this.#wasLeader && this.pace.isBehind)
-    );
+    if (this.#parts.queue.held.length > 0) return true;
+    return this.#isLeaderBehind || (this.#wasLeader && this.pace.isBehind);
   }
 
   /** Whether the leader has just deferred a forwarded command, or has reported that it is behind. */
@@ -175,8 +174,9 @@ export class ProposalGate implements BootService {
     const urgency = isHurried ? 1 : Math.min(1, (now - first.begunAt + waitMs) / dueMs);
     let count = Math.min(held.length, this.#roomOf(this.#state.self.id, urgency));
     // Commands that do not fit into memory wait in the log instead, if they can finish in time. So do all those of a
-    // follower that alone is far behind, because the log would grow anyway, and they would only come later.
-    const isAlone = !this.#wasLeader && !this.#isLeaderBehind && this.pace.isBehindBy(1);
+    // follower that holds alone, if it is far behind or they fit into a short log, because others would only take its turns.
+    const fits = this.pace.msUntil(this.#lastIndex + held.length) < this.#state.options.electionTimeoutMaxMs;
+    const isAlone = !this.#wasLeader && !this.#isLeaderBehind && (fits || this.pace.isBehindBy(1));
     let excessBytes = held.bytes - (isAlone ? 0 : limits.queuedBytesMax);
     for (const [ahead, proposal] of held.all.entries()) {
       if (excessBytes <= 0 || !this.canFinish(proposal, ahead, 1.1)) break;
