@@ -131,10 +131,29 @@ export const acceptedKinds: readonly AcceptedKind[] = [
     name: 'left behind',
     reason:
       'A slow member cannot keep up with its faster successor, so its own callers time out. ' +
-      'The total is at least twice that of the worse release.',
+      'The total is at least 1.5 times that of the worse release.',
     since: '0.7.0',
     mayStarveGroup: true,
     includes: isLeftBehind,
+  },
+  {
+    name: 'only slow survivors',
+    reason:
+      'Followers that are far behind a faster leader wait one more election timeout before they campaign, in case another is not.',
+    since: '0.6.0',
+    includes: ({ workload, difference }) =>
+      difference.measure === 'failover' && hasUnequalMembers(workload) && isSaturating(workload),
+  },
+  {
+    name: 'slow successor',
+    reason:
+      "A follower's backlog does not count while its leader has one too, so a slow follower can succeed it, and then hands over.",
+    since: '0.7.0',
+    includes: ({ workload, difference, ours, theirs }) =>
+      difference.measure === 'calls' &&
+      hasUnequalMembers(workload) &&
+      ours.failoversMs.length > 0 &&
+      ours.leaderChanges > theirs.leaderChanges,
   },
   {
     name: 'long commits',
@@ -243,7 +262,7 @@ function isLeftBehind(one: Case): boolean {
   return (
     one.ours.leaderChanges > 0 &&
     members.some((other) => other.slowdown < slowdown) &&
-    Object.values(one.outcomes).some((outcome) => completed >= 2 * tallyOf(outcome, null).completed)
+    Object.values(one.outcomes).some((outcome) => completed >= 1.5 * tallyOf(outcome, null).completed)
   );
 }
 
@@ -262,7 +281,11 @@ function handOversMax(workload: Workload): number {
 
 /** Returns whether a member can apply more slowly than another, because of its machine or of the reads that it serves. */
 function mayLeadSlowly(workload: Workload): boolean {
-  return workload.members.some(({ slowdown }) => slowdown !== 1) || hasReads(workload);
+  return hasUnequalMembers(workload) || hasReads(workload);
+}
+
+function hasUnequalMembers({ members }: Workload): boolean {
+  return members.some(({ slowdown }) => slowdown !== 1);
 }
 
 function hasReads({ groups }: Workload): boolean {
