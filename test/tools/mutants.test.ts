@@ -9,7 +9,12 @@ import { killByFuzzing } from '../../tools/fuzz-mutants/fuzz-stage.ts';
 import { type GeneratedMutant, mutantsOf, sampleOf } from '../../tools/fuzz-mutants/generate.ts';
 import { formatSummary, Results, type Verdict } from '../../tools/fuzz-mutants/results.ts';
 import { ENABLED_VARIABLE, type Switch, withSwitches } from '../../tools/fuzz-mutants/switches.ts';
-import { killByTests, readTestFiles, relatedFiles } from '../../tools/fuzz-mutants/test-stage.ts';
+import {
+  killByTests,
+  readTestFiles,
+  relatedFiles,
+  type TestScope,
+} from '../../tools/fuzz-mutants/test-stage.ts';
 import { Workspace } from '../../tools/fuzz-mutants/workspace.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
@@ -135,15 +140,18 @@ describe('testing mutants with the fuzzer', () => {
 });
 
 describe('testing mutants with test files', () => {
-  test('the related files import the source, or are named after it or its folder', () => {
+  test('the related files are named after the source, or are fast and import it or belong to its small layer', () => {
+    const source = 'src/raft/log/receive.ts';
     const files = new Map([
-      ['test/node/receive.test.ts', ''],
-      ['test/raft/imports.test.ts', "import '../../src/raft/log/receive.ts';"],
-      ['test/raft/log-limits.test.ts', ''],
-      ['test/raft/receive.test.ts', ''],
+      ['test/raft/imports.test.ts', `import '../../${source}';`],
+      ['test/raft/receive.long.test.ts', ''],
       ['test/raft/traces.test.ts', ''],
+      ['test/raft/imports.long.test.ts', `import '../../${source}';`],
+      ['test/node/receive.test.ts', ''],
     ]);
-    expect(relatedFiles('src/raft/log/receive.ts', files)).toEqual([...files.keys()].slice(1, 4));
+    expect(relatedFiles(source, files)).toEqual([...files.keys()].slice(0, 3));
+    for (let at = 0; at < 20; at += 1) files.set(`test/raft/${at}.test.ts`, '');
+    expect(relatedFiles(source, files)).toEqual([...files.keys()].slice(0, 2));
   });
 
   test('the tests that compare the text of the build or run the fuzzer are left out', () => {
@@ -156,7 +164,7 @@ describe('testing mutants with test files', () => {
   /** Each file behaves as its name says. */
   async function runFiles(
     files: string[],
-    onlyRelated = false,
+    scope: TestScope = 'all',
     survived = new Map<GeneratedMutant, string[]>(),
   ) {
     const { stage, details, ignored } = recordingStage();
@@ -168,7 +176,8 @@ describe('testing mutants with test files', () => {
       three.some((mutant, at) => file.includes(`${at + 1}`) && enabled.includes(mutant));
     await killByTests(three, {
       ...stage,
-      onlyRelated,
+      scope,
+      changed: new Set(files.filter((file) => file.includes('changed'))),
       survived: (mutant) => survived.get(mutant) ?? [],
       onSurvived: (mutant, batch) => survived.set(mutant, [...(survived.get(mutant) ?? []), batch]),
       files: new Map(files.map((file) => [file, ''])),
@@ -185,15 +194,32 @@ describe('testing mutants with test files', () => {
     const files = ['test/node/kills-1-3', 'test/raft/log-kills-2'];
     const [unrelated, related] = files.map((file) => `${file}: a test`);
     expect((await runFiles(files)).details).toEqual([unrelated, related, unrelated]);
-    expect((await runFiles(files, true)).details).toEqual([undefined, related, undefined]);
+    expect((await runFiles(files, 'related')).details).toEqual([undefined, related, undefined]);
   });
+
+  test.each([
+    ['related', [false, false, false]],
+    ['layers', [true, false, false]],
+    ['own', [true, true, false]],
+    ['all', [true, true, true]],
+  ] as const)(
+    'the scope %s runs the fast, slow and foreign tests of a large layer: %j',
+    async (scope, kills) => {
+      const others = [...'abcdefghijklmnopqrst'].map((name) => `test/raft/${name}`);
+      const files = [...others, 'test/raft/kills-1', 'test/raft/kills-2.long.test.ts', 'test/node/kills-3'];
+      expect((await runFiles(files, scope)).details.map(Boolean)).toEqual(kills);
+      // A changed test of the layer runs in every scope, and before the others.
+      const { details } = await runFiles([...files, 'test/raft/changed-1'], scope);
+      expect(details[0]).toBe('test/raft/changed-1: a test');
+    },
+  );
 
   test('a campaign that resumes skips the files that a mutant has survived', async () => {
     const survived = new Map<GeneratedMutant, string[]>();
-    await runFiles(['test/kills-1'], false, survived);
+    await runFiles(['test/kills-1'], 'all', survived);
     expect([...survived.keys()]).toEqual([second, third]);
     survived.set(first, survived.get(second) ?? []);
-    expect((await runFiles(['test/kills-1'], false, survived)).details).toEqual([
+    expect((await runFiles(['test/kills-1'], 'all', survived)).details).toEqual([
       undefined,
       undefined,
       undefined,

@@ -9,16 +9,34 @@ export type LineFilter = (place: { readonly path: string; readonly line: number 
  * @returns Null if the repository in `folder` has no such commit.
  */
 export function linesChangedSince(commit: string, folder: string): LineFilter | null {
+  const changes = changesIn('src', commit, folder);
+  return changes && (({ path, line }) => changes.untracked.has(path) || changes.lines.has(`${path}:${line}`));
+}
+
+/** Returns the files in `test` that have such lines. */
+export function testsChangedSince(commit: string, folder: string): Set<string> {
+  const { untracked = [], lines = [] } = changesIn('test', commit, folder) ?? {};
+  return new Set([...untracked, ...[...lines].map((line) => line.replace(/:\d+$/, ''))]);
+}
+
+interface Changes {
+  readonly untracked: ReadonlySet<string>;
+  /** Each has the form `path:line`. */
+  readonly lines: ReadonlySet<string>;
+}
+
+function changesIn(part: 'src' | 'test', commit: string, folder: string): Changes | null {
   const git = (...words: string[]): string | null => {
     const { status, stdout } = spawnSync('git', words, { cwd: folder, encoding: 'utf8', maxBuffer: 2 ** 28 });
     return status === 0 ? stdout : null;
   };
   const format = ['--unified=0', '--find-renames', '--no-prefix', '--no-color', '--no-ext-diff'];
-  const diff = git('diff', ...format, '--end-of-options', `${commit}^{commit}`, '--', 'src');
+  const diff = git('diff', ...format, '--end-of-options', `${commit}^{commit}`, '--', part);
   if (diff === null) return null;
-  const untracked = new Set(git('ls-files', '--others', '--', 'src')?.split('\n'));
-  const changed = addedLinesOf(diff);
-  return ({ path, line }) => untracked.has(path) || changed.has(`${path}:${line}`);
+  return {
+    untracked: new Set(git('ls-files', '--others', '--', part)?.match(/.+/g)),
+    lines: addedLinesOf(diff),
+  };
 }
 
 function addedLinesOf(diff: string): Set<string> {

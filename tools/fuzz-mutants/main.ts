@@ -12,11 +12,11 @@ import { formatCount, formatCounted } from '../../src/tooling/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';
 import { filesUnder } from '../fuzz-coverage/line-coverage.ts';
 import { refuseInput, runTool } from '../tool.ts';
-import { linesChangedSince } from './changed-lines.ts';
+import { linesChangedSince, testsChangedSince } from './changed-lines.ts';
 import { killByFuzzing, runnersIn } from './fuzz-stage.ts';
 import { describeMutant, type GeneratedMutant, mutantsOf, sampleOf } from './generate.ts';
 import { formatSummary, formatVerdict, Results, type Verdict } from './results.ts';
-import { isLayerTest, isOwnTest, killByTests, readTestFiles } from './test-stage.ts';
+import { killByTests, readTestFiles, TEST_SCOPES } from './test-stage.ts';
 import { vitestIn } from './vitest.ts';
 import { Workspace } from './workspace.ts';
 
@@ -36,7 +36,7 @@ const definition = {
     '--focus <feature>':
       'make all of those runs focus on one feature, such as service, and run no other fuzzer',
     '--tests <which>': {
-      help: 'layers (the fast tests of the mutated layers), own (all tests in the folders of the sample), all, related (only the files closest to the mutant) or none',
+      help: 'layers (the fast tests of the mutated layers), own (their slow tests too), all, related (only the files closest to the mutant, and with --since the changed fast tests of its layer) or none',
       default: 'layers',
     },
     '--jobs <n>': 'number of fuzzer processes and test workers (default: one per core)',
@@ -79,7 +79,8 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
     JOBS_MAX,
     problems,
   );
-  if (!['layers', 'own', 'all', 'related', 'none'].includes(args.tests))
+  const scope = TEST_SCOPES.find((one) => one === args.tests);
+  if (scope === undefined && args.tests !== 'none')
     problems.push(invalidOption('--tests', args.tests, 'layers, own, all, related or none'));
   const focus = focusNamed(args.focus, problems);
   if (problems.length > 0) return refuseInput(env, definition, problems);
@@ -142,6 +143,8 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
         const tests = {
           ...stage,
           runTests: vitestIn(workspace.folder, signal),
+          changed:
+            args.since === undefined ? new Set<string>() : testsChangedSince(args.since, packageFolder),
           survived,
           onSurvived: (mutant: GeneratedMutant, batch: string) =>
             onVerdict(mutant, {
@@ -150,17 +153,8 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
               survived: [...survived(mutant), batch],
             }),
         };
-        const files = [...readTestFiles(workspace.folder)].filter(([path]) =>
-          args.tests === 'own'
-            ? sample.some((mutant) => isOwnTest(path, mutant.path))
-            : args.tests !== 'layers' || isLayerTest(path),
-        );
-        if (args.tests !== 'none')
-          await killByTests(survivors(), {
-            ...tests,
-            files: new Map(files),
-            onlyRelated: args.tests === 'related',
-          });
+        if (scope !== undefined)
+          await killByTests(survivors(), { ...tests, files: readTestFiles(workspace.folder), scope });
         return exitCode.ok;
       } finally {
         progressLine.clear();

@@ -1,14 +1,19 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { GeneratedMutant } from './generate.ts';
 import { findCulprit, inBatches, inParallel, type Stage } from './search.ts';
 import type { FailedTest, RunTests } from './vitest.ts';
+
+export const TEST_SCOPES = ['layers', 'own', 'all', 'related'] as const;
+export type TestScope = (typeof TEST_SCOPES)[number];
 
 export interface TestStage extends Stage {
   /** The text of each test file, by its path. */
   readonly files: ReadonlyMap<string, string>;
   readonly runTests: RunTests;
-  readonly onlyRelated: boolean;
+  readonly scope: TestScope;
+  /** The test files that have changed together with the mutated lines. They run first, even in the scope `related`. */
+  readonly changed: ReadonlySet<string>;
   /** The batches of files that each mutant is known to survive. */
   readonly survived: (mutant: GeneratedMutant) => readonly string[];
   readonly onSurvived: (mutant: GeneratedMutant, batch: string) => void;
@@ -16,19 +21,18 @@ export interface TestStage extends Stage {
 
 /** The tests that run the fuzzer, or compare the text of the build and so would fail for harmless mutants. */
 const NOT_UNIT_TESTS = /^test\/(lab\/(zoo|fuzz)\b|cli\/lab\/fuzzing\/|tools\/|examples\/ci\.)/;
-/** The folders that test the mutated code most directly. A kill there is cheaper to confirm than one elsewhere. */
-const FIRST_FOLDERS =
-  /^test\/(raft|node|client|host|definition|coordination|level|sqlite|service|admin|common|adapters|metrics)\//;
 const FILES_PER_BATCH = 20;
+/** A layer with so few test files names them after behavior, and each of them runs most of its source files. */
+const SMALL_LAYER_FILES_MAX = 15;
 
-/** Whether this is one of the fast tests of the mutated layers. The others mostly run simulations or real processes. */
-export function isLayerTest(path: string): boolean {
-  return FIRST_FOLDERS.test(path) && !path.endsWith('.long.test.ts');
-}
+const isFast = (path: string): boolean => !path.endsWith('.long.test.ts');
+const isInLayer = (path: string, source: string): boolean => path.startsWith(`test/${source.split('/')[1]}/`);
 
-/** Whether this test, fast or slow, is in the folder that corresponds to the source file's layer. */
-export function isOwnTest(path: string, source: string): boolean {
-  return path.startsWith(`test/${source.split('/')[1]}/`);
+/** Whether a mutant of `source` that has survived its related files must meet this test file. */
+function isInScope(path: string, source: string, { scope, changed }: TestStage): boolean {
+  if (scope === 'all') return true;
+  if (!isInLayer(path, source)) return false;
+  return scope === 'own' || (isFast(path) && (scope === 'layers' || changed.has(path)));
 }
 
 /** Returns the text of each test file, by its path. */
@@ -39,20 +43,22 @@ export function readTestFiles(repository: string): Map<string, string> {
   return new Map(paths.sort().map((path) => [path, readFileSync(join(repository, path), 'utf8')]));
 }
 
-/** Returns the test files of a source file's layer that import it, or are named after it or its folder. */
+/**
+ * Returns the test files that are likeliest to kill a mutant of a source file: those of its layer that are named
+ * after it, and the fast ones that import it. In a small layer, all fast files count.
+ */
 export function relatedFiles(source: string, files: ReadonlyMap<string, string>): string[] {
-  const layer = source.split('/')[1];
-  const names = [basename(source, '.ts'), basename(dirname(source))].filter((name) => name !== layer);
-  return [...files]
-    .filter(([path]) => isOwnTest(path, source))
-    .filter(
-      ([path, text]) => text.includes(`/${source}'`) || names.some((name) => basename(path).startsWith(name)),
-    )
-    .map(([path]) => path);
+  const layer = [...files.keys()].filter((path) => isInLayer(path, source));
+  const isSmall = layer.length <= SMALL_LAYER_FILES_MAX;
+  return layer.filter(
+    (path) =>
+      basename(path).startsWith(`${basename(source, '.ts')}.`) ||
+      (isFast(path) && (isSmall || files.get(path)?.includes(`/${source}'`))),
+  );
 }
 
 /**
- * Runs every file with all remaining mutants enabled together, or with `onlyRelated` each mutant on its own files. A
+ * Runs each mutant alone on its related files, and then the files in scope with all survivors enabled together. A
  * test kills a mutant only if it fails with that mutant alone, passes without it, and fails with it again.
  */
 export async function killByTests(mutants: readonly GeneratedMutant[], stage: TestStage): Promise<void> {
@@ -100,19 +106,22 @@ export async function killByTests(mutants: readonly GeneratedMutant[], stage: Te
     }
   };
 
-  if (stage.onlyRelated) {
-    return inParallel(mutants, jobs, (mutant, at) => {
-      onProgress(`running the related tests of mutant ${at + 1} of ${mutants.length}`);
-      return testGroup(relatedFiles(mutant.path, files), [mutant]);
-    });
-  }
-  const paths = [...files.keys()].sort((a, b) => Number(isLayerTest(b)) - Number(isLayerTest(a)));
+  await inParallel(mutants, jobs, async (mutant, at) => {
+    onProgress(`running the related tests of mutant ${at + 1} of ${mutants.length}`);
+    const related = relatedFiles(mutant.path, files);
+    for (const batch of [related.filter(isFast), related.filter((path) => !isFast(path))])
+      await testGroup(batch, [mutant]);
+  });
+  const rankOf = (path: string): number => (isFast(path) ? 0 : 2) + (stage.changed.has(path) ? 0 : 1);
+  const paths = [...files.keys()].sort((a, b) => rankOf(a) - rankOf(b));
   const batches = inBatches(paths, Math.min(FILES_PER_BATCH, Math.ceil(paths.length / jobs) || 1));
   await inParallel(batches, jobs, async (batch, at) => {
     onProgress(`running batch ${at + 1} of ${batches.length} of test files with ${alive.size} mutants`);
-    const name = `${batch[0]} to ${batch.at(-1)}`;
+    const due = batch.filter((path) => [...alive].some((one) => isInScope(path, one.path, stage)));
+    if (due.length === 0) return;
+    const name = `${due[0]} to ${due.at(-1)}, ${due.length} files`;
     const untested = mutants.filter((mutant) => !stage.survived(mutant).includes(name));
-    await testGroup(batch, untested);
+    await testGroup(due, untested);
     for (const mutant of untested) if (alive.has(mutant)) stage.onSurvived(mutant, name);
   });
 }
