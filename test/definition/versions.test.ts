@@ -277,3 +277,17 @@ it('a query gets the version of the state, before and after its migration, a rep
       for (const node of cluster.nodes) expect(await inCents.bind(node).total()).toBe(3);
     }
   }));
+
+it('a new cluster names the member whose commands it is waiting to learn', async () => {
+  const cluster = new VirtualCluster(() => v1.create());
+  await cluster.play(async () => {
+    for (const id of cluster.ids)
+      await cluster.start(id, id === 'n3' ? { stateMachine: unlisted.create() } : {});
+    await cluster.elected();
+    await cluster.stop('n3');
+    for (const id of ['n1', 'n2']) await cluster.start(id);
+    await cluster.elected();
+    await expect(v1.bind(cluster.leader).add(1)).rejects.toThrow('but n3 did not answer');
+    await cluster.close();
+  });
+});
