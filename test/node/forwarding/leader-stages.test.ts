@@ -1,0 +1,87 @@
+import { expect, it, vi } from 'vitest';
+import { ForwardedProposals } from '../../../src/node/requests/forwarding/forwarded-proposals.ts';
+import { LeaderStages } from '../../../src/node/requests/proposals/leader-stages.ts';
+import { ReceivedEntries } from '../../../src/node/runtime/received-entries.ts';
+import { replica } from '../../raft/sample-log.ts';
+import { Single } from '../../raft/single.ts';
+
+/** Returns a leader whose gate has room for so many commands. `forward` offers it three, always in the same request. */
+function setUp(room: number) {
+  const { core, state, now } = new Single().lead();
+  const parts = {
+    agreement: { holdsProposals: false },
+    admission: { holds: vi.fn(() => false) },
+    stamps: { catchUp: vi.fn() },
+    reserves: { propose: vi.fn((_now, _core, proposals) => core.propose(now, proposals)) },
+    received: new ReceivedEntries(),
+    instruments: { appended: vi.fn() },
+  };
+  const stages = new LeaderStages(parts);
+  const gate = { admit: vi.fn(() => room) };
+  const answers: unknown[] = [];
+  const forwarded = new ForwardedProposals(state, {
+    gate,
+    stages,
+    propose: (proposals, from, isHighPriority) => stages.append(now, core, proposals, isHighPriority, from),
+    send: (_to, answer) => answers.push(answer.reason ?? answer.count ?? 'all'),
+    takesPartialAnswers: () => true,
+  });
+  const payload = Uint8Array.of(1);
+  const forward = ({ kind = 'command', isHighPriority = false } = {}): void => {
+    const proposals = Array(3).fill({ kind, payload });
+    const request = { requestId: { boot: 1, sequence: 1 }, leaderTerm: state.hardState.term, proposals };
+    forwarded.receive(replica('n2'), request, isHighPriority);
+  };
+  return { ...parts, gate, answers, payload, forward };
+}
+
+it.each([
+  [3, false, 'all', [3]],
+  [2, false, 2, [2]],
+  [0, false, 'transferring-leadership', []],
+  [0, true, 'all', [3]],
+])(
+  'with room for %i (high priority: %s), a request and its repeat are answered with %s',
+  (room, isHighPriority, answer, appended) => {
+    const { answers, instruments, forward } = setUp(room);
+    forward({ isHighPriority });
+    forward({ isHighPriority });
+    expect(answers).toEqual([answer, answer]);
+    expect(instruments.appended.mock.calls.map(([count]) => count)).toEqual(appended);
+  },
+);
+
+it('a request is deferred during an activation', () => {
+  const { agreement, answers, forward } = setUp(3);
+  agreement.holdsProposals = true;
+  forward();
+  expect(answers).toEqual(['transferring-leadership']);
+});
+
+it.each([
+  [3, 'all'],
+  [2, 2],
+])(
+  'a request that waits for its admission passes the gate once, and is answered when %i are released',
+  (count, answer) => {
+    const { admission, gate, answers, forward } = setUp(3);
+    admission.holds.mockReturnValue(true);
+    forward();
+    forward();
+    expect(answers).toEqual([]);
+    const [, , batch] = admission.holds.mockReturnValue(false).mock.lastCall;
+    batch.release(batch.take().slice(0, count));
+    expect(answers).toEqual([answer]);
+    expect(gate.admit).toHaveBeenCalledOnce();
+  },
+);
+
+it.each([
+  ['command', 0],
+  ['session', 1],
+])("a forwarded %s is copied, and updates the sessions' time %i times", (kind, times) => {
+  const { stamps, reserves, payload, forward } = setUp(3);
+  forward({ kind });
+  expect(stamps.catchUp).toHaveBeenCalledTimes(times);
+  expect(reserves.propose.mock.lastCall[2][0].payload.buffer).not.toBe(payload.buffer);
+});

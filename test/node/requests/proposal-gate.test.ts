@@ -1,0 +1,267 @@
+import { describe, expect, it, vi } from 'vitest';
+import { ProposalGate } from '../../../src/node/requests/proposals/proposal-gate.ts';
+import { replica } from '../../raft/sample-log.ts';
+import { Single } from '../../raft/single.ts';
+import { loneQueue } from './lone-queue.ts';
+
+/** Returns the gate of one of three members. It takes 10 ms for an entry, and its election timeout is 1 s. */
+function setUp({ leader = 'n1', backlog = 200, ...limits } = {}) {
+  const parts = loneQueue(limits);
+  const { clock, applier, queue } = parts;
+  const state = { ...new Single().state };
+  const actions = { schedule: vi.fn(), wake: vi.fn() };
+  const gate = new ProposalGate(state, clock, parts, actions);
+  const setBacklog = (entries: number): void => {
+    state.commitIndex = applier.appliedIndex + entries;
+    state.log = { lastIndex: state.commitIndex };
+  };
+  const setLeader = (id: string | null): void => {
+    state.role = id === 'n1' ? 'leader' : 'follower';
+    state.leader = id && replica(id);
+  };
+  /** Returns how many commands have passed in all. */
+  const drain = (): number => {
+    gate.afterDrain(state);
+    return queue.queued.length;
+  };
+  setLeader(leader);
+  setBacklog(20 + backlog);
+  gate.pace.onBatchBegun();
+  gate.pace.onBatchPending();
+  for (const index of [10, 20]) {
+    applier.appliedIndex = index;
+    clock.advance(100);
+  }
+  drain();
+  for (const action of Object.values(actions)) action.mockClear();
+  const admit = (source: string, count: number): number => gate.admit(source, count, () => true);
+  return { ...parts, state, actions, gate, setBacklog, setLeader, drain, admit };
+}
+
+describe('a gate', () => {
+  it('is open and idle while the leader keeps up', () => {
+    const { clock, queue, actions, propose, admit, drain } = setUp({ backlog: 100 });
+    propose(300);
+    expect([queue.held.length, drain(), admit('n2', 300)]).toEqual([0, 300, 300]);
+    clock.advance(1000);
+    expect(actions.wake).not.toHaveBeenCalled();
+  });
+
+  it('holds all but high priority while the leader is behind, and polls for room', () => {
+    const { clock, queue, actions, gate, propose } = setUp();
+    propose(2);
+    propose(1, { priority: 'high' });
+    expect([queue.held.length, queue.queued.length]).toEqual([2, 1]);
+    clock.advance(25);
+    expect(actions.schedule).toHaveBeenCalledWith(gate);
+    expect(actions.wake).toHaveBeenCalledOnce();
+  });
+
+  it("of a follower closes for an election timeout at its leader's report", () => {
+    const { clock, actions, gate } = setUp({ leader: 'n2' });
+    expect(gate.isClosed).toBe(false);
+    gate.onLeaderBehind();
+    expect(actions.wake).toHaveBeenCalledOnce();
+    clock.advance(999);
+    expect(gate.isClosed).toBe(true);
+    clock.advance(1);
+    expect(gate.isClosed).toBe(false);
+  });
+
+  it('releases everything when its replica is isolated', () => {
+    const { state, propose, drain } = setUp();
+    propose(100);
+    state.stall.isolated = true;
+    expect(drain()).toBe(100);
+  });
+
+  it('that has stopped neither holds commands nor reports a lag', () => {
+    const { queue, gate, propose } = setUp();
+    propose(100);
+    expect(queue.batcher.applyLagMs()).toBe(2000);
+    gate.stop();
+    propose(1);
+    expect([queue.queued.length, queue.batcher.applyLagMs()]).toEqual([101, 0]);
+  });
+});
+
+describe('forwarded commands', () => {
+  it('get a quarter of a long log for each member', () => {
+    const { admit } = setUp();
+    expect([admit('n2', 30), admit('n2', 30), admit('n2', 30), admit('n3', 80)]).toEqual([30, 20, 0, 50]);
+  });
+
+  it('fill a short log to just over half an election timeout', () => {
+    const { admit, setBacklog } = setUp();
+    setBacklog(20);
+    expect(admit('n2', 80)).toBe(35);
+  });
+
+  it('that cannot be divided pass together if there is any room', () => {
+    const { gate } = setUp();
+    expect([80, 1].map((count) => gate.admit('n2', count, () => false))).toEqual([80, 0]);
+  });
+
+  it('stop counting once they are applied', () => {
+    const { applier, admit, setBacklog } = setUp();
+    admit('n2', 50);
+    applier.appliedIndex += 300;
+    setBacklog(200);
+    expect(admit('n2', 80)).toBe(50);
+  });
+
+  it('that never reached the log keep no others out of an empty one', () => {
+    const { admit, setBacklog } = setUp();
+    admit('n2', 50);
+    setBacklog(0);
+    expect(admit('n2', 80)).toBe(55);
+  });
+
+  it.each([
+    [50, false],
+    [51, true],
+  ])('keep the gate closed beyond the backlog only if some were deferred (%i offered)', (count, isClosed) => {
+    const { gate, admit } = setUp();
+    admit('n2', count);
+    gate.pace.reset();
+    expect(gate.isClosed).toBe(isClosed);
+  });
+
+  it('are forgotten when the gate opens', () => {
+    const { gate, admit, drain } = setUp();
+    admit('n2', 50);
+    gate.pace.reset();
+    drain();
+    gate.onLeaderBehind();
+    expect(admit('n2', 80)).toBe(50);
+  });
+});
+
+describe('held commands', () => {
+  it('can finish if the log and those ahead of them leave the time', () => {
+    const { clock, gate } = setUp();
+    const call = { begunAt: clock.now(), timeoutMs: 2100 };
+    expect([gate.canFinish(call, 9), gate.canFinish(call, 10)]).toEqual([true, false]);
+  });
+
+  it.each([
+    ['n1', true],
+    ['n2', false],
+  ])('need two round trips more on a follower (leader %s)', (leader, canFinish) => {
+    const { clock, queue, gate } = setUp({ leader });
+    for (const _ of [1, 2]) {
+      queue.batcher.take([]);
+      clock.advance(50);
+      queue.batcher.onAdmitted(1, 1);
+    }
+    expect(gate.canFinish({ begunAt: clock.now(), timeoutMs: 2100 }, 0)).toBe(canFinish);
+  });
+
+  it.each([
+    [0, 20],
+    [2000, 40],
+  ])(
+    'that have waited for %i ms get %i places, which count towards the share of their member',
+    (ms, places) => {
+      const { clock, actions, propose, drain, admit } = setUp();
+      propose(100);
+      clock.advance(ms);
+      actions.wake.mockClear();
+      expect(drain()).toBe(places);
+      expect(actions.wake).toHaveBeenCalled();
+      expect(admit('n1', 100)).toBe((200 + places) / 4 - places);
+    },
+  );
+
+  it.each([
+    [5000, 50],
+    [5001, 10],
+    [4000, 10],
+  ])(
+    'hurry for a later one that has half their timeout and can easily finish (%i ms)',
+    (timeoutMs, places) => {
+      const { propose, drain } = setUp({ timeoutMs: 10_000 });
+      propose(100);
+      propose(1, { timeoutMs });
+      expect(drain()).toBe(places);
+    },
+  );
+
+  it.each([
+    [5000, 80],
+    [2800, 54],
+  ])(
+    'beyond the limit of memory wait in the log, as far as they can finish within %i ms',
+    (timeoutMs, places) => {
+      const { propose, drain } = setUp({ queuedBytesMax: 100 });
+      propose(180, { timeoutMs });
+      expect(drain()).toBe(places);
+    },
+  );
+
+  it('all pass on a follower that alone is behind', () => {
+    const { clock, gate, propose, drain } = setUp({ leader: 'n2', forward: true });
+    gate.onLeaderBehind();
+    drain();
+    propose(100);
+    expect(drain()).toBe(20);
+    clock.advance(1000);
+    expect(drain()).toBe(100);
+  });
+
+  it.each([
+    ['n1', ['Overloaded'], 1],
+    [null, [], 2],
+  ])(
+    'that are too late make way for newer ones only if there is a leader (%s)',
+    (leader, dropped, passed) => {
+      const { clock, failures, propose, setLeader, drain } = setUp({ forward: true });
+      const leaving = new AbortController();
+      propose(1, { signal: leaving.signal, timeoutMs: 60_000 });
+      propose(1);
+      leaving.abort();
+      clock.advance(3001);
+      propose(1);
+      setLeader(leader);
+      expect([drain(), failures]).toEqual([passed, ['ProposalDropped', ...dropped]]);
+    },
+  );
+
+  it('whose callers have left do not pile up behind a patient one', () => {
+    const { clock, queue, propose, drain } = setUp();
+    propose(30);
+    propose(31, { timeoutMs: 1 });
+    clock.advance(1);
+    expect(drain() + queue.held.length).toBe(30);
+  });
+});
+
+describe('when the leader steps down', () => {
+  it.each([
+    ['n2', { forward: true, whenNoLeader: 'fail' }, []],
+    ['n2', { whenNoLeader: 'wait' }, ['NotLeader']],
+    [null, { forward: true, whenNoLeader: 'fail' }, ['NotLeader']],
+    [null, { whenNoLeader: 'wait' }, []],
+  ])('for %s, a held command with %j fails with %j', (leader, options, errors) => {
+    const { failures, propose, setLeader, drain } = setUp();
+    propose(1, options);
+    setLeader(leader);
+    expect([drain(), failures]).toEqual([1 - errors.length, errors]);
+  });
+
+  it('its own backlog no longer closes the gate', () => {
+    const { gate, admit, setLeader, drain } = setUp();
+    admit('n2', 80);
+    setLeader('n2');
+    drain();
+    expect(gate.isClosed).toBe(false);
+  });
+
+  it('for its chosen successor, the commands that can finish pass at once', () => {
+    const { state, propose, setLeader, drain } = setUp({ forward: true });
+    propose(400);
+    state.fitness.heir = { id: 'n2', term: state.hardState.term };
+    setLeader('n2');
+    expect(drain()).toBe(300);
+  });
+});
