@@ -9,6 +9,14 @@ const CONTINUATION = /^(PROMISE|TickObject|Microtask)$/;
 const IO =
   /^(FSREQ|FILEHANDLE|TCP|UDP|PIPECONNECT|PROCESS|GET\w+INFO|QUERYWRAP$|WORKER$|ZLIB$|[A-Z\d]+REQUEST$)/;
 
+interface Listeners {
+  readonly fail: (failure: Failure) => void;
+  /** Called before the callback of any I/O that the script has started. */
+  readonly beforeIoEnds: () => void;
+  /** Called with each promise, microtask and `nextTick` that the script creates. */
+  readonly onContinuation: (resource: object) => void;
+}
+
 /**
  * Notices the timers and the I/O that a script starts. They end in real time, so a run that waited for them
  * could not be repeated. A timer of the script's own fails the run at once. Other work, such as a logger's,
@@ -17,23 +25,28 @@ const IO =
 export class RealWork {
   latest: { readonly what: string; readonly site: object } | null = null;
   readonly #context = new AsyncLocalStorage<boolean>();
-  readonly #fail: (failure: Failure) => void;
+  readonly #listeners: Listeners;
   readonly #ioIds = new Set<number>();
   /** This hook slows every promise down, so it is enabled only once there is I/O. */
   readonly #ioHook: AsyncHook;
   readonly #hook = createHook({
     init: (id, type, _trigger, resource) => {
-      if (CONTINUATION.test(type) || this.#context.getStore() !== true) return;
-      if (IO.test(type)) this.#onIo(id, type);
+      if (!this.isInScript) return;
+      if (CONTINUATION.test(type)) this.#listeners.onContinuation(resource);
+      else if (IO.test(type)) this.#onIo(id, type);
       // A refused timer must not keep the test's process alive.
       else if ((type === 'Timeout' || type === 'Immediate') && this.#refusesTimer()) Object(resource).unref();
     },
   });
 
-  /** @param beforeIoEnds - Called before the callback of any I/O that the script has started. */
-  constructor(fail: (failure: Failure) => void, beforeIoEnds: () => void) {
-    this.#ioHook = createHook({ before: (id) => void (this.#ioIds.has(id) && beforeIoEnds()) });
-    this.#fail = fail;
+  constructor(listeners: Listeners) {
+    this.#ioHook = createHook({ before: (id) => void (this.#ioIds.has(id) && listeners.beforeIoEnds()) });
+    this.#listeners = listeners;
+  }
+
+  /** Whether the code that is executing belongs to the script. */
+  get isInScript(): boolean {
+    return this.#context.getStore() === true;
   }
 
   /**
@@ -66,7 +79,7 @@ export class RealWork {
       .split('\n')
       .find((stack) => lineOf({ stack }) !== null);
     const isOwn = ownLineOf({ stack: caller }) !== null;
-    if (isOwn) this.#fail({ message: TIMER, site });
+    if (isOwn) this.#listeners.fail({ message: TIMER, site });
     else this.latest = { what: 'a timer', site };
     return isOwn;
   }

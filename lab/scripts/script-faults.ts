@@ -7,6 +7,7 @@ import { printBriefly } from '../state-machines/instance/print.ts';
 import { Timeline } from '../world/timeline.ts';
 import type { FaultStep, ReplicaId } from './fault-step.ts';
 import { parseStep } from './parse-step.ts';
+import type { ScriptCheckers } from './script-checkers.ts';
 import type { ScriptThread } from './script-thread.ts';
 import type { InjectedFault } from './scripted-cluster.ts';
 
@@ -18,13 +19,15 @@ export class ScriptFaults {
   readonly timeline: Timeline;
   readonly #cluster: WitnessedCluster;
   readonly #thread: ScriptThread;
+  readonly #checkers: ScriptCheckers;
   readonly #targets = new Map<TimelineStep, readonly NodeId[]>();
   readonly #heals: (() => void)[] = [];
 
-  constructor(cluster: WitnessedCluster, thread: ScriptThread) {
+  constructor(cluster: WitnessedCluster, thread: ScriptThread, checkers: ScriptCheckers) {
     const { simulation, world } = cluster;
     this.#cluster = cluster;
     this.#thread = thread;
+    this.#checkers = checkers;
     this.timeline = new Timeline({
       world,
       random: simulation.random.stream('timeline'),
@@ -46,6 +49,7 @@ export class ScriptFaults {
   inject(given: FaultStep): InjectedFault {
     const steps = parseStep(given, this.#cluster.world);
     const [text, site] = [printBriefly(given), captureStack()];
+    this.#checkers.allowFor(steps);
     const end = healAll(steps.map((step) => this.timeline.add(step)));
     this.#thread.expectChangeIn(steps.at(-1)?.atMs ?? 0);
     const targets = (): readonly NodeId[] | undefined =>
@@ -56,11 +60,13 @@ export class ScriptFaults {
       end();
     };
     this.#heals.push(heal);
+    const thread = this.#thread;
     return {
       get on() {
+        thread.throwIfBusy();
         return [...(targets() ?? [])] as ReplicaId[];
       },
-      heal: () => this.#thread.call(heal),
+      heal: () => thread.call(heal),
     };
   }
 

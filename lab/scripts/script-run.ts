@@ -1,6 +1,6 @@
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
-import { CheckerSet } from '../checkers/checker-set.ts';
-import { raftCheckers } from '../checkers/standard-checkers.ts';
+import { ScriptCheckers } from './script-checkers.ts';
+import type { Watchdog } from './watchdog.ts';
 import { RunRecording } from '../report/page/run-recording.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { describeStep } from '../state-machines/cluster/rollout.ts';
@@ -33,9 +33,9 @@ export class ScriptRun {
   readonly #hasLoad: boolean;
   readonly #thread: ScriptThread;
   readonly #faults: ScriptFaults;
-  readonly #checkers = new CheckerSet(raftCheckers());
+  readonly #checkers: ScriptCheckers;
 
-  constructor(subject: Subject, options: AnyOptions, seed: number) {
+  constructor(subject: Subject, options: AnyOptions, seed: number, watchdog: Watchdog) {
     const { scenario, steps } = generateBackground(subject, options, seed);
     this.seed = seed;
     this.recording = options.html === undefined ? null : new RunRecording();
@@ -54,8 +54,9 @@ export class ScriptRun {
       },
     });
     this.cluster.world.extensions.push({ servesClients: true });
-    this.#thread = new ScriptThread(this.cluster.simulation, options.timeMs ?? TIME_MS);
-    this.#faults = new ScriptFaults(this.cluster, this.#thread);
+    this.#thread = new ScriptThread(this.cluster.simulation, { seed, timeMs: options.timeMs ?? TIME_MS, watchdog });
+    this.#checkers = new ScriptCheckers(scenario, this.cluster);
+    this.#faults = new ScriptFaults(this.cluster, this.#thread, this.#checkers);
   }
 
   get failure(): Failure | null {

@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
-import { captureStack, ownLineOf } from '../applications/sandbox/call-site.ts';
+import { atLineOf, captureStack, ownLineOf } from '../applications/sandbox/call-site.ts';
+import { exitFromLoop, StepLimit, silence } from '../applications/sandbox/step-limit.ts';
 import { randomFraction } from '../state-machines/instance/environment.ts';
 import { realNow } from '../state-machines/real-clock.ts';
 import { SimulatedClock } from '../world/simulated/engine/clock.ts';
@@ -7,6 +8,7 @@ import { SimulatedProcess } from '../world/simulated/engine/process.ts';
 import type { Simulation } from '../world/simulated/engine/simulation.ts';
 import { describeThrown, type Failure } from './failure.ts';
 import { RealWork } from './real-work.ts';
+import type { Watchdog } from './watchdog.ts';
 
 /** A script is stuck after this long without an answer, a sleep or a planned change of the faults. */
 const PATIENCE_MS = 30_000;
@@ -18,6 +20,14 @@ const ACTIVE_MAX_MS = 60_000;
 const COUNTED_GAP_MS = 1_000;
 /** Code that waits for the clock in a loop would otherwise never end. */
 const CLOCK_READ_MS = 0.001;
+/** A call to the cluster counts as this many steps of a busy loop, because it costs more than a promise. */
+const STEPS_PER_CALL = 20;
+
+interface ThreadOptions {
+  readonly seed: number;
+  readonly timeMs: number;
+  readonly watchdog: Watchdog;
+}
 
 interface Wait {
   readonly what: () => string;
@@ -36,13 +46,18 @@ export class ScriptThread {
   readonly #simulation: Simulation;
   readonly #timeMs: number;
   readonly #beganAt = realNow();
-  readonly #realWork = new RealWork(
-    (failure) => this.fail(failure),
-    () => {
+  readonly #realWork = new RealWork({
+    fail: (failure) => this.fail(failure),
+    beforeIoEnds: () => {
       // Quick I/O can end before the next event. The verdict must not depend on that.
       this.#wokenInEvent = -1;
     },
-  );
+    onContinuation: (resource) => {
+      if (this.#steps.count(() => this.#failBusy()) !== null) silence(resource);
+    },
+  });
+  readonly #steps: StepLimit;
+  readonly #watchdog: Watchdog;
   /** The async context of the lab. A replica that a call starts must not inherit that of the script. */
   readonly #lab = new AsyncResource('KontikiLab');
   readonly #waits = new Set<Wait>();
@@ -56,9 +71,17 @@ export class ScriptThread {
   #changeAtMs = 0;
   #activeMs = 0;
 
-  constructor(simulation: Simulation, timeMs: number) {
+  constructor(simulation: Simulation, { seed, timeMs, watchdog }: ThreadOptions) {
     this.#simulation = simulation;
     this.#timeMs = timeMs;
+    const exit = (message: string): void =>
+      this.#lab.runInAsyncScope(() => exitFromLoop(`simulate: With seed ${seed}, ${message}`));
+    this.#steps = new StepLimit(simulation, ({ message }) => exit(message));
+    this.#watchdog = watchdog;
+    watchdog.onBlocked = () => {
+      if (this.#realWork.isInScript)
+        exit(`${this.#failBusy().message}, or raise \`timeMs\` if it is a long computation`);
+    };
   }
 
   /** The script's stack at its latest wait, or undefined once it has returned. */
@@ -74,6 +97,7 @@ export class ScriptThread {
     const random = simulation.random.stream('script');
     let readMs = 0;
     const now = (): number => {
+      this.throwIfBusy(1);
       readMs = Math.max(readMs + CLOCK_READ_MS, clock.wall());
       return readMs;
     };
@@ -84,21 +108,16 @@ export class ScriptThread {
         .watch({ now, random: () => randomFraction(random) }, async () => script())
         .then(
           () => {
-            if (this.#checkWoken()) this.#stop();
+            if (this.#checkWoken()) this.#state = 'ended';
           },
           (error) => this.onThrown(error, 'the script threw'),
         );
     });
   }
 
-  /** Refuses all further calls. */
+  /** Refuses all further calls, and abandons the script's waits, which then never settle. */
   release(): void {
     this.#isReleased = true;
-    this.#stop();
-  }
-
-  /** Abandons the script's waits, which then never settle. */
-  #stop(): void {
     this.#state = 'ended';
     this.#realWork.stop();
   }
@@ -119,6 +138,8 @@ export class ScriptThread {
       if (this.#waits.size === 0) this.#failOutside();
       else this.#checkPatience();
     }
+    // A loop that the script has started can outlast its return, so it is watched until that event is over.
+    if (this.#state === 'ended') this.#realWork.stop();
     return this.#state === 'ended' || this.failure !== null;
   }
 
@@ -127,10 +148,17 @@ export class ScriptThread {
     this.#changeAtMs = Math.max(this.#changeAtMs, this.#nowMs + ms);
   }
 
+  /** Counts a look at something that only a later event can change, and throws to end a busy loop. */
+  throwIfBusy(steps = STEPS_PER_CALL): void {
+    const error = this.#steps.count(() => this.#failBusy(), steps);
+    if (error !== null) throw error;
+  }
+
   /** Makes a synchronous call of the script. */
   call<Result>(work: () => Result): Result {
     if (this.#isReleased) throw new Error('this simulated cluster has ended: use it only inside its script');
     this.#checkWoken();
+    this.throwIfBusy();
     return this.#lab.runInAsyncScope(work);
   }
 
@@ -141,6 +169,7 @@ export class ScriptThread {
    * @param withinMs - The duration or timeout that the script has chosen.
    */
   wait<Result>(what: () => string, work: () => Promise<Result>, withinMs = 0): Promise<Result> {
+    this.throwIfBusy(1);
     // A failed script may still be woken by real work, and a rejection could make it retry forever.
     if (this.failure !== null) return new Promise(() => {});
     const wait = {
@@ -187,6 +216,7 @@ export class ScriptThread {
   }
 
   #wake(): void {
+    this.#watchdog.beat();
     this.#activeMs += Math.min(COUNTED_GAP_MS, this.#nowMs - this.#wokenAtMs);
     this.#wokenAtMs = this.#nowMs;
     this.#wokenInEvent = this.#simulation.events;
@@ -207,6 +237,13 @@ export class ScriptThread {
       message: `the script waits for something outside the simulation, ${what}. Await only the cluster, and do other work before simulate()`,
       site: latest?.site ?? this.site,
     });
+  }
+
+  #failBusy(): Error {
+    const site = captureStack();
+    const message = `the script is in a loop${atLineOf(site)} that lets no simulated time pass. Await cluster.sleep() in it`;
+    this.fail({ message, site });
+    return new Error(message);
   }
 
   #checkPatience(): void {

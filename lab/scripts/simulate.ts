@@ -21,9 +21,12 @@ import {
 import { writePage } from './script-page.ts';
 import { type Script, ScriptRun } from './script-run.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
+import { Watchdog } from './watchdog.ts';
 
 const RUNS = 5;
 const SEEDS = 2 ** 31;
+/** A script may compute without a pause for this long, or for `timeMs` if that is longer. */
+const BLOCKED_MAX_MS = 10_000;
 
 /**
  * Runs an asynchronous test against simulated clusters of a hand-written state machine, once for each of
@@ -56,6 +59,15 @@ export async function simulate(given: object, script: (cluster: never) => unknow
   const options = checkedOptions(given);
   if (typeof script !== 'function')
     throw new InvalidOptions(['script: expected an async function as the second argument of simulate()']);
+  const watchdog = new Watchdog(Math.max(BLOCKED_MAX_MS, options.timeMs ?? 0));
+  try {
+    return await runSeeds(options, script as Script, watchdog);
+  } finally {
+    watchdog.stop();
+  }
+}
+
+async function runSeeds(options: AnyOptions, script: Script, watchdog: Watchdog): Promise<SimulateReport> {
   const site = captureStack();
   const { seed = Math.floor(Math.random() * SEEDS), runs = RUNS, scenario } = options;
   const untilMs =
@@ -67,7 +79,7 @@ export async function simulate(given: object, script: (cluster: never) => unknow
   ];
   for (let isLast = false; !isLast; ) {
     const beganAt = realNow();
-    const run = await runSeed(options, script as Script, (seed + report.clusters) % SEEDS, uses);
+    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, uses, watchdog);
     if (run.failure !== null)
       throw errorOf({ ...run.failure, site: run.failure.site ?? site }, run, reportFailure(run, options));
     report.clusters += 1;
@@ -88,12 +100,13 @@ async function runSeed(
   script: Script,
   seed: number,
   uses: Set<string>,
+  watchdog: Watchdog,
 ): Promise<ScriptRun> {
   const subject = new Subject(options as UnderFaultsOptions<AnyStateMachine>);
   const restoreGlobals = interceptTimeAndRandomness();
   try {
     examineNewInstances(subject);
-    const run = new ScriptRun(subject, options, seed);
+    const run = new ScriptRun(subject, options, seed, watchdog);
     await run.run(script);
     for (const use of subject.uses.describe()) uses.add(use);
     return run;
