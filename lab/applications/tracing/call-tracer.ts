@@ -13,6 +13,9 @@ import type { Tracer } from './traced-service.ts';
 const DURING_US = 4000;
 /** Recording a call is slow, so a loop of failing calls gets a lower limit than other busy loops. */
 const RETRIES_PER_EVENT_MAX = 2000;
+/** The limit for calls with any arguments, because each attempt may have a new id or counter. */
+const FAILURES_PER_EVENT_MAX = 20_000;
+const ANY_CALL = '';
 
 /** Records the calls of one process, and stops at their edges for the faults that are due. */
 export class CallTracer implements Tracer {
@@ -117,10 +120,12 @@ export class CallTracer implements Tracer {
     const run = this.#run;
     const event = run.simulation.events;
     if (this.#retries.event !== event) this.#retries = { event, byText: new Map() };
-    const { count, calls } = this.#retries.byText.get(call.text) ?? { count: 0, calls: 0 };
-    if (position <= calls) return;
-    this.#retries.byText.set(call.text, { count: count + 1, calls: run.calls.length });
-    if (count >= RETRIES_PER_EVENT_MAX)
+    const retriesOf = (text: string): number => {
+      const { count, calls } = this.#retries.byText.get(text) ?? { count: 0, calls: 0 };
+      if (position > calls) this.#retries.byText.set(text, { count: count + 1, calls: run.calls.length });
+      return count;
+    };
+    if (retriesOf(call.text) >= RETRIES_PER_EVENT_MAX || retriesOf(ANY_CALL) >= FAILURES_PER_EVENT_MAX)
       run.fail(
         `The application retries ${placeOf(call)} without a delay, which blocks its event loop`,
         error,
