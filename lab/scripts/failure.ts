@@ -64,9 +64,12 @@ export function describeThrown(thrown: unknown): string {
   return typeof message === 'string' ? `${name}: ${message}` : printBriefly(thrown);
 }
 
+export function isLoad({ caller }: ShownCall): boolean {
+  return caller.startsWith('load');
+}
+
 /** The background load has a share of its own, because it would crowd out the script's calls. */
 function lastEvents({ calls, faults }: Evidence): string[] {
-  const isLoad = ({ caller }: ShownCall): boolean => caller.startsWith('load');
   const shown = [
     ...calls.filter((call) => !isLoad(call)).slice(-CALLS_SHOWN),
     ...calls.filter(isLoad).slice(-LOAD_SHOWN),

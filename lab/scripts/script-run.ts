@@ -1,6 +1,4 @@
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
-import { ScriptCheckers } from './script-checkers.ts';
-import type { Watchdog } from './watchdog.ts';
 import { RunRecording } from '../report/page/run-recording.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { describeStep } from '../state-machines/cluster/rollout.ts';
@@ -12,13 +10,15 @@ import type { Subject } from '../state-machines/instance/subject.ts';
 import type { Injection } from '../world/results/run-result.ts';
 import type { ShownCall } from '../world/results/shown-call.ts';
 import { generateBackground } from './background.ts';
-import type { Failure } from './failure.ts';
+import { type Failure, isLoad } from './failure.ts';
 import { checkCalls } from './final-checks.ts';
 import { type AnyOptions, TIME_MS } from './options.ts';
 import { ScriptCalls, type Untyped } from './script-calls.ts';
+import { ScriptCheckers } from './script-checkers.ts';
 import { ScriptFaults } from './script-faults.ts';
 import { ScriptThread } from './script-thread.ts';
 import type { ScriptedCluster, ScriptedNode } from './scripted-cluster.ts';
+import type { Watchdog } from './watchdog.ts';
 
 export type Script = (cluster: ScriptedCluster<Untyped>) => unknown;
 
@@ -28,6 +28,8 @@ export class ScriptRun {
   readonly cluster: WitnessedCluster;
   /** Null unless a report is wanted. A script has effects of its own, so it is not run again for that. */
   readonly recording: RunRecording | null;
+  /** Says so if the script has returned right after a call, whose result it then cannot have checked. */
+  readonly notAwaited: string[] = [];
   readonly #subject: Subject;
   readonly #scenario: Scenario;
   readonly #hasLoad: boolean;
@@ -54,7 +56,11 @@ export class ScriptRun {
       },
     });
     this.cluster.world.extensions.push({ servesClients: true });
-    this.#thread = new ScriptThread(this.cluster.simulation, { seed, timeMs: options.timeMs ?? TIME_MS, watchdog });
+    this.#thread = new ScriptThread(this.cluster.simulation, {
+      seed,
+      timeMs: options.timeMs ?? TIME_MS,
+      watchdog,
+    });
     this.#checkers = new ScriptCheckers(scenario, this.cluster);
     this.#faults = new ScriptFaults(this.cluster, this.#thread, this.#checkers);
   }
@@ -113,10 +119,17 @@ export class ScriptRun {
     this.#thread.start(() => script(scripted));
     await cluster.runUntil(Number.POSITIVE_INFINITY, () => this.#thread.isOver(), { isExact: true });
     if (this.failure !== null) return;
+    this.#noteMissingAwait();
     this.#faults.healAll();
     await cluster.converge();
     this.#report(this.#checkers.finish(cluster.nowMs));
     if (this.failure === null) await checkCalls(this.#subject, cluster);
+  }
+
+  #noteMissingAwait(): void {
+    const last = this.calls.findLast((call) => !isLoad(call));
+    if (last?.atMs === this.cluster.nowMs)
+      this.notAwaited.push(`the script returned without awaiting ${last.text}`);
   }
 
   #scriptedCluster(): ScriptedCluster<Untyped> {

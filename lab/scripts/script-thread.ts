@@ -18,6 +18,8 @@ const ANSWER_US = 1_000;
 const ACTIVE_MAX_MS = 60_000;
 /** A long sleep is no sign of a loop, so only this much of it counts as activity. */
 const COUNTED_GAP_MS = 1_000;
+/** A wait counts as at least this much, because a minute of instant retries would outlast the test's timeout. */
+const COUNTED_WAIT_MS = 10;
 /** Code that waits for the clock in a loop would otherwise never end. */
 const CLOCK_READ_MS = 0.001;
 /** A call to the cluster counts as this many steps of a busy loop, because it costs more than a promise. */
@@ -217,7 +219,8 @@ export class ScriptThread {
 
   #wake(): void {
     this.#watchdog.beat();
-    this.#activeMs += Math.min(COUNTED_GAP_MS, this.#nowMs - this.#wokenAtMs);
+    const leastMs = this.#waits.size === 0 ? COUNTED_WAIT_MS : 0;
+    this.#activeMs += Math.min(COUNTED_GAP_MS, Math.max(leastMs, this.#nowMs - this.#wokenAtMs));
     this.#wokenAtMs = this.#nowMs;
     this.#wokenInEvent = this.#simulation.events;
   }

@@ -85,7 +85,7 @@ async function runSeeds(options: AnyOptions, script: Script, watchdog: Watchdog)
     report.clusters += 1;
     report.commands += run.cluster.commands.length;
     report.faults += run.faults.length - run.withoutEffect.length;
-    for (const sentence of run.withoutEffect) omissions.add(sentence);
+    for (const sentence of [...run.withoutEffect, ...run.notAwaited]) omissions.add(sentence);
     isLast = report.clusters === runs || realNow() - beganAt > untilMs - realNow();
     if (isLast) writeReport(run, options);
   }

@@ -55,7 +55,14 @@ function startWorker(workerData: object): Worker | null {
   if (!isMainThread) return null;
   try {
     // The worker must neither load the test's preloaded modules nor add listeners to its output.
-    const worker = new Worker(WORKER, { eval: true, workerData, execArgv: [], env: {}, stdout: true, stderr: true });
+    const worker = new Worker(WORKER, {
+      eval: true,
+      workerData,
+      execArgv: [],
+      env: {},
+      stdout: true,
+      stderr: true,
+    });
     worker.on('error', () => {}).unref();
     return worker;
   } catch {

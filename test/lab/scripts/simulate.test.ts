@@ -152,6 +152,11 @@ it('a fault without an effect gives a warning', async () => {
   expect(report).toMatchObject({ faults: 0, warnings: [expect.stringContaining('had no effect')] });
 });
 
+it('a script that returns without awaiting its last call gives a warning', async () => {
+  const { warnings } = await simulate(counter, async (cluster) => void cluster.client().propose(1));
+  expect(warnings).toEqual(['the script returned without awaiting propose(1)']);
+});
+
 it('invalid options and arguments are refused with their names', async () => {
   await expect(
     simulate({ ...counter, runs: 0, replay: 'cluster:1', htlm: 'x' } as never, async () => {}),
