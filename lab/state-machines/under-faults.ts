@@ -1,7 +1,6 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
-import { vacuousRunChecker } from '../checkers/liveness/vacuous-run.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
@@ -138,8 +137,7 @@ class Trials {
     return this.#allowingWaits(async () => {
       await this.#standalone.run(options.seed, subject.hasFiles ? sequencesMin(true) : SEQUENCES);
       const result = await playClusterTrial(subject, generateTrial(this.#search, options.seed), options);
-      const isVacuous = result.violation === null && subject.coverage.accepted === 0;
-      return { ...(isVacuous ? asUndecided(result) : result), notes: subject.uses.describe() };
+      return { ...result, notes: subject.uses.describe() };
     });
   }
 
@@ -241,18 +239,6 @@ class Trials {
   get #tried(): Omit<UnderFaultsReport, 'seed' | 'warnings'> {
     return { sequences: this.#standalone.sequences, ...this.#inClusters };
   }
-}
-
-/** A run in which every command was refused has shown nothing about the state machine. */
-function asUndecided(result: RunResult): RunResult {
-  const message =
-    'the run is inconclusive: the state machine accepted no command; make `commands` generate some that succeed';
-  const checker = vacuousRunChecker;
-  return {
-    ...result,
-    verdict: 'undecided',
-    violation: { checker, message, sentence: message, atMs: result.virtualMs, undecided: true },
-  };
 }
 
 const SEEDS = 2 ** 31;

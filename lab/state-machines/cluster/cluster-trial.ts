@@ -1,3 +1,4 @@
+import { vacuousRunChecker } from '../../checkers/liveness/vacuous-run.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { Injection, RunResult } from '../../world/results/run-result.ts';
 import { Timeline } from '../../world/timeline.ts';
@@ -95,7 +96,8 @@ export async function playClusterTrial(
   const play = run.play as ScenarioPlay;
   try {
     await run.run();
-    return play.resultOf(null);
+    const result = play.resultOf(null);
+    return result.violation !== null || run.cluster.witness.hasAccepted ? result : asUndecided(result);
   } catch (error) {
     if (!(error instanceof FaultFound)) throw error;
     return play.resultOf(error.fault);
@@ -103,6 +105,18 @@ export async function playClusterTrial(
     options.onCalls?.(run.cluster.shownCalls);
     await run.cluster.release();
   }
+}
+
+/** A run in which every command was refused has shown nothing about the state machine. */
+function asUndecided(result: RunResult): RunResult {
+  const message =
+    'the run is inconclusive: the state machine accepted no command; make `commands` generate some that succeed';
+  const checker = vacuousRunChecker;
+  return {
+    ...result,
+    verdict: 'undecided',
+    violation: { checker, message, sentence: message, atMs: result.virtualMs, undecided: true },
+  };
 }
 
 class ClusterRun {

@@ -30,6 +30,8 @@ import { operationOf, userBytes } from './sent-command.ts';
  *   matching entry is chosen, which constrains later queries the least.
  */
 export class LogWitness {
+  /** Whether the replay of the log has met a command that the state machine did not refuse. */
+  hasAccepted = false;
   readonly #subject: Subject;
   readonly #committed = new Map<Index, Committed>();
   readonly #activations = new Map<Index, AppliedActivation>();
@@ -207,6 +209,7 @@ export class LogWitness {
     const { index, term } = entry;
     const outcome = await instance.apply(userBytes(entry.bytes), { index, term });
     const { text } = outcome;
+    this.hasAccepted ||= outcome.kind === 'result';
     const call = `apply(${this.#describeCommand(entry)})`;
     if (text !== entry.text) {
       if (entry.code === 'previous') this.#failBetweenCodes(entry, text, 'new');

@@ -53,6 +53,16 @@ it('--machine is undecided if every command is refused', async () => {
   expect(output).toMatch(/UNDECIDED[\s\S]*accepted no\s+command/);
 });
 
+it('--machine is undecided if commands are accepted only without the cluster', async () => {
+  const rare = `import { CommandRefused } from 'kontiki';
+    import { fc } from 'kontiki/lab';
+    const apply = (n) => { if (n !== 377) throw new CommandRefused('no'); };
+    export default { stateMachine: () => ({ apply, query() {} }), commands: fc.nat(999) };`;
+  const { kontiki } = projectWith({ 'calm.yaml': 'duration: 1s', 'rare.mjs': rare });
+  const { output } = await kontiki('run', 'calm.yaml', '--machine', 'rare.mjs', '--seed', '1');
+  expect(output).toMatch(/UNDECIDED[\s\S]*accepted no\s+command/);
+});
+
 it('the refusal of writes that `steps-aside` expects is no outage', async () => {
   const full = (expectation: string): string => `duration: 5s
 cluster: {reserve: 64KiB}
