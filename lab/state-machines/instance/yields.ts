@@ -41,16 +41,48 @@ export function interceptYields(current: () => OnYield | undefined): Undo[] {
     intercept(timers, 'setImmediate', withCallback),
     intercept(timersPromises, 'setImmediate', withPromise),
     intercept(timersPromises.scheduler, 'yield', withPromise),
+    interceptSavedForms(current),
   ];
 }
+
+/** The fields of Node's `Immediate` that hold its callback and the arguments. */
+interface Immediate {
+  _onImmediate?: unknown;
+  _argv?: unknown[];
+}
+
+/**
+ * Covers the functions that a module saved before the test, as in `const pause = promisify(setImmediate)`. They
+ * cannot be replaced, but each creates an `Immediate`, whose constructor calls `ref`.
+ */
+function interceptSavedForms(current: () => OnYield | undefined): Undo {
+  const prototype = Object.getPrototypeOf(setImmediate(doNothing));
+  const { ref } = prototype;
+  // A fake timer is a plain object.
+  if (typeof ref !== 'function') return doNothing;
+  function value(this: Immediate): unknown {
+    const [onYield, callback] = [current(), this._onImmediate];
+    if (onYield !== undefined && typeof callback === 'function' && callback !== doNothing) {
+      this._onImmediate = doNothing;
+      withCallback(onYield, [callback, ...(this._argv ?? [])], this);
+    }
+    return ref.call(this);
+  }
+  return replace(prototype, 'ref', { value, writable: true });
+}
+
+function doNothing(): void {}
 
 /** The handles of the intercepted timers that the state machine has cleared. */
 export const clearedTimers = new WeakSet<object>();
 
 const { setImmediate } = timers;
 
-function withCallback(onYield: OnYield, [callback, ...values]: unknown[]): object {
-  const handle = setImmediate(() => {});
+function withCallback(
+  onYield: OnYield,
+  [callback, ...values]: unknown[],
+  handle: object = setImmediate(doNothing),
+): object {
   const resume = AsyncResource.bind(callback as (...values: unknown[]) => void);
   onYield(() => {
     if (!clearedTimers.has(handle)) resume(...values);

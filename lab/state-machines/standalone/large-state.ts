@@ -3,15 +3,22 @@ import { type Fault, FaultFound, fail } from '../fault.ts';
 import { Instance } from '../instance/instance.ts';
 import { createModelCheck, describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
+import { relatedQueries } from './related-queries.ts';
 import type { StandaloneSearch } from './search-standalone.ts';
 import { lateSnapshotAdvice } from './snapshot-checks.ts';
+import { haveDifferentPrivateStates } from './snapshot-walk.ts';
 import { encode, failNondeterministic, type Trial } from './standalone-trial.ts';
 import { type View, Views } from './views.ts';
 
-/** The number of commands before the snapshot, if there is time for them. */
-export const LARGE_STATE_COMMANDS = 5_000;
+/**
+ * The number of commands before the snapshot, if there is time for them. It is a prime, because after a round
+ * number a periodic cleanup has just run, and a restore that forgets its counter does no harm.
+ */
+export const LARGE_STATE_COMMANDS = 4_999;
 /** The commands after the snapshot, as a fraction of those before it. */
 const TAIL_SHARE = 0.05;
+/** That fraction if the restore has changed the private state. */
+const SUSPECT_TAIL_SHARE = 0.3;
 const QUERIES = 20;
 /** Commands are drawn in batches, because a run may have time for only a few. */
 const BATCH = 100;
@@ -20,24 +27,25 @@ const RESULT_CHARACTERS_MAX = 2_000_000;
 
 /**
  * Looks for bugs that need a large state, such as a full cache or a snapshot of several chunks. One instance
- * applies thousands of commands, and two that restore its snapshot continue beside it. Reading a whole state is
- * slow, so the states and the invariant are checked only at the restore and at the end.
+ * applies thousands of commands, another repeats them, and two that restore its snapshot continue beside it.
+ * Reading a whole state is slow, so the states and the invariant are checked only at the restore and at the end.
  */
 export class LargeStateRun {
   readonly #subject: Subject;
   readonly #source: Generator<unknown, never>;
-  readonly #queries: readonly unknown[];
-  readonly #views: Views;
+  readonly #queryArbitrary: fc.Arbitrary<unknown> | null;
+  readonly #queries: unknown[];
   readonly #original: Instance;
   readonly #checkAgainstModel: (command: Uint8Array, text: string) => void;
   readonly #commands: unknown[] = [];
+  readonly #results: string[] = [];
   #snapshotAfter = 0;
 
   constructor({ subject, commands, queries }: StandaloneSearch, seed: number) {
     this.#subject = subject;
     this.#source = draw(commands, seed);
     this.#queries = queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed });
-    this.#views = new Views(subject, this.#queries);
+    this.#queryArbitrary = queries;
     this.#original = new Instance(subject, 1);
     this.#checkAgainstModel = createModelCheck(subject);
   }
@@ -57,8 +65,11 @@ export class LargeStateRun {
         characters += (await this.#applyNext()).text.length;
       }
       await this.#checkInvariant();
-      if (this.#original.hasSnapshots) await this.#checkSnapshot();
-      else await this.#checkReplay();
+      if (this.#queryArbitrary !== null)
+        this.#queries.push(...relatedQueries(this.#queryArbitrary, this.trial));
+      const view = await this.#views.of(this.#original);
+      const replayed = await this.#checkReplay(view);
+      if (this.#original.hasSnapshots) await this.#checkSnapshot(view, replayed);
       this.#subject.uses.endCase();
       return null;
     } catch (error) {
@@ -78,6 +89,7 @@ export class LargeStateRun {
       fail('throws', `apply(${describeCommand(this.#subject, bytes)}) threw ${String(error)}`);
     });
     this.#checkAgainstModel(bytes, text);
+    this.#results.push(text);
     return { bytes, text };
   }
 
@@ -87,21 +99,29 @@ export class LargeStateRun {
     if (broken !== null) fail('invariant', `${broken}, after ${this.#commands.length} commands`);
   }
 
-  /** A state machine without snapshots is restored by applying its whole log. */
-  async #checkReplay(): Promise<void> {
+  /** Returns a second instance, which has applied the same commands with the same results. */
+  async #checkReplay(view: View): Promise<Instance> {
     const again = new Instance(this.#subject, 2);
-    for (const command of this.#commands) await again.attempt(encode(this.#subject, command));
-    const part = await this.#difference(await this.#views.of(this.#original), again);
+    for (const [at, command] of this.#commands.entries()) {
+      const bytes = encode(this.#subject, command);
+      if ((await again.attempt(bytes)).text !== this.#results[at])
+        this.#failNondeterministic(again, `the result of apply(${describeCommand(this.#subject, bytes)})`);
+    }
+    const part = await this.#difference(view, again);
     if (part !== null) this.#failNondeterministic(again, part);
+    return again;
   }
 
-  async #checkSnapshot(): Promise<void> {
+  /** @param used - Has a large state of its own, which a restore must replace. */
+  async #checkSnapshot(view: View, used: Instance): Promise<void> {
     const content = await this.#original.snapshot()();
     const readLate = this.#original.snapshot();
     const restored = await this.#restored(content, 6);
-    const view = await this.#views.of(this.#original);
     const lost = await this.#difference(view, restored);
     if (lost !== null) fail('snapshot-forgets', `${this.#label} does not restore ${lost}`);
+    await used.restore(content, this.#snapshotAfter);
+    const kept = await this.#difference(view, used);
+    if (kept !== null) fail('restore-keeps', `restore() keeps part of the previous state: ${kept}`);
     await this.#checkTail(restored, await this.#restored(content, 7));
     const late = await readLate();
     const mixed = late.equals(content) ? null : await this.#difference(view, await this.#restored(late, 8));
@@ -110,7 +130,10 @@ export class LargeStateRun {
 
   /** @param control - Has restored the same snapshot. If it differs too, the snapshot is not the cause. */
   async #checkTail(restored: Instance, control: Instance): Promise<void> {
-    while (this.#commands.length < this.#snapshotAfter * (1 + TAIL_SHARE)) {
+    const { hasFiles, isDefined } = this.#subject;
+    const isSuspect = !hasFiles && !isDefined && haveDifferentPrivateStates(this.#original, restored);
+    const count = this.#snapshotAfter * (1 + (isSuspect ? SUSPECT_TAIL_SHARE : TAIL_SHARE));
+    while (this.#commands.length < count) {
       const { bytes, text } = await this.#applyNext();
       const [found, again] = [await restored.attempt(bytes), await control.attempt(bytes)];
       if (found.text === text && again.text === text) continue;
@@ -134,6 +157,10 @@ export class LargeStateRun {
 
   async #difference(expected: View, instance: Instance): Promise<string | null> {
     return this.#views.differenceBetween(await this.#views.of(instance), expected);
+  }
+
+  get #views(): Views {
+    return new Views(this.#subject, this.#queries);
   }
 
   get #label(): string {

@@ -84,10 +84,7 @@ export class SnapshotWalk {
     if (this.#suspect !== null && position < this.#suspect.restoredAfter + FOLLOWED_FOR) return;
     const instance = new Instance(this.#subject, 6);
     await instance.restore(content, position);
-    const [expected, found] = [privateStateOf(this.#original), privateStateOf(instance)];
-    const differs = expected.some(
-      (value, at) => value !== found[at] && printed(value) !== printed(found[at]),
-    );
+    const differs = haveDifferentPrivateStates(this.#original, instance);
     this.#suspect = differs ? { instance, restoredAfter: position } : null;
     this.hasMetSuspect ||= differs;
   }
@@ -101,6 +98,12 @@ export class SnapshotWalk {
       queries: queries === null ? [] : fc.sample(queries, sample),
     };
   }
+}
+
+/** A difference may be only a cache, so it can guide a search but is no failure. */
+export function haveDifferentPrivateStates(one: Instance, other: Instance): boolean {
+  const [expected, found] = [privateStateOf(one), privateStateOf(other)];
+  return expected.some((value, at) => value !== found[at] && printed(value) !== printed(found[at]));
 }
 
 /** Returns the captured variables and private fields of a state machine, and the private fields of its parts. */

@@ -1,4 +1,5 @@
 import { setImmediate as immediate, scheduler } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { fc, underFaults } from '../../../lab/index.ts';
 import { print } from '../../../lab/state-machines/instance/print.ts';
@@ -44,9 +45,34 @@ describe('with a large state, underFaults', () => {
       return encodeItems(this.orders.slice(0, LIMIT));
     }
   }
+  class DatedOnce extends Orders {
+    override apply(size: number) {
+      return super.apply(size) === LIMIT ? Date.now() : 0;
+    }
+  }
+  class KeepsOverflow extends Orders {
+    override async restore(chunks: AsyncIterable<Uint8Array>) {
+      this.orders.splice(0, LIMIT, ...(await decodeItems(chunks)));
+    }
+  }
+  class Sweeps extends Orders {
+    #count = 0;
+    override apply(size: number) {
+      if (++this.#count % 350 === 0) this.orders.shift();
+      return super.apply(size);
+    }
+  }
 
   it.each([
     ['snapshot-forgets', OnePage, {}],
+    ['snapshot-forgets', Sweeps, {}],
+    ['restore-keeps', KeepsOverflow, {}],
+    ['time-or-chance', DatedOnce, {}],
+    [
+      'time-or-chance',
+      beyondLimit((orders) => orders.length === 550 && orders.push({ size: Date.now() })),
+      {},
+    ],
     ['snapshot-late', beyondLimit(([oldest]) => (oldest.size += 1)), {}],
     ['time-or-chance', Evicts, {}],
     ['time-or-chance', WithoutSnapshots, {}],
@@ -54,6 +80,32 @@ describe('with a large state, underFaults', () => {
     ['invariant', Orders, { invariant: ({ orders }: Orders) => orders.length <= LIMIT }],
   ])('reports %s (case %#)', async (kind, Machine, more) => {
     await expect(large(Machine, more)).rejects.toMatchObject({ kind });
+  });
+
+  it.each([
+    ['a key', fc.uuid()],
+    ['a record', fc.record({ kind: fc.constant('has'), id: fc.uuid() })],
+  ])('asks a private state for the keys of its commands, if a query is %s', async (_, queries) => {
+    const asked = new Set();
+    class Members {
+      #ids = new Set();
+      apply({ id }) {
+        this.#ids.add(id);
+      }
+      query(query) {
+        asked.add(query.kind ?? typeof query);
+        return this.#ids.has(query.id ?? query);
+      }
+      snapshot() {
+        return encodeItems([...this.#ids].slice(0, LIMIT));
+      }
+      async restore(chunks) {
+        this.#ids = new Set(await decodeItems(chunks));
+      }
+    }
+    const commands = fc.record({ kind: fc.constant('add'), age: fc.nat(), id: fc.uuid() });
+    await expect(large(Members, { commands, queries })).rejects.toThrow('not restore the result of query(');
+    expect(asked.size).toBe(1);
   });
 
   it('passes a state machine that counts its snapshots', async () => {
@@ -173,6 +225,7 @@ describe('a query that yields to the event loop', () => {
   it.each([
     ['the global setImmediate', () => new Promise((resolve) => setImmediate(resolve))],
     ['the promise of setImmediate', () => immediate()],
+    ['a setImmediate that was promisified before the test', promisify(setImmediate)],
     ['scheduler.yield', () => scheduler.yield()],
   ])('passes with %s', async (_, pause) => {
     const stateMachine = counter(async ({ count }) => {
