@@ -1,4 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
+import { sizes } from '../platform/sizes.ts';
 import { Timer } from '../platform/timer.ts';
 import type { ClusterId, GroupId, NodeId, ReplicaId } from '../raft/identity.ts';
 import { type Configuration, membersWithId } from '../raft/membership/configuration.ts';
@@ -20,8 +21,6 @@ interface Audience {
   readonly groups: Map<GroupId, Announcement>;
   bodies: Uint8Array[] | null;
 }
-
-const GROUPS_PER_MESSAGE = 500;
 
 /**
  * Announces each initial group to those of its initial members that it has left. Such a member remembers that only on
@@ -105,8 +104,8 @@ export class GroupAnnouncer {
 
 function encode(all: readonly Announcement[]): Uint8Array[] {
   const bodies: Uint8Array[] = [];
-  for (let at = 0; at < all.length; at += GROUPS_PER_MESSAGE)
-    bodies.push(Buffer.from(JSON.stringify({ holds: all.slice(at, at + GROUPS_PER_MESSAGE) })));
+  for (let at = 0; at < all.length; at += sizes.announcedGroupsMax)
+    bodies.push(Buffer.from(JSON.stringify({ holds: all.slice(at, at + sizes.announcedGroupsMax) })));
   return bodies;
 }
 

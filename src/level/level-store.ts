@@ -3,6 +3,7 @@ import { StateDamaged } from '../common/errors.ts';
 import type { Persistence, StateCommit, StoredState } from '../node/base/persistence.ts';
 import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
 import { type Pin, pinDirectory } from '../platform/files/pinned-directories.ts';
+import { sizes } from '../platform/sizes.ts';
 import type { Change, CheckedDatabase, Row } from './checked-database.ts';
 import {
   anchorKey,
@@ -25,8 +26,6 @@ import { type Removal, unopenable } from './removal.ts';
 export type Overlay = Map<string, Buffer | null>;
 
 const RESTORE_BATCH_BYTES = 1024 * 1024;
-const RESTORE_BATCH_ROWS = 4096;
-const RECORDS_PER_READ = 1000;
 
 /**
  * Keeps the data, Kontiki's records and the position in one database.
@@ -119,7 +118,7 @@ export class LevelStore implements Persistence {
       for await (const [key, value] of rows) {
         changes.push([Buffer.concat([prefix, key]), value]);
         bytes += key.length + value.length;
-        if (bytes < RESTORE_BATCH_BYTES && changes.length < RESTORE_BATCH_ROWS) continue;
+        if (bytes < RESTORE_BATCH_BYTES && changes.length < sizes.restoreBatchRows) continue;
         await this.#write(changes, {});
         changes = [];
         bytes = 0;
@@ -228,9 +227,9 @@ export class LevelStore implements Persistence {
     const all: Row[] = [];
     try {
       for (
-        let rows = await scan.next(RECORDS_PER_READ);
+        let rows = await scan.next(sizes.recordsPerRead);
         rows.length > 0;
-        rows = await scan.next(RECORDS_PER_READ)
+        rows = await scan.next(sizes.recordsPerRead)
       )
         all.push(...rows);
     } finally {

@@ -3,6 +3,7 @@ import { blameValue, refuseIfBlamed } from '../common/apply-outcome.ts';
 import { ValueRefused } from '../common/errors.ts';
 import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import { ownCopy } from '../platform/bytes/own-copy.ts';
+import { sizes } from '../platform/sizes.ts';
 import { codeOf, isError } from '../platform/thrown-value.ts';
 import type { CheckedDatabase } from './checked-database.ts';
 import type { KeySpan } from './layout.ts';
@@ -51,8 +52,6 @@ export interface Base {
 /** A key, with one character per byte, and its value. Null marks a deletion. */
 type Pair = readonly [key: string, value: Buffer | null];
 
-/** A scan reads few rows at first, because many ranges are left early, and twice as many at each further step. */
-const FIRST_READ_ROWS = 16;
 const READ_ROWS_MAX = 1024;
 
 export class Transaction<Key, Value> implements LevelTransaction<Key, Value> {
@@ -152,7 +151,7 @@ export class Transaction<Key, Value> implements LevelTransaction<Key, Value> {
     const scan = database.scan({ gte: this.#storedKey(from), lt, reverse, snapshot });
     this.#closers.add(scan.close);
     try {
-      for (let count = FIRST_READ_ROWS; ; count = Math.min(2 * count, READ_ROWS_MAX)) {
+      for (let count = sizes.firstScanRows; ; count = Math.min(2 * count, READ_ROWS_MAX)) {
         const rows = await scan.next(count).catch(this.#fail);
         if (rows.length === 0) return;
         for (const [key, value] of rows) yield [key.toString('latin1', data.gte.length), value];

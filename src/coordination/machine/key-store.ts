@@ -1,5 +1,6 @@
 import { firstWhere } from '../../common/collections/binary-search.ts';
 import type { TimedMeta } from '../../index.ts';
+import { sizes } from '../../platform/sizes.ts';
 import { sortKey, successor } from '../key-order.ts';
 import { type Bounds, KEY_STREAM, type KeyEvent, LIMITS, type Row, type Stored } from '../protocol.ts';
 import { compareKeys, countBelow, type SortedMap, sortedMap } from '../sorted-map.ts';
@@ -12,9 +13,6 @@ export interface HistoryLimits {
   readonly historyEvents: number;
   readonly historyBytes: number;
 }
-
-/** The number of changes that a read at an earlier revision examines in one step. */
-const UNDO_STEP = 128;
 
 type Page = [count: number, items: Item[]];
 
@@ -209,14 +207,14 @@ export class KeyStore {
     // A step for each change would cost more than skipping one that lies outside the range.
     while (changes.length > 0) {
       let work = 0;
-      for (const { key, before } of changes.splice(-UNDO_STEP).reverse()) {
+      for (const { key, before } of changes.splice(-sizes.undoStepChanges).reverse()) {
         const sorted = sortKey(key);
         if (sorted < from || (to !== null && sorted >= to)) continue;
         work += 1;
         if (before === undefined) tree.delete(sorted);
         else tree.set(sorted, before);
       }
-      yield work + UNDO_STEP / 8;
+      yield work + sizes.undoStepChanges / 8;
     }
     return tree;
   }

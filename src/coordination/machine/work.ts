@@ -1,15 +1,13 @@
 import type { TimedMeta } from '../../index.ts';
+import { sizes } from '../../platform/sizes.ts';
 import { type SliceClock, Slices } from '../../platform/slices.ts';
 
 /** A job that yields the number of keys, leases or lock requests that it has just handled. */
 export type Steps<Result = void> = Generator<number, Result>;
 
-/** A job of up to this size takes a few milliseconds. */
-const WORK_AT_ONCE = 4096;
-
 /** Runs a small job at once, and the rest of a larger one in slices. Queries and commands wait for a call's promise. */
 export function runSteps<Result>(clock: SliceClock, steps: Steps<Result>): Result | Promise<Result> {
-  for (let work = 0; work < WORK_AT_ONCE; ) {
+  for (let work = 0; work < sizes.coordinationWorkAtOnce; ) {
     const step = steps.next();
     if (step.done === true) return step.value;
     work += step.value;

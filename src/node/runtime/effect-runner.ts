@@ -1,4 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
+import { sizes } from '../../platform/sizes.ts';
 import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect } from '../../raft/effect.ts';
 import { positionToSave } from '../../raft/log/committed-position.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
@@ -25,13 +26,6 @@ export interface EffectRunnerParts {
   readonly taker: SnapshotTaker;
   readonly consistency: Pick<Consistency, 'onSnapshotTaken' | 'onRestored' | 'monitor'>;
 }
-
-/**
- * A follower defers applying a batch of at least this many committed entries to the end of the event-loop
- * turn, so that the disk write of newly received entries can start first. A smaller batch is applied at once,
- * because that takes about as long as deferring it would.
- */
-const DEFER_APPLY_ENTRIES_MIN = 16;
 
 type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-granted' }>;
 
@@ -318,7 +312,7 @@ export class EffectRunner implements BootService {
     // A follower learns of a commit in the message that carries the next entries, and the leader is waiting
     // for those to be written. So start that disk write before applying the committed entries.
     const { role, writes } = this.#boot.core.state;
-    const writesFirst = role !== 'leader' && writes.length > 0 && cached.length >= DEFER_APPLY_ENTRIES_MIN;
+    const writesFirst = role !== 'leader' && writes.length > 0 && cached.length >= sizes.deferApplyEntriesMin;
     const outcome = writesFirst ? this.#applier.applySoon(cached) : this.#applier.apply(cached);
     if (outcome === undefined) {
       this.#applied(to);

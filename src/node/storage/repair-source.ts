@@ -1,3 +1,4 @@
+import { sizes } from '../../platform/sizes.ts';
 import type { NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import type { RepairAnswer, RepairRefusal, RepairRequest } from '../../raft/message.ts';
@@ -5,8 +6,6 @@ import type { RaftState } from '../../raft/state.ts';
 import type { LogStorage } from '../../storage/contract.ts';
 import { EntriesGone } from '../../storage/errors.ts';
 
-/** The most entries that are considered for one response to a repair request, however small they are. */
-const ENTRIES_MAX = 4096;
 /** The most repair requests that are served at once, across all peers. */
 const INFLIGHT_MAX = 8;
 
@@ -109,7 +108,7 @@ export class RepairSource {
    * of the requested range.
    */
   #heldBefore({ from, to }: { readonly from: number; readonly to: number }): number {
-    const lowest = Math.max(from, this.#state.log.floorIndex + 1, to - ENTRIES_MAX + 1);
+    const lowest = Math.max(from, this.#state.log.floorIndex + 1, to - sizes.repairEntriesMax + 1);
     let first = to;
     while (first > lowest && this.#log.termAt(first - 1) !== null) first -= 1;
     return to - first + 1;

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../platform/clock.ts';
+import { sizes } from '../../platform/sizes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Counters } from '../counters.ts';
 import { MalformedFrame } from '../errors.ts';
@@ -81,13 +82,15 @@ export class FramedSocket {
    */
   write(frame: Uint8Array): void {
     if (this.#closed) return;
-    for (let at = 0; at < frame.length; at += BATCH_BYTES) {
-      this.#queue.push(frame.length <= BATCH_BYTES ? frame : frame.subarray(at, at + BATCH_BYTES));
+    for (let at = 0; at < frame.length; at += sizes.socketBatchBytes) {
+      this.#queue.push(
+        frame.length <= sizes.socketBatchBytes ? frame : frame.subarray(at, at + sizes.socketBatchBytes),
+      );
     }
     this.#queueBytes += frame.length;
     this.#writtenBytes += frame.length;
     this.#counters.bytesSent += frame.length;
-    if (frame.length >= IMMEDIATE_FLUSH_BYTES) {
+    if (frame.length >= sizes.socketFlushBytes) {
       this.#flush();
       return;
     }
@@ -153,7 +156,7 @@ export class FramedSocket {
       this.#queueBytes -= bytes.length;
       this.#socket.write(bytes);
     }
-    if (this.#head === this.#queue.length || this.#head >= WRITTEN_SLOTS_MAX) {
+    if (this.#head === this.#queue.length || this.#head >= sizes.socketWrittenSlotsMax) {
       this.#queue = this.#queue.slice(this.#head);
       this.#head = 0;
     }
@@ -161,12 +164,12 @@ export class FramedSocket {
   }
 
   /**
-   * Whether writing the send queue should pause because Node's socket still buffers at least `BATCH_BYTES`.
+   * Whether writing the send queue should pause because Node's socket still buffers at least `sizes.socketBatchBytes`.
    * This also requires `writableNeedDrain`, since otherwise the socket would emit no `drain` event to resume
    * the writing.
    */
   #batchInFlight(): boolean {
-    return this.#socket.writableNeedDrain && this.#socket.writableLength >= BATCH_BYTES;
+    return this.#socket.writableNeedDrain && this.#socket.writableLength >= sizes.socketBatchBytes;
   }
 
   #finish(): void {
@@ -197,15 +200,5 @@ export class FramedSocket {
 
 const settled = Promise.resolve();
 const EMPTY = new Uint8Array(0);
-/**
- * Frames of this size or more are written to the socket at once, instead of being batched with later frames.
- * Producing that much data takes longer than a separate write, so batching would save little.
- */
-const IMMEDIATE_FLUSH_BYTES = 8 * 1024;
 /** How long a closing socket waits for the other side to read its last bytes. */
 const LINGER_MS = 1000;
-const BATCH_BYTES = 256 * 1024;
-/**
- * Once this many buffers at the front of the send queue have been written, they are removed from its array.
- */
-const WRITTEN_SLOTS_MAX = 1024;

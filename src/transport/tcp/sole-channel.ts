@@ -1,3 +1,4 @@
+import { sizes } from '../../platform/sizes.ts';
 import { ChannelEnd } from '../channels/channel-end.ts';
 import type { ChannelOwner } from '../client-channel.ts';
 import { firstClientProtocolVersion } from '../client-handshake.ts';
@@ -42,7 +43,7 @@ export class SoleChannel extends ChannelEnd {
     const bytes = messageHeadBytes + message.length;
     // Send the current batch first if this message would overfill it. A large message thus gets a frame of
     // its own, and batching cannot push a frame over the receiver's size limit.
-    if (this.#bytes + bytes > BATCH_BYTES_MAX) this.#flush();
+    if (this.#bytes + bytes > sizes.channelBatchBytesMax) this.#flush();
     this.#messages.push(message);
     this.#bytes += bytes;
     // Flush after the promise callbacks already queued in this event-loop turn, which may add more messages.
@@ -91,9 +92,3 @@ export class SoleChannel extends ChannelEnd {
     this.#connection.write(frame);
   }
 }
-
-/**
- * The maximum size of a frame that combines several client-protocol messages. It is below the frame size
- * limit of every node, so the receiver always accepts such a batch.
- */
-const BATCH_BYTES_MAX = 64 * 1024;

@@ -1,5 +1,6 @@
 import { encodeOutcome, type RequestOutcome } from '../../../common/client-protocol/client-answer.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
@@ -59,7 +60,7 @@ export class AnswerQueue {
       return;
     }
     this.#send(id, outcome, appliedIndex);
-    if (this.#channel.queuedBytes >= CHANNEL_BYTES_MAX) this.#checkLater(0);
+    if (this.#channel.queuedBytes >= sizes.queuedAnswerBytesMax) this.#checkLater(0);
   }
 
   close(): void {
@@ -91,7 +92,7 @@ export class AnswerQueue {
     this.#isCongested = true;
     const delayMs = Math.min(POLL_MS_MAX, 1 + Math.floor(waitedMs / 4));
     this.#timer.start(delayMs, () => {
-      if (this.#channel.queuedBytes >= CHANNEL_BYTES_MAX) this.#checkLater(waitedMs + delayMs);
+      if (this.#channel.queuedBytes >= sizes.queuedAnswerBytesMax) this.#checkLater(waitedMs + delayMs);
       else this.#refill();
     });
   }
@@ -99,7 +100,7 @@ export class AnswerQueue {
   #refill(): void {
     let sent = 0;
     for (const { id, outcome, appliedIndex } of this.#answers) {
-      if (this.#channel.queuedBytes >= CHANNEL_BYTES_MAX) break;
+      if (this.#channel.queuedBytes >= sizes.queuedAnswerBytesMax) break;
       sent += 1;
       this.bytes -= bytesOf(outcome);
       this.#send(id, outcome, appliedIndex);
@@ -107,13 +108,11 @@ export class AnswerQueue {
     this.#answers.splice(0, sent);
     this.highPriorityLength = Math.max(0, this.highPriorityLength - sent);
     this.#isCongested = false;
-    if (this.#channel.queuedBytes >= CHANNEL_BYTES_MAX) this.#checkLater(0);
+    if (this.#channel.queuedBytes >= sizes.queuedAnswerBytesMax) this.#checkLater(0);
     else this.#owner.onDrained();
   }
 }
 
 const bytesOf = (outcome: RequestOutcome): number => ('payload' in outcome ? outcome.payload.length : 0);
 
-/** A channel that holds this much unsent data gets no further answer. */
-const CHANNEL_BYTES_MAX = 4 * 1024 * 1024;
 const POLL_MS_MAX = 100;

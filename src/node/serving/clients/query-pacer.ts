@@ -1,4 +1,5 @@
 import type { Clock } from '../../../platform/clock.ts';
+import { sizes } from '../../../platform/sizes.ts';
 
 /**
  * Limits how many asynchronous queries of one client start in an event-loop turn. The size of an answer is not
@@ -8,7 +9,7 @@ import type { Clock } from '../../../platform/clock.ts';
 export class QueryPacer {
   readonly #clock: Clock;
   readonly #onResumed: () => void;
-  #allowed = FIRST_TURN_QUERIES;
+  #allowed = sizes.firstTurnQueries;
   #started = 0;
 
   /** @param onResumed - Called when `isExhausted` has become false again. */
@@ -28,16 +29,15 @@ export class QueryPacer {
 
   /** Starts again with a few queries per turn, after answers have had to wait for the client. */
   reset(): void {
-    this.#allowed = Math.max(FIRST_TURN_QUERIES, this.#started);
+    this.#allowed = Math.max(sizes.firstTurnQueries, this.#started);
   }
 
   readonly #onTurnEnded = (): void => {
     const wasExhausted = this.isExhausted;
-    this.#allowed = wasExhausted ? Math.min(2 * this.#allowed, TURN_QUERIES_MAX) : FIRST_TURN_QUERIES;
+    this.#allowed = wasExhausted ? Math.min(2 * this.#allowed, TURN_QUERIES_MAX) : sizes.firstTurnQueries;
     this.#started = 0;
     if (wasExhausted) this.#onResumed();
   };
 }
 
-const FIRST_TURN_QUERIES = 8;
 const TURN_QUERIES_MAX = 256;

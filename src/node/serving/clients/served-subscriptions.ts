@@ -7,6 +7,7 @@ import {
 import { NotLeader, ReadFailed } from '../../../common/errors.ts';
 import type { SubscriptionRequest } from '../../../common/subscriptions/buffered-subscription.ts';
 import { Compacted } from '../../../common/subscriptions/cursor-errors.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
 import { MalformedFrame } from '../../../transport/errors.ts';
@@ -131,7 +132,7 @@ export class ServedSubscriptions implements Outlet {
   /** Polls a congested channel at growing intervals, as `AnswerQueue` does. */
   #sendWaiting(waitedMs: number): void {
     let sent = 0;
-    for (; this.#waiting.size > 0 && this.#hasRoom && sent < TURN_MESSAGES_MAX; sent += 1)
+    for (; this.#waiting.size > 0 && this.#hasRoom && sent < sizes.turnEventMessagesMax; sent += 1)
       this.#sendMessage();
     if (this.#waiting.size === 0) return;
     const idleMs = sent > 0 ? 0 : waitedMs;
@@ -142,7 +143,7 @@ export class ServedSubscriptions implements Outlet {
   get #hasRoom(): boolean {
     if (this.#answerBytesBefore === null) return true;
     const behindEvents = this.#answers.sentBytes - this.#answerBytesBefore;
-    return this.#channel.queuedBytes - behindEvents <= QUEUED_BYTES_MAX;
+    return this.#channel.queuedBytes - behindEvents <= sizes.queuedEventBytesMax;
   }
 
   #sendMessage(): void {
@@ -202,8 +203,4 @@ const tooLarge = ({ sequence, bytes }: StoredEvent, bytesMax: number): ReadFaile
   );
 
 const MESSAGE_BYTES = 256 * 1024;
-/** Further events are sent while the channel's queue holds at most this much up to the end of the last ones. */
-const QUEUED_BYTES_MAX = 256 * 1024;
-/** Limits the work of one turn on a channel whose queue drains at once. */
-const TURN_MESSAGES_MAX = 8;
 const POLL_MS_MAX = 100;

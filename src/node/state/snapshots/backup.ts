@@ -1,5 +1,6 @@
 import { BackupFailed } from '../../../common/errors.ts';
 import { sha256 } from '../../../platform/bytes/digest.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import { isError, messageOf } from '../../../platform/thrown-value.ts';
 import type { ClusterId, GroupId } from '../../../raft/identity.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
@@ -9,7 +10,6 @@ import { SnapshotMismatch } from '../../../storage/errors.ts';
 import type { Boot } from '../../base/boot.ts';
 import type { Applier } from '../applier.ts';
 
-const CHUNK_BYTES = 1024 * 1024;
 const ATTEMPTS_MAX = 5;
 
 interface BackedUpReplica {
@@ -126,7 +126,7 @@ async function read(
 ): Promise<Uint8Array> {
   let chunk: Uint8Array;
   try {
-    chunk = await snapshots.read(meta, { offset, length: CHUNK_BYTES });
+    chunk = await snapshots.read(meta, { offset, length: sizes.backupChunkBytes });
   } catch (error) {
     throw readFailure(replica, error);
   }

@@ -1,3 +1,5 @@
+import { sizes } from '../../../platform/sizes.ts';
+
 /** The byte range of a block within a segment file. */
 export interface FileExtent {
   readonly segment: object;
@@ -5,8 +7,6 @@ export interface FileExtent {
   readonly length: number;
 }
 
-/** The maximum size of a single read that fetches several nearby blocks. */
-const SPAN_BYTES_MAX = 1024 * 1024;
 /**
  * The largest gap between two blocks that are still fetched with a single read. Reading through a larger gap
  * takes longer than a second read.
@@ -25,7 +25,7 @@ export function nearbyExtents<Extent extends FileExtent>(extents: readonly Exten
     const gap = offset - end;
     end = offset + length;
     if (segment !== first.segment || gap < 0 || gap > GAP_BYTES_MAX) return true;
-    return end - first.offset > SPAN_BYTES_MAX;
+    return end - first.offset > sizes.readSpanBytesMax;
   };
   const far = extents.findIndex(isFar);
   return far === -1 ? [...extents] : extents.slice(0, far);

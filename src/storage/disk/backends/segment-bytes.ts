@@ -1,7 +1,6 @@
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { DiskFile } from '../../../platform/disk.ts';
-
-const WINDOW_BYTES = 16 * 1024 * 1024;
+import { sizes } from '../../../platform/sizes.ts';
 
 /**
  * Reads a segment file through a sliding in-memory window, because the file may be too large for one Node
@@ -24,7 +23,7 @@ export class SegmentBytes {
   static async open(
     file: Pick<DiskFile, 'read'>,
     size: number,
-    windowBytes = WINDOW_BYTES,
+    windowBytes = sizes.segmentWindowBytes,
   ): Promise<SegmentBytes> {
     const bytes = new SegmentBytes(file, size, windowBytes);
     await bytes.load(0, 0);

@@ -1,6 +1,7 @@
 import { crc32 } from '../../../platform/bytes/checksum.ts';
 import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
 import type { Disk } from '../../../platform/disk.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import { isIntactBlock } from '../format/block.ts';
 import { type BlockHeader, headerLength, parseHeader } from '../format/block-header.ts';
 import { readWholeFile } from '../format/record.ts';
@@ -105,14 +106,12 @@ export function asLost({ group, number }: BlockHeader): Extract<SegmentBlock, { 
   return { intact: false, group, number, torn: false };
 }
 
-const INITIAL_BYTES = 4096;
-
 /**
  * A growable buffer of encoded block headers. The headers are copied, because a view would keep its whole
  * block in memory.
  */
 export class HeaderBuffer {
-  #buffer = Buffer.allocUnsafe(INITIAL_BYTES);
+  #buffer = Buffer.allocUnsafe(sizes.headerBufferBytes);
   #length = 0;
 
   /**

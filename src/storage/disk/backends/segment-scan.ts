@@ -1,3 +1,4 @@
+import { sizes } from '../../../platform/sizes.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact } from '../format/block.ts';
 import { type BlockHeader, blockMagic, headerLengthMin, parseHeader } from '../format/block-header.ts';
@@ -12,7 +13,6 @@ const HEADER_LENGTH_AT = 8;
  * An upper bound on the length of a block header. Reaching it would take a block with 65,000 different terms.
  */
 const HEADER_BYTES_MAX = 1024 * 1024;
-const SEARCH_BYTES = 64 * 1024;
 
 /** The result of scanning one segment file. */
 export interface SegmentScan {
@@ -116,7 +116,8 @@ export async function scanSegment(
  */
 async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
   for (let at = from; at < bytes.size; ) {
-    const piece = bytes.cached(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));
+    const piece =
+      bytes.cached(at, sizes.segmentSearchBytes) ?? (await bytes.load(at, sizes.segmentSearchBytes));
     const found = piece.indexOf(blockMagic);
     if (found !== -1) return at + found;
     // Let consecutive search ranges overlap, because the magic bytes that start a block may straddle their
@@ -130,7 +131,8 @@ async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
 async function endOfWritten(bytes: SegmentBytes, from: number): Promise<number> {
   let end = from;
   for (let at = from; at < bytes.size; ) {
-    const piece = bytes.cached(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));
+    const piece =
+      bytes.cached(at, sizes.segmentSearchBytes) ?? (await bytes.load(at, sizes.segmentSearchBytes));
     const last = piece.findLastIndex((byte) => byte !== 0);
     if (last !== -1) end = at + last + 1;
     at += piece.length;

@@ -1,3 +1,4 @@
+import { sizes } from '../../../platform/sizes.ts';
 import type { HardState } from '../../../raft/effect.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { entryBytes } from '../../../raft/log/entry-size.ts';
@@ -6,12 +7,6 @@ import { type BlockAllocator, type PackedBody, packCompressed, packPlain } from 
 import type { Compression } from '../format/compression.ts';
 import { CommitMemory } from './commit-memory.ts';
 import type { GroupLog } from './group-log.ts';
-
-/**
- * The approximate limit on the bytes written with one sync, so that a long write queue does not turn into one
- * long sync.
- */
-const COMMIT_BYTES = 256 * 1024;
 
 export interface PendingWrite {
   readonly log: GroupLog;
@@ -62,7 +57,7 @@ export class Batch {
 
   /** True if no more writes can be added to the batch. */
   get isFull(): boolean {
-    return this.floor !== null || this.#bytes >= COMMIT_BYTES;
+    return this.floor !== null || this.#bytes >= sizes.syncBatchBytes;
   }
 
   /**

@@ -1,3 +1,4 @@
+import { sizes } from '../../../platform/sizes.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { entryBytes } from '../../../raft/log/entry-size.ts';
@@ -5,12 +6,6 @@ import type { Backend, PinnedFile } from '../backends/backend.ts';
 import { headerLength } from '../format/block-header.ts';
 import type { GroupLog } from './group-log.ts';
 import type { ShardHost } from './shard-host.ts';
-
-/**
- * How many bytes of entries are copied out of old segment files with one sync. It matches the size of a
- * normal write batch, so that queued writes are not delayed for long.
- */
-const MOVE_BYTES = 256 * 1024;
 
 /**
  * Consecutive entries that are already part of a log, to be written as a repair block, which stores them at
@@ -77,10 +72,10 @@ export async function reclaimFiles(shard: ReclaimableShard): Promise<number> {
  */
 interface Move extends Straggler, Fill {}
 
-/** Reads the next entries to copy out of old segment files, up to `MOVE_BYTES` in total. */
+/** Reads the next entries to copy out of old segment files, up to `sizes.reclaimBatchBytes` in total. */
 async function nextMoves(stragglers: readonly Straggler[]): Promise<Move[]> {
   const moves: Move[] = [];
-  let remaining = MOVE_BYTES;
+  let remaining = sizes.reclaimBatchBytes;
   for (const { log, upTo } of stragglers) {
     if (remaining <= 0) break;
     const range = firstRange(log, upTo);

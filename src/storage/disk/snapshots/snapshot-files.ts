@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import { sha256 } from '../../../platform/bytes/digest.ts';
 import { type Disk, type DiskFile, nullWhenMissing } from '../../../platform/disk.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../../raft/log/snapshot.ts';
@@ -28,12 +29,6 @@ import {
   snapshotName,
 } from './snapshot-format.ts';
 import { SnapshotSizes } from './snapshot-sizes.ts';
-
-/**
- * A snapshot is synced each time this many bytes are written, because one sync of gigabytes would delay the
- * log's syncs.
- */
-const SYNC_EVERY_BYTES = 32 * 1024 * 1024;
 
 /**
  * Stores a group's snapshots, one file each. It retains the newest, and any that are held or in use. While the disk has ample
@@ -440,7 +435,7 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
       size += chunk.length;
       this.#sizes.set(name, size);
       unsynced += chunk.length;
-      if (unsynced < SYNC_EVERY_BYTES) continue;
+      if (unsynced < sizes.snapshotSyncBytes) continue;
       await this.#step('syncing a snapshot', () => file.sync());
       unsynced = 0;
     }
