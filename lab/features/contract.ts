@@ -26,6 +26,8 @@ export interface Feature extends SimulatedFeature, ProcessFeature {
   generate?(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument;
   /** Like `generate`, but gets the scenario after that restriction, and so must not add faults. */
   generateLast?(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument;
+  /** Changes a share of the finished scenarios. No other generator follows, so the rest of each scenario stays as it is. */
+  vary?(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument;
   /**
    * Whether a generated scenario has the feature. The fuzzer then combines it with every other such feature, and
    * counts a pair in the runs that reach one of the `situations` of each. To get

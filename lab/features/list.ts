@@ -1,6 +1,7 @@
 import { withMemoryBounds } from '../generators/generate-limits.ts';
 import { burstsFeature } from './bursts/feature.ts';
 import { adminFeature, callsFeature } from './calls/feature.ts';
+import { catchUpFeature } from './catch-up/feature.ts';
 import type { Feature } from './contract.ts';
 import { coordinationFeature } from './coordination/feature.ts';
 import { modelFeature } from './coordination/model/feature.ts';
@@ -14,11 +15,13 @@ import { longQueriesFeature } from './long-queries/feature.ts';
 import { membersFeature } from './members/feature.ts';
 import { priorityFeature } from './members/priority-leads.ts';
 import { overloadFeature } from './overload/feature.ts';
+import { patienceFeature } from './patience/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
-import { progressFeature, refusalsFeature } from './progress/feature.ts';
+import { lastingLinksFeature, progressFeature, refusalsFeature } from './progress/feature.ts';
 import { readsFeature } from './reads/feature.ts';
 import { serviceFeature } from './service/feature.ts';
+import { sizesFeature } from './sizes/feature.ts';
 import { slicesFeature } from './slices/feature.ts';
 import { damageFeature, divergenceFeature, limitsFeature, standardFeatures } from './standard.ts';
 import { slowTcpFeature, tcpFeature } from './tcp/feature.ts';
@@ -65,4 +68,8 @@ export const features: readonly Feature[] = [
   membersFeature,
   burstsFeature,
   slowTcpFeature,
+  lastingLinksFeature,
+  patienceFeature,
+  catchUpFeature,
+  sizesFeature,
 ];

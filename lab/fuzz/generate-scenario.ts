@@ -72,7 +72,7 @@ function generateWith(random: SimulatedRandom, plan: Plan): ScenarioDocument {
   const aim = plan.isSmall && extended.cluster.replicas >= 3 ? plan.wanted[0]?.aim : undefined;
   const aimed = aim && random.chance(AIMED_PER_MILLE) ? withAim(random, extended, aim) : extended;
   const complete = extend(random, plan, restrictToFaultModel(aimed), 'generateLast');
-  return withServiceableLimits(withLikelyTriggers(random, complete));
+  return extend(random, plan, withServiceableLimits(withLikelyTriggers(random, complete)), 'vary');
 }
 
 /** Adds a membership change to a scenario that has spares but none, as when a feature has dropped most steps. */
@@ -133,7 +133,7 @@ function extend(
   parent: SimulatedRandom,
   { wanted, isSmall }: Plan,
   base: ScenarioDocument,
-  phase: 'generate' | 'generateLast',
+  phase: 'generate' | 'generateLast' | 'vary',
 ): ScenarioDocument {
   return features.reduce((document, feature) => {
     const generate = feature[phase];

@@ -1,3 +1,4 @@
+import { parseDurationRange } from '../../src/tooling/durations.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings } from './document.ts';
 import { pick } from './families.ts';
@@ -6,9 +7,15 @@ import { pick } from './families.ts';
  * The settling time, in election timeouts. A leader notices a hung state machine after ten, and a failed transfer doubles
  * its wait before the next (docs/reference/leadership.md).
  */
-const SETTLING_TIMEOUTS = 20;
+export const SETTLING_TIMEOUTS = 20;
 /** The further time in which the TCP transport notices a dead connection, gives up a handshake and connects again. */
-const RECONNECTS_WITHIN_MS = 20_000;
+export const RECONNECTS_WITHIN_MS = 20_000;
+
+/** Returns the maximum election timeout of a generated scenario. */
+export function electionTimeoutMsOf({ cluster }: ScenarioDocument): number {
+  const range = parseDurationRange(String(cluster['election-timeout']));
+  return range.ok ? range.value.toMs : 1000;
+}
 
 /** Returns a fault that can stay for good: the selected members are cut off, slow, full or down. */
 export function lastingFault(random: SimulatedRandom, on: string, electionMs: number): Settings {

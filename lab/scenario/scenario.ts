@@ -76,6 +76,8 @@ export interface ClusterSpec {
   readonly members?: readonly MemberSpec[] | undefined;
   readonly failover?: FailoverSpec | undefined;
   readonly slices?: { readonly steps: number } | undefined;
+  /** The sizes of the library's internal batches and buffers. Default: `production`. */
+  readonly sizes?: 'production' | 'small' | undefined;
   readonly hooks?: HooksSpec | undefined;
   readonly persistence?: PersistenceSpec | undefined;
   /** Further limits and timeouts, by the API that takes them and their name in that API. */
@@ -185,6 +187,10 @@ export interface WorkloadSpec {
   readonly quiet?: QuietSpec | null;
   /** The bursts of concurrent calls that each workload makes. Default: none. */
   readonly bursts?: BurstsSpec | undefined;
+  /** The additional callers that outwait the faults. Default: none. */
+  readonly patient?: { readonly timeoutMs: number } | undefined;
+  /** Whether the clients stop once they are served again, or once every member has caught up too. Default: `served`. */
+  readonly until?: 'served' | 'caught-up' | undefined;
   /** The additional calls that cover the rest of the public API. Default: none. */
   readonly calls?: CallsSpec | undefined;
   /** The participants that use `kontiki/coordination`. Default: none. */

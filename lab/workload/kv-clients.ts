@@ -200,6 +200,22 @@ export class KvClients {
     return this.#calls.nextWrite();
   }
 
+  /**
+   * Adds another caller's call to the history, whose checkers expect to know every command in the log. Rejects as
+   * `answer` does.
+   */
+  async record(call: KvCall, answer: Promise<KvResult>): Promise<void> {
+    const { clock } = this.#options;
+    const operation = this.history.call(this.newClientNumber(), call, clock.now());
+    try {
+      this.history.ok(operation, await answer, clock.now());
+    } catch (error) {
+      const how = call.kind === 'read' || outcomeKnown(error) ? 'failed' : 'unknown';
+      this.history[how](operation, nameOf(error), clock.now());
+      throw error;
+    }
+  }
+
   #startOneShot(
     purpose: OneShotPurpose,
     replica: number,

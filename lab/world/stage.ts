@@ -106,7 +106,7 @@ export interface Driver {
   start?(): void;
   /** Called when all faults have healed. The driver must then bring its work to an end. */
   onHealed?(): void;
-  /** Describes a request that the cluster must still serve after the clients have stopped. */
+  /** Describes what the cluster must still do before the clients stop. */
   readonly whyNotServed?: string | null;
   /** Describes unfinished work that keeps the members from converging. */
   readonly whyStillWriting?: string | null;

@@ -17,6 +17,10 @@ export class SteadyMajority {
   readonly #replicas: ObservedReplicas;
   readonly #options: SteadyMajorityOptions;
   #changedAtMs = 0;
+  #healthChangedAtMs = 0;
+  #leader: NodeId | null = null;
+  /** The ids of all healthy voters, if they contain a majority. */
+  #healthy: string | undefined;
 
   constructor(replicas: ObservedReplicas, options: SteadyMajorityOptions) {
     this.#replicas = replicas;
@@ -28,17 +32,27 @@ export class SteadyMajority {
     return Math.max(this.#changedAtMs, ...this.#options.changeTimes());
   }
 
+  /** Like `sinceMs`, but ignores the changes in which only the leadership moved to an overlapping majority. */
+  get sameHealthSinceMs(): number {
+    return Math.max(this.#healthChangedAtMs, ...this.#options.changeTimes());
+  }
+
   /** Call it at short intervals. */
   sample(): void {
     const replicas = this.#replicas;
+    const leader = replicas.leader();
     const found = findHealthyMembers(replicas, {
       isHealthy: (member) => replicas.isHealthy(member) && this.#options.isHealthy(member.id),
       // If several majorities overlap, only the one with the leader can serve.
-      first: replicas.leader(),
+      first: leader,
     });
     const members = found?.quorum.map(({ id }) => id).sort() ?? [];
+    const healthy = found?.healthy.map(({ id }) => id).join();
+    const followsLeader = leader !== this.#leader && healthy === this.#healthy;
+    [this.#leader, this.#healthy] = [leader, healthy];
     if (members.join() === this.members.join()) return;
     this.members = members;
     this.#changedAtMs = this.#options.nowMs();
+    if (!followsLeader) this.#healthChangedAtMs = this.#changedAtMs;
   }
 }

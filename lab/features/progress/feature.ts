@@ -2,6 +2,7 @@ import { refusalsChecker, refusalsProperty } from '../../checkers/liveness/refus
 import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
 import type { Feature } from '../contract.ts';
 import { withLastingFaults } from './generate.ts';
+import { withLastingLinks } from './generate-links.ts';
 import { SimulatedProgress } from './simulated-progress.ts';
 
 /** `expect.majority-serves-within` and `expect.refusals-have-causes`. See docs/internals/progress.md. */
@@ -33,6 +34,9 @@ export const progressFeature: Feature = {
       : undefined;
   },
 };
+
+/** Draws further faults that stay, which `progressFeature` checks. */
+export const lastingLinksFeature: Feature = { name: 'lasting links', vary: withLastingLinks };
 
 /** Makes every generated scenario require causes for refusals, which `progressFeature` checks. */
 export const refusalsFeature: Feature = {

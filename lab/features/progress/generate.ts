@@ -12,10 +12,12 @@ const SURGE_MS = 2500;
 /** These workloads cannot be made light, or have generators of their own. */
 const OTHER_WORKLOADS = ['coordination', 'definition', 'placement', 'overload', 'service'];
 
+export const canHaveLastingFaults = ({ cluster, workload }: ScenarioDocument): boolean =>
+  cluster.replicas >= 3 && !OTHER_WORKLOADS.some((key) => key in workload);
+
 /** Lets the faults of a minority stay in a share of the key-value scenarios. */
 export function withLastingFaults(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  const { cluster, workload } = document;
-  if (cluster.replicas < 3 || OTHER_WORKLOADS.some((key) => key in workload)) return document;
+  if (!canHaveLastingFaults(document)) return document;
   return random.chance(LASTING_PER_MILLE)
     ? restrictToFaultModel(withOneThatStays(random, document))
     : document;

@@ -4,7 +4,7 @@ import { EveryCallServed } from '../../checkers/liveness/every-call.ts';
 import { isQuorumEnough, serviceChecker } from '../../checkers/liveness/service-obligations.ts';
 import { priorityOfMember, specOfMember } from '../../scenario/member-settings.ts';
 import type { Leadership } from '../../world/group-view.ts';
-import type { CheckedGroup, MajorityHooks } from '../../world/simulated/checked-group.ts';
+import type { CheckedGroup, MajorityHooks, OwedCall } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import type { ObservedReplicas } from '../../world/stage.ts';
 import { SteadyMajority } from '../../world/steady-majority.ts';
@@ -62,31 +62,28 @@ export class LastingFaults {
     return this.majority.members.length > 0;
   }
 
-  /** Returns false if the majority or the faults changed before there was a verdict. */
+  /**
+   * Returns false if the members' health or the faults changed before there was a verdict. If single links are cut, an
+   * election can change the majority. The period then continues, or leaders that keep deposing each other would escape it.
+   */
   async #checkPeriod(settlesWithinMs: number): Promise<boolean> {
-    const { members, sinceMs } = this.majority;
+    const { sameHealthSinceMs } = this.majority;
     const judge = new EveryCallServed(
       { settlesWithinMs, electionTimeoutMs: this.#electionTimeoutMs },
       this.#nowMs,
     );
-    const calls = this.#hooks.flatMap((hooks) => hooks.callsOn?.(members, this.#fastestOf(members)) ?? []);
+    let { members } = this.majority;
+    let calls = this.#callsOn(members);
     do {
-      for (const { name, make } of calls) {
-        const beganAtMs = this.#nowMs;
-        const failure = await make().then(
-          () => [],
-          (error: unknown) => [{ what: `failed ${name} (${messageOf(error)})`, atMs: beganAtMs }],
+      for (const call of calls) {
+        const troubles = await this.#troublesDuring(
+          call,
+          (ROUND_TIMEOUTS * this.#electionTimeoutMs) / calls.length,
         );
-        await this.#sleep((ROUND_TIMEOUTS * this.#electionTimeoutMs) / calls.length);
         this.majority.sample();
-        if (this.majority.sinceMs !== sinceMs) return false;
-        const elections = this.#electedSince(beganAtMs, members).map(({ replica, term, atMs }) => ({
-          what: `elected ${replica} in term ${term}`,
-          atMs,
-        }));
-        for (const { what, atMs } of [...failure, ...elections]) {
-          const why = judge.onTrouble(what, atMs, this.#nowMs);
-          if (why === null) continue;
+        if (this.majority.sameHealthSinceMs !== sameHealthSinceMs) return false;
+        const [why] = troubles.flatMap(({ what, atMs }) => judge.onTrouble(what, atMs, this.#nowMs) ?? []);
+        if (why !== undefined) {
           const message = `while the other faults stayed, the healthy majority ${members.join(', ')} ${why}`;
           this.#group.found({
             checker: serviceChecker,
@@ -96,10 +93,37 @@ export class LastingFaults {
           });
           return true;
         }
+        if (this.majority.members === members) continue;
+        members = this.majority.members;
+        calls = this.#callsOn(members);
+        break;
       }
     } while (!judge.onRoundEnded(this.#nowMs, this.#hasFittestLeaders(members)));
     this.#run.examined.add(serviceChecker);
     return true;
+  }
+
+  #callsOn(members: readonly NodeId[]): OwedCall[] {
+    return this.#hooks.flatMap((hooks) => hooks.callsOn?.(members, this.#fastestOf(members)) ?? []);
+  }
+
+  /** Makes a call and pauses. Returns its failure, if any, and the elections in that time. */
+  async #troublesDuring(
+    { name, make }: OwedCall,
+    pauseMs: number,
+  ): Promise<{ what: string; atMs: number }[]> {
+    const { members } = this.majority;
+    const beganAtMs = this.#nowMs;
+    const failure = await make().then(
+      () => [],
+      (error: unknown) => [{ what: `failed ${name} (${messageOf(error)})`, atMs: beganAtMs }],
+    );
+    await this.#sleep(pauseMs);
+    const elections = this.#electedSince(beganAtMs, members).map(({ replica, term, atMs }) => ({
+      what: `elected ${replica} in term ${term}`,
+      atMs,
+    }));
+    return [...failure, ...elections];
   }
 
   get #groups(): Pick<ObservedReplicas, 'leader' | 'leaderships'>[] {

@@ -1,6 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
-import type { KvCall, KvResult } from '../../workload/history.ts';
 import { clientTarget } from '../../world/client-target.ts';
 import type { CheckedGroup, MajorityHooks, OwedCall } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
@@ -32,14 +31,14 @@ export class OwedKvCalls implements MajorityHooks {
         name: `a write on ${where}`,
         make: () => {
           const write = clients.nextWrite();
-          return this.#recorded(write, target.propose(write, options));
+          return clients.record(write, target.propose(write, options));
         },
       },
       {
         name: `a read on ${where}`,
         make: () => {
           const read = { kind: 'read', key: clients.nextCall().key } as const;
-          return this.#recorded(read, target.read(read, options));
+          return clients.record(read, target.read(read, options));
         },
       },
     ];
@@ -67,23 +66,5 @@ export class OwedKvCalls implements MajorityHooks {
     });
     this.#clients.set(machine, client);
     return client;
-  }
-
-  /** Adds a call to the history, whose checkers expect to know every command in the log. */
-  async #recorded(call: KvCall, answer: Promise<KvResult>): Promise<void> {
-    const { clients, clock } = this.#group;
-    const { history } = clients;
-    const operation = history.call(clients.newClientNumber(), call, clock.now());
-    try {
-      history.ok(operation, await answer, clock.now());
-    } catch (error) {
-      const { name, outcomeKnown } = Object(error);
-      history[call.kind === 'read' || outcomeKnown === true ? 'failed' : 'unknown'](
-        operation,
-        name,
-        clock.now(),
-      );
-      throw error;
-    }
   }
 }

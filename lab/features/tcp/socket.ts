@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { sizes } from '../../../src/platform/sizes.ts';
 import type { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Pipe, Segment } from './pipe.ts';
@@ -122,7 +123,9 @@ export class SimulatedSocket extends EventEmitter {
     }
     this.#writes.push(bytes);
     this.writableLength += bytes.length;
-    if (this.writableLength >= HIGH_WATER_BYTES) this.writableNeedDrain = true;
+    // A small batch pauses the send queue only if the high-water mark is as small.
+    if (this.writableLength >= Math.min(HIGH_WATER_BYTES, sizes.socketBatchBytes))
+      this.writableNeedDrain = true;
     this.#flush();
   }
 

@@ -53,7 +53,7 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a list instead of a mapping',
       'duration: 5s\ncluster: [3]',
-      '2:10: cluster: found [3], expected a mapping with any of the keys replicas, spares, groups, deletes-logs, backend, codec, shards, segment, scrub, reserve, election-timeout, heartbeat, apply-latency, clock-drift, failover, snapshots, sessions, limits, options, hooks, persistence, slices, members',
+      '2:10: cluster: found [3], expected a mapping with any of the keys replicas, spares, groups, deletes-logs, backend, codec, shards, segment, scrub, reserve, election-timeout, heartbeat, apply-latency, clock-drift, failover, snapshots, sessions, limits, options, hooks, persistence, slices, members, sizes',
     ],
     [
       'a mapping instead of a list',

@@ -6,6 +6,7 @@ import { formatPage } from '../../../lab/report/page/page.ts';
 import { RunRecording } from '../../../lab/report/page/run-recording.ts';
 import { readRequestMutants } from '../../../lab/zoo/mutants/consensus/read-requests.ts';
 import { placementMutants } from '../../../lab/zoo/mutants/runtime/placement.ts';
+import { progressMutants } from '../../../lab/zoo/mutants/runtime/progress.ts';
 import { serviceMutants } from '../../../lab/zoo/mutants/services/service.ts';
 import { sqlDatabaseMutants } from '../../../lab/zoo/mutants/services/sqlite.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
@@ -316,6 +317,8 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   const inCampaign = [...placementMutants, ...serviceMutants, ...sqlDatabaseMutants].map(({ name }) => name);
   // reads.long.test.ts detects all of these.
   tested.push(...readRequestMutants.map(({ name }) => name));
+  // progress.long.test.ts and varied-runs.long.test.ts detect all of these.
+  tested.push(...progressMutants.map(({ name }) => name));
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));
 });
 

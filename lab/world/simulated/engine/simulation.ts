@@ -1,7 +1,9 @@
 import { setImmediate } from 'node:timers';
+import type { Sizes } from '../../../../src/platform/sizes.ts';
 import { EventQueue, type ScheduledEvent } from './event-queue.ts';
 import { SimulatedRandom } from './random.ts';
 import { RunDigest } from './run-digest.ts';
+import { installSizes, productionSizes } from './sizes.ts';
 import { seconds, Trace } from './trace.ts';
 import { attributeErrorsTo, listenForUncaughtErrors, type UncaughtErrorListener } from './uncaught-errors.ts';
 
@@ -49,6 +51,8 @@ export class Simulation {
    * using it directly, so that one consumer's draws do not affect another's.
    */
   readonly random: SimulatedRandom;
+  /** The library's sizes. They are installed before each event, because the events of several simulations can alternate. */
+  sizes: Sizes = productionSizes;
   readonly #queue = new EventQueue();
   readonly #digest = new RunDigest();
   readonly #trace: Trace;
@@ -158,8 +162,10 @@ export class Simulation {
       const eventsMax = stop.eventsMax === undefined ? Infinity : this.#events + stop.eventsMax;
       this.#takeTurn = () => {
         attributeErrorsTo(onUncaught);
+        installSizes(this.sizes);
         const reason = this.#turn(stop, eventsMax);
         if (reason === null) return;
+        installSizes(productionSizes);
         this.#takeTurn = null;
         this.#running = false;
         stopListening();

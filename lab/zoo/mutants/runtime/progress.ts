@@ -1,6 +1,6 @@
 import type { Mutant } from '../../mutant.ts';
 
-/** Needless refusals and outages. None of them loses a write, and all end when the faults do. */
+/** Needless refusals and outages. None of them loses a write. */
 export const progressMutants: readonly Mutant[] = [
   {
     name: 'leader-keeps-a-tight-disk',
@@ -51,6 +51,54 @@ export const progressMutants: readonly Mutant[] = [
         find: 'if (state.stall.storageStalled)',
         plant:
           'if (state.progress.some(({ matchIndex }) => matchIndex + 5 < state.commitIndex) || state.stall.storageStalled)',
+      },
+    ],
+  },
+  {
+    name: 'drained-socket-stays-idle',
+    description: 'A socket that has drained gets the rest of its send queue only with the next frame.',
+    source: 'A lost wake-up that only a long queue reaches',
+    testOnly: true,
+    file: 'src/transport/tcp/framed-socket.js',
+    edits: [{ find: "'drain', () => {\n            this.#flush();", plant: "'drain', () => {" }],
+  },
+  {
+    name: 'reopening-forgets-reads',
+    description: 'The reads that arrive while a storage is being reopened wait until they time out.',
+    source: 'A lost wake-up that only a patient caller notices',
+    testOnly: true,
+    file: 'src/node/requests/read-queue.js',
+    edits: [
+      {
+        find: '[...this.#requested.values(), ...this.#unrequested];',
+        plant: '[...this.#requested.values()];',
+      },
+    ],
+  },
+  {
+    name: 'compaction-outruns-a-follower',
+    description:
+      'A leader compacts the entries after a snapshot in transfer, so under load its follower needs one snapshot after another.',
+    source: 'docs/reference/guarantees.md: writes outrun a snapshot transfer',
+    testOnly: true,
+    file: 'src/raft/log/compaction.js',
+    edits: [{ find: 'from >= minIndex && from < index', plant: 'false' }],
+  },
+  {
+    name: 'one-follower-keeps-a-leader',
+    description:
+      'A leader of five stays while it reaches one follower, which then withholds the vote that the others need.',
+    source: 'dissertation 6.2',
+    testOnly: true,
+    file: 'src/raft/election/check-quorum.js',
+    edits: [
+      {
+        find: 'const isAnsweredLate =',
+        plant: `if (state.progress.some(({ member }) => isStillHeard(state, member))) {
+        state.timers.quorum = state.now + state.options.electionTimeoutMinMs;
+        return;
+    }
+    const isAnsweredLate =`,
       },
     ],
   },

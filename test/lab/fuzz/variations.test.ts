@@ -1,0 +1,103 @@
+import { expect, it } from 'vitest';
+import { readDocument } from '../../../lab/fuzz/candidate.ts';
+import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
+import type { ScenarioDocument } from '../../../lab/generators/document.ts';
+import { parseScenario, runScenario } from '../../../lab/index.ts';
+import type { Operation } from '../../../lab/workload/history.ts';
+import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import type { ObservedReplicas } from '../../../lab/world/stage.ts';
+import { SteadyMajority } from '../../../lab/world/steady-majority.ts';
+import { sizes } from '../../../src/platform/sizes.ts';
+
+const random = SimulatedRandom.fromSeed(1);
+const documents = Array.from({ length: 200 }, () => generateScenario(random));
+
+it.each<[string, (document: ScenarioDocument) => boolean]>([
+  ['small sizes', ({ cluster }) => cluster.sizes === 'small'],
+  ['patient callers', ({ workload }) => 'patient' in workload],
+  ['load through the recovery', ({ workload }) => workload.until === 'caught-up'],
+  [
+    'a lasting cut of single links among five members',
+    (one) =>
+      one.cluster.replicas === 5 &&
+      'majority-serves-within' in one.expect &&
+      one.timeline.some((step) => step.for === undefined && 'from' in Object(step.fault.partition)),
+  ],
+])('some generated scenarios have %s, and most do not', (_, has) => {
+  const varied = documents.filter(has);
+  expect(varied.some((one) => readDocument(one) !== null)).toBe(true);
+  expect(varied.length).toBeLessThan(documents.length / 2);
+});
+
+it('small sizes change their own run, but no other run on the thread', async () => {
+  const before = { ...sizes };
+  const digestWith = async (setting: string) => {
+    const text = `cluster: {sizes: ${setting}}\nnetwork: {tcp: {}}\nworkload: {clients: 2, outside: all, operations-per-second: 20, bursts: {every: 200ms}}\nduration: 500ms`;
+    return (await runScenario(parseScenario(text), { seed: 1 })).digest;
+  };
+  const alone = [await digestWith('production'), await digestWith('small')];
+  expect(sizes).toEqual(before);
+  expect(alone[0]).not.toBe(alone[1]);
+  expect(await Promise.all(['production', 'small'].map(digestWith))).toEqual(alone);
+});
+
+async function runPatiently(partitionS: number) {
+  let operations: readonly Operation[] = [];
+  const scenario = parseScenario(`
+cluster: {election-timeout: 150ms..300ms, heartbeat: 50ms}
+workload: {clients: 1, operations-per-second: 2, timeout: 300ms, patient: {timeout: 28s}}
+duration: ${partitionS}s
+timeline: [{at: 0s, partition: n3}]`);
+  const onOperations = (all: typeof operations) => {
+    operations = all;
+  };
+  const { violation } = await runScenario(scenario, { seed: 1, onOperations });
+  const endingsAfter = (ms: number) =>
+    operations.flatMap(({ calledAtMs, outcome }) =>
+      outcome && outcome.atMs - calledAtMs > ms ? outcome.kind : [],
+    );
+  return { violation, endingsAfter };
+}
+
+it('the answer that a patient caller gets after a partition is part of the history', async () => {
+  const { violation, endingsAfter } = await runPatiently(3);
+  expect(violation).toBeNull();
+  expect(endingsAfter(1000)).toContain('ok');
+});
+
+it('a patient call may time out on a member that is cut off', async () => {
+  const { violation, endingsAfter } = await runPatiently(31);
+  expect(violation).toBeNull();
+  expect(endingsAfter(27_990)).toContain('failed');
+});
+
+it('the parser refuses patient callers of a service', () => {
+  expect(() => parseScenario('workload: {service: {}, patient: {timeout: 1m}}\nduration: 1s')).toThrow(
+    /only without `workload.service`/,
+  );
+});
+
+it('an election across a cut link changes the majority, but not its health', () => {
+  const voters = ['n1', 'n2', 'n3'].map((id) => ({ id, incarnation: id }));
+  let world = { nowMs: 0, leader: '', down: '' };
+  const replicas = {
+    configurations: [{ voters, outgoing: [], learners: [] }],
+    leader: () => world.leader,
+    isHealthy: () => true,
+    knowsAddressOf: () => true,
+    areConnected: (...ends: string[]) => ends.includes('n3'),
+  };
+  const majority = new SteadyMajority(replicas as unknown as ObservedReplicas, {
+    nowMs: () => world.nowMs,
+    changeTimes: () => [],
+    isHealthy: (id) => id !== world.down,
+  });
+  const sample = (next: typeof world) => {
+    world = next;
+    majority.sample();
+    return [majority.members.join(), majority.sameHealthSinceMs];
+  };
+  expect(sample({ nowMs: 1, leader: 'n1', down: '' })).toEqual(['n1,n3', 1]);
+  expect(sample({ nowMs: 2, leader: 'n2', down: '' })).toEqual(['n2,n3', 1]);
+  expect(sample({ nowMs: 3, leader: 'n1', down: 'n2' })).toEqual(['n1,n3', 3]);
+});
