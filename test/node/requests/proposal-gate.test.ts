@@ -227,6 +227,19 @@ describe('held commands', () => {
     },
   );
 
+  it.each([
+    [79, true],
+    [80, false],
+  ])('all pass on a follower that holds alone, if they fit into a short log (%i held)', (count, passAll) => {
+    const { clock, gate, propose, setBacklog, drain } = setUp({ leader: 'n2', forward: true });
+    gate.onLeaderBehind();
+    drain();
+    propose(count);
+    setBacklog(20);
+    clock.advance(1000);
+    expect(drain() === count).toBe(passAll);
+  });
+
   it('whose callers have left do not pile up behind a patient one', () => {
     const { clock, queue, propose, drain } = setUp();
     propose(30);
