@@ -232,10 +232,14 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   get leaderHasQuorum(): boolean {
     const leader = this.leader();
     if (leader === null || this.configuration === null) return false;
-    const cuts = this.#cuts.flat().filter(({ from, to }) => from === leader || to === leader);
-    const isReached = (id: NodeId): boolean =>
-      this.machine(id).running && !cuts.some(({ from, to }) => from === id || to === id);
-    return isQuorum(this.configuration, ({ id }) => id === leader || isReached(id));
+    return isQuorum(this.configuration, ({ id }) => this.reaches(leader, id));
+  }
+
+  /** Whether `other` is `one` itself, or is running with no partition between them. */
+  reaches(one: NodeId, other: NodeId): boolean {
+    const separates = ({ from, to }: Link): boolean =>
+      (from === one && to === other) || (from === other && to === one);
+    return one === other || (this.machine(other).running && !this.#cuts.flat().some(separates));
   }
 
   flap(links: readonly Link[], turn: DurationRange): () => void {

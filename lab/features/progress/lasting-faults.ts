@@ -1,5 +1,6 @@
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import { isQuorum } from '../../../src/raft/membership/quorum.ts';
 import { EveryCallServed } from '../../checkers/liveness/every-call.ts';
 import { isQuorumEnough, serviceChecker } from '../../checkers/liveness/service-obligations.ts';
 import { priorityOfMember, specOfMember } from '../../scenario/member-settings.ts';
@@ -123,7 +124,19 @@ export class LastingFaults {
       what: `elected ${replica} in term ${term}`,
       atMs,
     }));
-    return [...failure, ...elections];
+    return this.#isLedWithout(members) ? elections : [...failure, ...elections];
+  }
+
+  /**
+   * Whether the leader is cut off from one of these members, but reaches a quorum, whose members need not reach each
+   * other. Such a leader rightly stays, and calls that cannot reach it fail (docs/reference/guarantees.md#progress).
+   */
+  #isLedWithout(members: readonly NodeId[]): boolean {
+    const { replicas } = this.#group;
+    const leader = replicas.leader();
+    if (leader === null || replicas.configuration === null) return false;
+    const isReached = (id: NodeId): boolean => this.#run.cluster.reaches(leader, id);
+    return !members.every(isReached) && isQuorum(replicas.configuration, ({ id }) => isReached(id));
   }
 
   get #groups(): Pick<ObservedReplicas, 'leader' | 'leaderships'>[] {

@@ -21,6 +21,17 @@ expect: {majority-serves-within: 6s}`);
   expect(Number(injections[0]?.healedAtMs) - Number(injections[0]?.atMs)).toBeGreaterThan(8 * 300);
 });
 
+it('a majority owes no calls while a leader outside it has a quorum of its own', async () => {
+  const { violation, leaders } = await run(`
+cluster: {${FAST}, replicas: 5}
+workload: {clients: 1, operations-per-second: 5}
+duration: 1s
+timeline: [{at: 900ms, partition: {on: n1, from: [n4, n5]}}, {at: 900ms, partition: {on: n2, from: n3}}]
+expect: {majority-serves-within: 1s}`);
+  expect(violation).toBeNull();
+  expect(leaders.map(({ replica }) => replica)).toEqual(['n1']);
+});
+
 it('the first leader hands over to the member with the highest priority', async () => {
   const { leaders } = await run(`
 cluster: {${FAST}, members: [{priority: 0}, {priority: 50}]}
