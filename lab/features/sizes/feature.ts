@@ -1,7 +1,9 @@
 import type { Sizes } from '../../../src/platform/sizes.ts';
 import { pick } from '../../generators/families.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import { keyword } from '../../scenario/settings.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { productionSizes } from '../../world/simulated/engine/sizes.ts';
 import type { Feature } from '../contract.ts';
 
@@ -55,10 +57,15 @@ export const sizesFeature: Feature = {
     '`cluster.sizes`: real processes keep the production sizes': cluster.sizes === 'small',
   }),
   simulate({ scenario, simulation }) {
-    if (scenario.cluster.sizes === 'small') simulation.sizes = drawSizes(simulation.random);
+    chooseSizes(simulation, scenario);
     return undefined;
   },
 };
+
+/** Gives the simulation the sizes that the scenario asks for. */
+export function chooseSizes(simulation: Simulation, { cluster }: Scenario): void {
+  if (cluster.sizes === 'small') simulation.sizes = drawSizes(simulation.random);
+}
 
 /** Each size has its own stream, so that a new size does not change the others. */
 function drawSizes(parent: SimulatedRandom): Sizes {

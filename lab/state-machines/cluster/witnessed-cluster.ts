@@ -2,6 +2,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import { emptyConfiguration, members } from '../../../src/raft/membership/configuration.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
+import { chooseSizes } from '../../features/sizes/feature.ts';
 import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { ShownCall } from '../../world/results/shown-call.ts';
@@ -105,7 +106,7 @@ export class WitnessedCluster {
   }
 
   /**
-   * Most features of the lab need its key-value workload. These two change only the network, so they apply
+   * Most features of the lab need its key-value workload. These change only the network and the sizes, so they apply
    * here too.
    */
   #extendCluster(): void {
@@ -115,6 +116,7 @@ export class WitnessedCluster {
     const report = (_checker: string, message: string | null): void => {
       if (message !== null) this.#recordFault({ kind: 'stopped', message });
     };
+    chooseSizes(this.simulation, this.#scenario);
     if (tcp) extensions.push({ wiring: new TcpNetwork(network, tcp, report), servesClients: true });
     if (failover) extensions.push(new SimulatedFailover(network, failover, this.#scenario.network));
     extensions.push({

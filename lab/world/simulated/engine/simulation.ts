@@ -184,6 +184,8 @@ export class Simulation {
    * in a row.
    */
   #pump(): void {
+    // Real timers and I/O run between two batches, and may belong to a real node.
+    installSizes(productionSizes);
     this.#isPumping = this.#takeTurn !== null;
     if (!this.#isPumping) return;
     const turn = (): void => this.#takeTurn?.();
