@@ -18,13 +18,26 @@ export class MemberLag {
     this.#intervalMs = intervalMs;
   }
 
-  /** Call it at short intervals. */
+  /** Call it at short intervals. A member stops being behind as soon as it has caught up. */
   sample(nowMs: number): void {
-    if (nowMs < this.#dueAtMs) return;
-    this.#dueAtMs = nowMs + this.#intervalMs;
-    const { members } = this.#cluster;
-    const statuses = members.map((id) => this.#cluster.machine(id).node?.status());
-    this.behind = members.filter((_, at) => (statuses[at]?.appliedIndex ?? -1) < this.#commitIndex);
+    const isDue = nowMs >= this.#dueAtMs;
+    this.behind = (isDue ? this.#cluster.members : this.behind).filter((id) => this.#lags(id));
+    if (isDue) this.#beginInterval(nowMs);
+  }
+
+  /** Counts each member as behind until it has applied what is committed now. */
+  restart(nowMs: number): void {
+    this.#beginInterval(nowMs);
+    this.behind = this.#cluster.members.filter((id) => this.#lags(id));
+  }
+
+  #lags(id: NodeId): boolean {
+    return (this.#cluster.machine(id).node?.status().appliedIndex ?? -1) < this.#commitIndex;
+  }
+
+  #beginInterval(nowMs: number): void {
+    const statuses = this.#cluster.members.map((id) => this.#cluster.machine(id).node?.status());
     this.#commitIndex = Math.max(0, ...statuses.map((status) => status?.commitIndex ?? 0));
+    this.#dueAtMs = nowMs + this.#intervalMs;
   }
 }

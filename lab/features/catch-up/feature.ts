@@ -41,6 +41,8 @@ function canCatchUp({ cluster, workload }: ScenarioDocument): boolean {
 function keepLoad({ cluster, scenario }: SimulatedRun): Extension {
   const lag = new MemberLag(cluster, scenario.cluster.electionTimeout.toMs);
   const driver: GroupDriver = {
+    // The samples so far do not show a member that fell behind in the last two intervals.
+    onHealed: () => lag.restart(cluster.nowMs),
     get whyNotServed() {
       if (lag.behind.length === 0) return null;
       return `${lag.behind.join(', ')} did not catch up under load (${describeMembers(cluster)})`;
