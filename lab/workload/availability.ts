@@ -23,20 +23,13 @@ export function longestOutage(operations: readonly Operation[], untilMs: number)
  * Returns all outages (intervals in which clients waited and no operation was acknowledged), in order. Only
  * an acknowledgement ends an outage, so clients that give up and pause before retrying do not make a dead
  * cluster look available. An outage starts at the last acknowledgement if a client was waiting then, and
- * otherwise at the next call.
+ * otherwise at the next call. A patient call does not count as waiting, but its acknowledgement ends an outage.
  *
  * @param untilMs - The end of the observed period. Operations that are still running count as waiting until
  *   then.
  */
 export function outages(operations: readonly Operation[], untilMs: number): Outage[] {
-  const moments: { readonly atMs: number; readonly sequence: number; readonly kind: MomentKind }[] = [];
-  for (const { calledAtMs, calledSequence, outcome } of operations) {
-    moments.push({ atMs: calledAtMs, sequence: calledSequence, kind: 'call' });
-    if (outcome === null) continue;
-    const kind = outcome.kind === 'ok' ? 'acknowledged' : 'given up';
-    moments.push({ atMs: outcome.atMs, sequence: outcome.sequence, kind });
-  }
-  moments.sort((a, b) => a.sequence - b.sequence);
+  const moments = operations.flatMap(momentsOf).sort((a, b) => a.sequence - b.sequence);
 
   const found: Outage[] = [];
   let waiting = 0;
@@ -66,4 +59,17 @@ export function outages(operations: readonly Operation[], untilMs: number): Outa
   return found;
 }
 
-type MomentKind = 'call' | 'acknowledged' | 'given up';
+interface Moment {
+  readonly atMs: number;
+  readonly sequence: number;
+  readonly kind: 'call' | 'acknowledged' | 'given up';
+}
+
+function momentsOf({ calledAtMs, calledSequence, outcome, isPatient }: Operation): Moment[] {
+  if (isPatient && outcome?.kind !== 'ok') return [];
+  const call: Moment = { atMs: calledAtMs, sequence: calledSequence, kind: 'call' };
+  if (outcome === null) return [call];
+  const { atMs, sequence } = outcome;
+  const end: Moment = { atMs, sequence, kind: outcome.kind === 'ok' ? 'acknowledged' : 'given up' };
+  return [isPatient ? { ...end, kind: 'call' } : call, end];
+}

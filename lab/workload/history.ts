@@ -11,6 +11,8 @@ export interface Operation {
   readonly call: KvCall;
   readonly calledAtMs: number;
   readonly calledSequence: number;
+  /** Marks a call of `workload.patient`, which waits on one member even while the others could serve it. */
+  readonly isPatient?: true;
   /**
    * How the client operation ended, or null while it is running. An operation with an unknown outcome may
    * take effect at any time after its call.
@@ -76,7 +78,7 @@ export class History {
     return this.#operations;
   }
 
-  call(client: number, call: KvCall, atMs: number): Operation {
+  call(client: number, call: KvCall, atMs: number, traits?: Pick<Operation, 'isPatient'>): Operation {
     const operation: Operation = {
       id: this.#operations.length,
       client,
@@ -84,6 +86,7 @@ export class History {
       calledAtMs: atMs,
       calledSequence: this.#nextSequence(),
       outcome: null,
+      ...traits,
     };
     this.#operations.push(operation);
     return operation;

@@ -204,9 +204,13 @@ export class KvClients {
    * Adds another caller's call to the history, whose checkers expect to know every command in the log. Rejects as
    * `answer` does.
    */
-  async record(call: KvCall, answer: Promise<KvResult>): Promise<void> {
+  async record(
+    call: KvCall,
+    answer: Promise<KvResult>,
+    traits?: Pick<Operation, 'isPatient'>,
+  ): Promise<void> {
     const { clock } = this.#options;
-    const operation = this.history.call(this.newClientNumber(), call, clock.now());
+    const operation = this.history.call(this.newClientNumber(), call, clock.now(), traits);
     try {
       this.history.ok(operation, await answer, clock.now());
     } catch (error) {

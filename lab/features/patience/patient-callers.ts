@@ -8,7 +8,7 @@ import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-gr
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
-import { TimeoutCauses, timeoutsChecker } from './timeout-causes.ts';
+import { answersWithinMs, TimeoutCauses, timeoutsChecker } from './timeout-causes.ts';
 
 const INTERVAL_MS_MAX = 300;
 /** Each pending call is concurrent with all later ones, and so slows the check of linearizability. */
@@ -86,7 +86,7 @@ export class PatientCallers implements Extension {
     const [call, fromMs] = [clients.nextCall(), clock.now()];
     this.#pending += 1;
     try {
-      await clients.record(call, this.#send(group, call, external?.client ?? machine));
+      await clients.record(call, this.#send(group, call, external?.client ?? machine), { isPatient: true });
     } catch (error) {
       const why =
         Object(error).reason === 'timed-out' &&
@@ -95,7 +95,9 @@ export class PatientCallers implements Extension {
       if (why) this.#run.report(timeoutsChecker, `${what} timed out (${messageOf(error)}), although ${why}`);
     }
     this.#pending -= 1;
-    this.#run.examined.add(timeoutsChecker);
+    // No shorter timeout can be found needless.
+    if (this.#timeoutMs > answersWithinMs(group.scenario.cluster.electionTimeout.toMs))
+      this.#run.examined.add(timeoutsChecker);
   }
 
   #send({ replicas, scenario }: CheckedGroup, call: KvCall, to: ExternalClient | NodeId): Promise<KvResult> {
