@@ -2,12 +2,14 @@ import { expect, it } from 'vitest';
 import { readDocument } from '../../../lab/fuzz/candidate.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
 import type { ScenarioDocument } from '../../../lab/generators/document.ts';
-import { parseScenario, runScenario } from '../../../lab/index.ts';
+import { parseScenario, runScenario, simulate } from '../../../lab/index.ts';
 import type { Operation } from '../../../lab/workload/history.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import type { ObservedReplicas } from '../../../lab/world/stage.ts';
 import { SteadyMajority } from '../../../lab/world/steady-majority.ts';
 import { sizes } from '../../../src/platform/sizes.ts';
+import { counter } from '../scripts/machines.ts';
 
 const random = SimulatedRandom.fromSeed(1);
 const documents = Array.from({ length: 200 }, () => generateScenario(random));
@@ -39,6 +41,74 @@ it('small sizes change their own run, but no other run on the thread', async () 
   expect(sizes).toEqual(before);
   expect(alone[0]).not.toBe(alone[1]);
   expect(await Promise.all(['production', 'small'].map(digestWith))).toEqual(alone);
+});
+
+it('real code that runs between the events of a simulation keeps the production sizes', async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const production = sizes.syncBatchBytes;
+  simulation.sizes = { ...sizes, syncBatchBytes: 1 };
+  const [inside, outside] = [new Set<number>(), new Set<number>()];
+  for (let atUs = 0; atUs < 200; atUs += 1)
+    simulation.schedule(atUs, 'an event', () => {
+      inside.add(sizes.syncBatchBytes);
+      setImmediate(() => outside.add(sizes.syncBatchBytes));
+    });
+  await simulation.run();
+  expect([[...inside], [...outside]]).toEqual([[1], [production]]);
+});
+
+it("small sizes apply to a cluster of the user's state machine", async () => {
+  const before = { ...sizes };
+  const scenario = parseScenario('cluster: {sizes: small}\nduration: 1s');
+  await simulate({ ...counter, scenario }, async (cluster) => {
+    await cluster.client().propose(1);
+    expect(sizes).not.toEqual(before);
+  });
+});
+
+it('the load continues for a member that fell behind just before the faults ended', async () => {
+  const scenario = parseScenario(`
+cluster: {election-timeout: 2s..4s, members: [{}, {}, {apply-latency: 40ms}]}
+workload: {clients: 1, operations-per-second: 10, mix: {write: 1}, until: caught-up}
+duration: 1s
+timeline: [{at: 800ms, partition: n3, burst: 30}]`);
+  let operations: readonly Operation[] = [];
+  const onOperations = (all: typeof operations) => {
+    operations = all;
+  };
+  const { violation, injections } = await runScenario(scenario, { seed: 1, onOperations });
+  expect(violation).toBeNull();
+  expect(operations.at(-1)?.calledAtMs).toBeGreaterThan(Number(injections[0]?.healedAtMs) + 1000);
+});
+
+it('a member that has caught up meets a deadline that is shorter than the election timeout', async () => {
+  const scenario = parseScenario(`
+cluster: {election-timeout: 2s..4s}
+workload: {clients: 2, operations-per-second: 10, until: caught-up}
+duration: 5s
+timeline: [{at: 100ms, crash: one follower}]
+expect: {recovery-within: 1500ms}`);
+  expect((await runScenario(scenario, { seed: 1 })).violation).toBeNull();
+});
+
+it('patient calls on a member that is cut off do not turn the pauses of the clients into outages', async () => {
+  const scenario = parseScenario(`
+cluster: {election-timeout: 150ms..300ms, heartbeat: 70ms}
+workload: {clients: 1, operations-per-second: 1, timeout: 100ms, patient: {timeout: 1m}}
+duration: 15s
+timeline: [{at: 2s, partition: one follower}]`);
+  const { violation, longestUnavailableMs } = await runScenario(scenario, { seed: 1 });
+  expect(violation).toBeNull();
+  expect(longestUnavailableMs).toBeLessThan(500);
+});
+
+it.each([
+  ['40s', undefined],
+  ['41s', true],
+])('with a timeout of %s, the verdict on the causes of timeouts is %s', async (timeout, passed) => {
+  const text = `workload: {operations-per-second: 10, patient: {timeout: ${timeout}}}\nduration: 1s`;
+  const { checkers } = await runScenario(parseScenario(text), { seed: 1 });
+  expect(checkers.find(({ name }) => name === 'timeouts-have-causes')?.passed).toBe(passed);
 });
 
 async function runPatiently(partitionS: number) {
