@@ -58,7 +58,6 @@ export const progressMutants: readonly Mutant[] = [
     name: 'drained-socket-stays-idle',
     description: 'A socket that has drained gets the rest of its send queue only with the next frame.',
     source: 'A lost wake-up that only a long queue reaches',
-    testOnly: true,
     file: 'src/transport/tcp/framed-socket.js',
     edits: [{ find: "'drain', () => {\n            this.#flush();", plant: "'drain', () => {" }],
   },
