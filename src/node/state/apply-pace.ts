@@ -71,7 +71,7 @@ export class ApplyPace {
 
   /** The fewest entries that must wait for the state machine so that it keeps its pace: one in progress, and the next batch. */
   get entriesMin(): number {
-    return 1 + (this.#commitCost?.entriesMin ?? 1);
+    return 1 + Math.min(this.#commitCost?.entriesMin ?? 1, this.#state.options.applyEntriesMax);
   }
 
   get appliedIndex(): Index {

@@ -6,7 +6,7 @@ import { ManualClock } from '../manual-clock.ts';
 /** Begins a backlog of so many entries. The pace is sampled every 100 ms. */
 function setUp(commitIndex: number, persistent: object | null = null) {
   const clock = new ManualClock();
-  const state = { commitIndex, options: { electionTimeoutMaxMs: 1000 } };
+  const state = { commitIndex, options: { electionTimeoutMaxMs: 1000, applyEntriesMax: 100 } };
   const applier = { appliedIndex: 0, persistent };
   const pace = new ApplyPace(state, clock, applier, vi.fn());
   /** Applies one batch, and returns the estimate after it. */
@@ -83,6 +83,13 @@ describe("a persistent state machine's next batch", () => {
     apply(10, 30);
     apply(20, 40);
     expect(pace.entriesMin).toBe(1 + 20);
+  });
+
+  it('is no larger than a batch can be, even if the whole cost is fixed', () => {
+    const { pace, apply } = setUp(1000, {});
+    apply(50, 300);
+    apply(100, 300);
+    expect(pace.entriesMin).toBe(1 + 100);
   });
 
   it.each([
