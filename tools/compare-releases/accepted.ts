@@ -1,5 +1,21 @@
 import { type Difference, isClearlyFewer, tallyOf } from './differences.ts';
 import type { Outcome, Tally } from './run.ts';
+import {
+  busiestSecond,
+  busyShareOf,
+  bytesOf,
+  callersOf,
+  handOversMax,
+  hasHeavyReads,
+  hasOneFastest,
+  hasReads,
+  hasSlowFollower,
+  hasUnequalMembers,
+  isHighPriority,
+  isLesser,
+  isSaturating,
+  mayLeadSlowly,
+} from './traits.ts';
 import type { CallerGroup, Workload } from './workload.ts';
 
 /** A difference, with everything that the runs of its workload have shown. */
@@ -21,6 +37,8 @@ export interface AcceptedKind {
   readonly since: string;
   /** Whether a group may lose more than half of its calls. The floor of the total still applies. */
   readonly mayStarveGroup?: true;
+  /** The share of the worse release's calls that all groups together must complete. Default: 0.85. */
+  readonly totalMin?: number;
   includes(one: Case): boolean;
 }
 
@@ -141,8 +159,8 @@ export const acceptedKinds: readonly AcceptedKind[] = [
     reason:
       'Followers that are far behind a faster leader wait one more election timeout before they campaign, in case another is not.',
     since: '0.6.0',
-    includes: ({ workload, difference }) =>
-      difference.measure === 'failover' && hasUnequalMembers(workload) && isSaturating(workload),
+    includes: ({ workload, difference: { measure, ours } }) =>
+      measure === 'failover' && ours <= 2000 && hasOneFastest(workload) && isSaturating(workload),
   },
   {
     name: 'slow successor',
@@ -151,7 +169,7 @@ export const acceptedKinds: readonly AcceptedKind[] = [
     since: '0.7.0',
     includes: ({ workload, difference, ours, theirs }) =>
       difference.measure === 'calls' &&
-      hasUnequalMembers(workload) &&
+      hasSlowFollower(workload) &&
       ours.failoversMs.length > 0 &&
       ours.leaderChanges > theirs.leaderChanges,
   },
@@ -165,6 +183,45 @@ export const acceptedKinds: readonly AcceptedKind[] = [
       workload.commitMs > 1000 &&
       mayLeadSlowly(workload) &&
       ours.leaderChanges > 0,
+  },
+  {
+    name: 'taken for a burst',
+    reason:
+      'A slow leader finishes a burst that may not be forwarded, so under a lasting load it hands over up to one timeout later.',
+    since: '0.7.0',
+    includes: ({ workload, difference, ours, theirs }) =>
+      difference.measure === 'calls' &&
+      !workload.forwards &&
+      hasUnequalMembers(workload) &&
+      workload.groups.some(({ load, place }) => 'callers' in load && place === 'leader') &&
+      Math.min(ours.leaderChanges, theirs.leaderChanges) > 0,
+  },
+  {
+    name: 'heavy reads',
+    reason:
+      'Linearizable reads do not wait for held commands. If they take most of the processor, a burst drains more slowly, ' +
+      'and its calls or those behind it can fail.',
+    since: '0.7.0',
+    mayStarveGroup: true,
+    totalMin: 0.8,
+    includes: ({ workload, difference: { measure, group }, ours, theirs }) =>
+      measure === 'calls' &&
+      hasHeavyReads(workload) &&
+      isSaturating(workload) &&
+      workload.groups[group ?? 0]?.call.kind === 'write' &&
+      tallyOf(ours, group).failed > tallyOf(theirs, group).failed,
+  },
+  {
+    name: 'commit near the timeout',
+    reason:
+      'If one commit takes over 80% of the timeout, the commands that are held meanwhile are too late, and each caller can lose one.',
+    since: '0.7.0',
+    totalMin: 0.8,
+    includes: ({ workload: { paysInCommit, applyMs, groups }, difference: { measure, ours, theirs } }) =>
+      measure === 'calls' &&
+      paysInCommit &&
+      groups.every(({ timeoutMs }) => callersOf(groups) * applyMs > 0.8 * timeoutMs) &&
+      theirs - ours <= callersOf(groups),
   },
   {
     name: 'surge at a hand-over',
@@ -224,8 +281,8 @@ export function acceptedKindOf(one: Case): AcceptedKind | undefined {
 }
 
 /**
- * No kind excuses a collapse. Against the worse of the releases, all groups together must complete 85% as many calls, and
- * each group half as many. A group of a few calls may lose ten, and a workload twenty.
+ * No kind excuses a collapse. Against the worse of the releases, all groups together must complete `totalMin` of its calls, and
+ * each group half of them. A group of a few calls may lose ten, and a workload twenty.
  */
 function keepsTheFloors({ difference, ours, outcomes }: Case, kind: AcceptedKind): boolean {
   if (difference.measure !== 'calls') return true;
@@ -234,7 +291,7 @@ function keepsTheFloors({ difference, ours, outcomes }: Case, kind: AcceptedKind
     Math.min(...Object.values(outcomes).map((one) => completed(one, group)));
   const { group } = difference;
   return (
-    completed(ours, null) >= Math.min(0.85 * fewest(null), fewest(null) - 20) &&
+    completed(ours, null) >= Math.min((kind.totalMin ?? 0.85) * fewest(null), fewest(null) - 20) &&
     (kind.mayStarveGroup ?? completed(ours, group) >= Math.min(fewest(group) / 2, fewest(group) - 10))
   );
 }
@@ -264,75 +321,6 @@ function isLeftBehind(one: Case): boolean {
     members.some((other) => other.slowdown < slowdown) &&
     Object.values(one.outcomes).some((outcome) => completed >= 1.5 * tallyOf(outcome, null).completed)
   );
-}
-
-function handOversMax(workload: Workload): number {
-  const { members, outages } = workload;
-  // A report says only that a member is faster, so a successor may hand over to a still faster one.
-  const steps = Math.max(1, new Set(members.map(({ slowdown }) => slowdown)).size - 1);
-  const forSpeed = mayLeadSlowly(workload) ? steps * (1 + outages.length) : 0;
-  if (members.every(({ priority }) => priority === 100)) return forSpeed;
-  // A hand-back costs two changes if the next outage hits the same member. After a failure, each member tries only one.
-  const handBacks =
-    outages[0]?.kind === 'cut' ? Math.min(outages.length, members.length - 1) : outages.length;
-  // The preferred member also gets leadership back once it has caught up.
-  return 2 * (forSpeed + handBacks);
-}
-
-/** Returns whether a member can apply more slowly than another, because of its machine or of the reads that it serves. */
-function mayLeadSlowly(workload: Workload): boolean {
-  return hasUnequalMembers(workload) || hasReads(workload);
-}
-
-function hasUnequalMembers({ members }: Workload): boolean {
-  return members.some(({ slowdown }) => slowdown !== 1);
-}
-
-function hasReads({ groups }: Workload): boolean {
-  return groups.some(({ call }) => call.kind === 'read');
-}
-
-/** Returns whether all groups together can ask more of the slowest member than it can do. */
-function isSaturating(workload: Workload): boolean {
-  const { members, groups, commitMs } = workload;
-  const slowdown = Math.max(...members.map((member) => member.slowdown));
-  return (
-    groups.some(({ load }) => 'callers' in load) ||
-    slowdown * (commitMs / 1000 + busyShareOf(workload, groups)) > 1
-  );
-}
-
-/** Returns the share of a processor that those of these groups take that call at a fixed rate. */
-function busyShareOf({ applyMs }: Workload, groups: readonly CallerGroup[]): number {
-  let busyMs = 0;
-  for (const { load, call } of groups)
-    if ('perSecond' in load)
-      busyMs += load.perSecond * (call.kind === 'read' ? call.costMs : call.weight * applyMs);
-  return busyMs / 1000;
-}
-
-/** The lesser loads begin after the main one, so in order of arrival they would wait behind it. */
-function isLesser({ call, fromMs }: CallerGroup): boolean {
-  return call.kind === 'write' && fromMs > 0;
-}
-
-function isHighPriority(group: CallerGroup | undefined): boolean {
-  return group?.call.kind === 'write' && group.call.priority === 'high';
-}
-
-/** Returns the most calls that are served in a second, or in one commit if that is longer. */
-function busiestSecond({ applyMs, groups }: Workload): number {
-  return applyMs > 0 ? 1000 / applyMs : 2 * callersOf(groups);
-}
-
-function callersOf(groups: readonly CallerGroup[]): number {
-  return groups.reduce((sum, { load }) => sum + ('callers' in load ? load.callers : 0), 0);
-}
-
-function bytesOf({ call, load, fromMs, toMs }: CallerGroup): number {
-  return call.kind === 'write' && 'perSecond' in load
-    ? (call.bytes * load.perSecond * (toMs - fromMs)) / 1000
-    : 0;
 }
 
 function groupOf({ workload, difference: { group } }: Case): CallerGroup | undefined {
