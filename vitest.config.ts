@@ -14,14 +14,15 @@ const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url
 const long = ['test/**/*.long.test.ts'];
 /** The tests of `npm run test:fuzzer`, which run fuzzing campaigns, or check that the lab detects mutants. */
 const fuzzer = [
-  'test/lab/{zoo,fuzz}/*.long.test.ts',
+  'test/lab/zoo/*.long.test.ts',
+  'test/lab/fuzz/livelock.long.test.ts',
   'test/cli/lab/fuzzing/*.long.test.ts',
   'test/examples/ci.long.test.ts',
 ];
 /** Tests that measure the memory of their process, and so must not share it with other tests. */
 const alone = ['test/transport/hostile-frames.test.ts'];
 /** Short files that take long. Without timings of an earlier run, vitest would start them last, and end with idle workers. */
-const first = ['test/storage/conformance.test.ts', 'test/client/client.e2e.test.ts'];
+const first = ['test/storage/conformance.long.test.ts', 'test/client/client.e2e.test.ts'];
 
 /**
  * The timeout is long enough that only a hung test reaches it, even on a busy machine. It scales with

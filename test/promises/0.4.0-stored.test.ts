@@ -8,7 +8,7 @@ import { endpointsOf } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { closedLater, current, readService, startService } from './0.3.0-workloads.ts';
 
-// The kinds of data that 0.4.0 added are still understood (docs/reference/compatibility.md). 0.3.0-stored.test.ts opens
+// The kinds of data that 0.4.0 added are still understood (docs/reference/compatibility.md). 0.3.0-stored.long.test.ts opens
 // this release's directories.
 
 const fixtures = `${import.meta.dirname}/../fixtures/0.4.0`;

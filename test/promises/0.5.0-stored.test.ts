@@ -6,7 +6,7 @@ import { connectSqlite as connect, sqliteDriverName as driver } from '../../benc
 import { temporaryFolder } from '../support/folders.ts';
 import { closedLater, current, openReplica, release0_5_0, type ServiceLibrary } from './0.3.0-workloads.ts';
 
-// The kinds of data that 0.5.0 added are still understood (docs/reference/compatibility.md). 0.3.0-stored.test.ts opens
+// The kinds of data that 0.5.0 added are still understood (docs/reference/compatibility.md). 0.3.0-stored.long.test.ts opens
 // this release's directories.
 
 const fixtures = `${import.meta.dirname}/../fixtures/0.5.0/additions`;

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { temporaryFolder } from '../support/folders.ts';
 import { closedLater, current } from './0.3.0-workloads.ts';
 
-// The snapshots of items that 0.6.0 added are still understood (docs/reference/compatibility.md). 0.3.0-stored.test.ts
+// The snapshots of items that 0.6.0 added are still understood (docs/reference/compatibility.md). 0.3.0-stored.long.test.ts
 // opens this release's directories.
 
 const fixtures = `${import.meta.dirname}/../fixtures/0.6.0`;

@@ -131,7 +131,7 @@ it('real effects are refused with their line before they happen, even if the err
   ];
   for (const effect of effects)
     await expect(storing(() => effect().catch(() => {}))).rejects.toThrow(
-      /\(\) at sandbox.test.ts:\d+ cannot run in a simulation/,
+      /\(\) at sandbox.long.test.ts:\d+ cannot run in a simulation/,
     );
   expect(readdirSync(folder)).toEqual([]);
   expect(onConnection).not.toHaveBeenCalled();
@@ -147,12 +147,12 @@ it.each([
     },
   ],
 ])('%s fails the test', async (what, work) => {
-  await expect(storing(work)).rejects.toThrow(`${what} at sandbox.test.ts:`);
+  await expect(storing(work)).rejects.toThrow(`${what} at sandbox.long.test.ts:`);
 });
 
 it('a clock that was saved before the test is named by the first call that it changes', async () => {
   const { warnings } = await storing(savedNow);
-  expect(warnings?.[0]).toMatch(/differed first where n1 kv.put\('key', '\d+'\) at sandbox.test.ts:\d+/);
+  expect(warnings?.[0]).toMatch(/differed first where n1 kv.put\('key', '\d+'\) at sandbox.long.test.ts:\d+/);
 });
 
 it('a failure that differs when it is repeated has no replay string', async () => {
