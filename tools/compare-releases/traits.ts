@@ -23,8 +23,12 @@ export function hasUnequalMembers({ members }: Workload): boolean {
   return members.some(({ slowdown }) => slowdown !== 1);
 }
 
-export function hasOneFastest({ members }: Workload): boolean {
-  return members.some((one) => members.every((other) => other === one || one.slowdown < other.slowdown));
+/** Returns whether all members but one have a slower machine than it, or serve reads. */
+export function hasOneFastest({ members, groups }: Workload): boolean {
+  const readers = groups.filter(({ call }) => call.kind === 'read').map(({ place }) => place);
+  return members.some((one) =>
+    members.every((other) => other === one || one.slowdown < other.slowdown || readers.includes(other.id)),
+  );
 }
 
 /** Returns whether the followers of the first leader differ in speed. */
