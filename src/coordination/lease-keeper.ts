@@ -268,7 +268,21 @@ export class LeaseKeeper {
     this.#checkLater();
     if (!keepAlive) return lease;
     (this.#groups.get(ttlMs) ?? this.#addGroup(ttlMs)).leases.add(lease);
+    this.#renewIfGrantWasSlow(lease);
     return lease;
+  }
+
+  /**
+   * Renews a new lease at once, unless its first round may safely take twice as long as the grant did. The deadline counts
+   * from the request, but the wait for that round counts from the answer. A slow cluster would otherwise end every new
+   * lease, although it is fast enough to keep older ones alive.
+   */
+  #renewIfGrantWasSlow(lease: HeldLease): void {
+    const { ttlMs, remainingMs } = lease;
+    const tookMs = ttlMs * this.trustedShare - remainingMs;
+    if (remainingMs === 0 || remainingMs > ttlMs / 3 + 2 * tookMs) return;
+    // If this renewal fails, the first round repeats it.
+    this.renew([lease], { timeoutMs: ttlMs }).catch(() => {});
   }
 
   #addGroup(ttlMs: number): RenewalGroup {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Coordinator, Lock } from '../../src/coordination/index.ts';
+import { sleep } from '../../src/platform/timer.ts';
 import { gate } from '../support/waiting.ts';
 import { Cluster, collect } from './cluster.ts';
 
@@ -65,6 +66,47 @@ describe('a holder learns that its lease was revoked', () => {
     await cluster.settle(cluster.user('n1').coordinator.leases.revoke(1));
     await cluster.sleep(100);
     expect(signal.reason).toMatchObject({ reason: 'not-found' });
+  });
+});
+
+describe('a new lease of 3 s', () => {
+  async function userWithDelay(delayMs: number, clockDriftMaxRatio = 0.1) {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('n1', { ttlMs: 3000, clockDriftMaxRatio });
+    await cluster.settle(user.coordinator.kv.put('ready', 1));
+    const clock = user.clock.forProcess(user.process);
+    user.intercept = (_command, send) => send().finally(() => sleep(clock, delayMs));
+    return { cluster, user, leases: user.coordinator.leases };
+  }
+
+  it.each([
+    [800, 0.1],
+    [1100, 0.1],
+    [450, 0.25],
+  ])('is kept alive if every answer takes %i ms, with a drift bound of %f', async (delayMs, drift) => {
+    const { cluster, leases } = await userWithDelay(delayMs, drift);
+    const { signal } = await cluster.settle(leases.grant());
+    await cluster.sleep(5000);
+    expect(signal.reason).toBeUndefined();
+  });
+
+  it('is kept alive if its slow grant has just missed the renewal of another lease', async () => {
+    const { cluster, leases } = await userWithDelay(800);
+    await cluster.settle(leases.grant());
+    await cluster.sleep(250);
+    const { signal } = await cluster.settle(leases.grant());
+    await cluster.sleep(5000);
+    expect(signal.reason).toBeUndefined();
+  });
+
+  it.each([
+    [400, true],
+    [800, false],
+  ])('is not renewed early after a grant of %i ms with keepAlive: %s', async (delayMs, keepAlive) => {
+    const { cluster, user, leases } = await userWithDelay(delayMs);
+    await cluster.settle(leases.grant({ keepAlive }));
+    await cluster.sleep(900);
+    expect(user.proposed.map(([name]) => name)).not.toContain('renew');
   });
 });
 
