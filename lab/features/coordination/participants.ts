@@ -56,6 +56,11 @@ export class Participants implements Driver {
       if (machine === null || members.includes(machine))
         return `the participant ${name} did not get its locks and events, or did not release its locks,`;
     }
+    return null;
+  }
+
+  /** This is asked only once no driver is writing, because the leases of running job instances have timers too. */
+  get whyNotIdle(): string | null {
     return this.#statuses.some(({ timers }) => timers?.pending !== 0)
       ? 'abandoned leases did not expire'
       : null;
