@@ -1,3 +1,4 @@
+import { parseDurationRange } from '../../src/tooling/durations.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings } from './document.ts';
 import { pick } from './families.ts';
@@ -62,15 +63,14 @@ export function withMemoryBounds(_random: SimulatedRandom, document: ScenarioDoc
 
 /** Raises the limits under which a cluster cannot serve the scenario's workload (docs/reference/guarantees.md). */
 export function withServiceableLimits(document: ScenarioDocument): ScenarioDocument {
-  const { workload } = document;
-  let { network } = document;
+  let { network, workload } = document;
   let cluster: Settings = document.cluster;
   // These workloads write until every member has caught up, so each snapshot would be outdated on arrival.
   const { snapshotPinnedEntriesMax } = Object(Object(cluster.options).raft);
   if (snapshotPinnedEntriesMax !== undefined && ('coordination' in workload || 'calls' in workload))
     cluster = withValue(cluster, ['options', 'raft', 'snapshotPinnedEntriesMax'], 1_000);
   // Job instances that keep evicting each other's sessions cannot renew their leases. One more has a wrong date.
-  const { jobs } = Object(workload.coordination);
+  const { jobs, ttl } = Object(workload.coordination);
   const { max } = Object(cluster.sessions);
   if (jobs !== undefined && max !== undefined)
     cluster = withValue(cluster, ['sessions', 'max'], max + jobs + 1);
@@ -78,7 +78,11 @@ export function withServiceableLimits(document: ScenarioDocument): ScenarioDocum
   const { 'client-connections': connections } = Object(network.tcp);
   if (connections < permanentConnections(document))
     network = withValue(network, ['tcp', 'client-connections'], permanentConnections(document));
-  return { ...document, cluster: { ...document.cluster, ...cluster }, network };
+  // An aim may have slowed the links. A lease of 500 ms ends if a renewal takes 240 ms, as many then do.
+  const latency = parseDurationRange(String(network.latency));
+  if (ttl === '500ms' && latency.ok && latency.value.toMs >= 40)
+    workload = withValue(workload, ['coordination', 'ttl'], '1s');
+  return { ...document, cluster: { ...document.cluster, ...cluster }, network, workload };
 }
 
 /** Returns how many connections the workload's external clients keep open to each replica. */

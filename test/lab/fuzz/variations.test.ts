@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { readDocument } from '../../../lab/fuzz/candidate.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
 import type { ScenarioDocument } from '../../../lab/generators/document.ts';
+import { withServiceableLimits } from '../../../lab/generators/generate-limits.ts';
 import { parseScenario, runScenario, simulate } from '../../../lab/index.ts';
 import type { Operation } from '../../../lab/workload/history.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
@@ -29,6 +30,15 @@ it.each<[string, (document: ScenarioDocument) => boolean]>([
   const varied = documents.filter(has);
   expect(varied.some((one) => readDocument(one) !== null)).toBe(true);
   expect(varied.length).toBeLessThan(documents.length / 2);
+});
+
+it.each([
+  ['10ms..30ms', '500ms'],
+  ['20ms..40ms', '1s'],
+])('with a latency of %s, the shortest generated lease is %s', (latency, ttl) => {
+  const document = { cluster: {}, network: { latency }, workload: { coordination: { ttl: '500ms' } } };
+  const { workload } = withServiceableLimits(document as unknown as ScenarioDocument);
+  expect(workload.coordination).toEqual({ ttl });
 });
 
 it('small sizes change their own run, but no other run on the thread', async () => {
