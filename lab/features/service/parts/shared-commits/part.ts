@@ -125,14 +125,14 @@ function drive({ run, spec, wall, instances, step, until, newSqlClient }: Servic
     const cluster = new WatchedCluster(link, random, report, (ticket) =>
       writers.get(running.threads)?.onUnlocked(ticket),
     );
-    // `WatchedCluster` does not see direct steps, so some clients go without them.
+    // `WatchedCluster` times the sending of a commit only after an ordinary step, so some clients make no direct ones.
     const files = random.chance(500)
       ? instances().find(({ id }) => id === running.service.id)?.sqlFiles
       : undefined;
     const db = newSqlClient(
       cluster,
       { sharedCommits: true, timeoutMs: 3000, busyTimeoutMs: 2500, platform: worker },
-      files?.accessFrom(worker),
+      files && cluster.watch(files.accessFrom(worker)),
     );
     return worker.run(async () => {
       await work(db);

@@ -3,10 +3,17 @@ import type { ReadOptions } from '../../../../../src/common/requests/read-option
 import type { Clock } from '../../../../../src/platform/clock.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import type { ClusterLink, SqlCluster } from '../../../../../src/sqlite/database/client/cluster-link.ts';
+import type { DirectAccess } from '../../../../../src/sqlite/database/client/direct-line.ts';
 import { SEND_DELAY_MS } from '../../../../../src/sqlite/database/client/lock-hold.ts';
 import { HOLD_MS } from '../../../../../src/sqlite/database/client/shared-commits.ts';
-import type { SqlCommand, SqlQuery, Ticket } from '../../../../../src/sqlite/database/protocol/protocol.ts';
+import type {
+  SqlCommand,
+  SqlQuery,
+  Ticket,
+  Turn,
+} from '../../../../../src/sqlite/database/protocol/protocol.ts';
 import { refusal } from '../../../../../src/sqlite/database/protocol/refusals.ts';
+import type { Step } from '../../../../../src/sqlite/database/protocol/steps.ts';
 import { pick } from '../../../../generators/families.ts';
 import type { SimulatedRandom } from '../../../../world/simulated/engine/random.ts';
 import { FAILING, OPENING } from './chain.ts';
@@ -15,6 +22,8 @@ type Commit = Extract<SqlCommand, { 0: 'commit' | 'commit-turn' }>;
 
 interface Hold {
   readonly beganAt: number;
+  /** The number of the latest transaction that began with a direct step. */
+  directTurn?: number;
   /** For each commit that was sent, by its number, whether it can succeed. */
   readonly commits: Map<number, boolean>;
   /** Later commits wait for a failing one, because a trial of them all would replace it with a substitute. */
@@ -59,18 +68,44 @@ export class WatchedCluster implements SqlCluster {
   read(query: SqlQuery, options: ReadOptions = {}): Promise<unknown> {
     if (query[0] === 'read' && query[1] !== null) this.#onBegun(query[1], null);
     const isTurn = query[0] === 'step-turn' || query[0] === 'step-direct';
-    if (isTurn && query[2]?.[0] === OPENING && query[4] === null) this.#onBegun(query[1], query[5][1]);
+    if (isTurn && query[2]?.[0] === OPENING && query[4] === null) this.#onFirstStep(query[1], query[5]);
     return this.#link.read(query, options);
   }
 
-  #onBegun(ticket: Ticket, predecessor: number | null): void {
+  /** Returns an access to the writer that also shows this cluster the transactions that begin with a direct step. */
+  watch(access: DirectAccess): DirectAccess {
+    return {
+      ...access,
+      dial: (address, events) => {
+        const connection = access.dial(address, events);
+        return {
+          close: () => connection.close(),
+          send: (message) => {
+            // A direct read takes this path too, and has none of these fields.
+            const [{ ticket, turn, statement }] = message as [Step];
+            if (statement?.[0] === OPENING) this.#onBegun(ticket, turn[1]).directTurn = turn[0];
+            connection.send(message);
+          },
+        };
+      },
+    };
+  }
+
+  #onBegun(ticket: Ticket, predecessor: number | null): Hold {
     const now = this.#clock.now();
     const hold = this.#holds.get(ticket) ?? { beganAt: now, commits: new Map() };
     this.#holds.set(ticket, hold);
     if (now - hold.beganAt > HOLD_MS + 1)
       this.#report(`a client began another transaction after it had held the lock for ${HOLD_MS} ms`);
+    if (predecessor !== null) this.#lastPredecessor = `${ticket} ${predecessor}`;
+    return hold;
+  }
+
+  #onFirstStep(ticket: Ticket, [number, predecessor]: Turn): void {
+    // A direct step that the writer has declined comes again through the replica, possibly long after its transaction began.
+    const known = this.#holds.get(ticket);
+    const hold = known?.directTurn === number ? known : this.#onBegun(ticket, predecessor);
     if (predecessor === null) return;
-    this.#lastPredecessor = `${ticket} ${predecessor}`;
     this.#clock.setTimer(2 * SEND_DELAY_MS + 1, () => {
       // A further commit restarts the wait.
       if (this.#lastPredecessor === `${ticket} ${predecessor}` && !hold.commits.has(predecessor))
