@@ -1,5 +1,5 @@
 import { parseScenario, runScenario } from 'kontiki/lab';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { mutatedBuild } from '../zoo/mutated-build.ts';
 
 const textOf = (service: string, rest: string): string =>
@@ -115,4 +115,23 @@ it.each([
   ['', 'network: {regions: [[n1, n2], [n2]]}', 'each in one region'],
 ])('a service with {%s} and {%s} is refused', (service, rest, message) => {
   expect(() => parseScenario(textOf(service, `duration: 1s\n${rest}`))).toThrow(message);
+});
+
+describe('a ready client that cannot reach the leader of sql', () => {
+  const service = 'probes: true, clients: 1, clients-on: n4';
+  const cutOff = `cluster: {spares: 1}
+duration: 12s
+timeline:
+  - {at: 0s, for: 12s, partition: {on: n4, from: leader of sql}}`;
+
+  it('may fail its SQL calls while no follower serves them', async () => {
+    const hangs = '\n  - {at: 0s, for: 12s, hang: {on: all followers, process: writer}}';
+    expect((await run(service, cutOff + hangs)).violation).toBeNull();
+  });
+
+  it('violates probes-truthful if it fails them while a follower serves', async () => {
+    const build = await mutatedBuild('service-client-needs-the-sql-leader');
+    const { violation } = await build.runScenario(build.parseScenario(textOf(service, cutOff)), { seed: 1 });
+    expect(violation?.sentence).toMatch(/client-1 is ready, but has failed every call to group sql/);
+  });
 });

@@ -51,10 +51,11 @@ export const probesPart: ServicePart = {
 
 /** The recent calls of one process to one group. */
 interface Canary {
+  readonly id: NodeId;
   readonly group: keyof typeof CALLS;
   servedAtMs: number;
   servedSinceMs: number;
-  /** The last time at which the process served a call, was not ready, or was paused. */
+  /** The last time at which the process served a call, was not ready, was paused, or could not know of its failures. */
   excusedAtMs: number;
 }
 
@@ -86,6 +87,7 @@ class Probes implements ServiceDriver {
     const groups: Canary['group'][] = this.#context.hasSql ? ['default', 'sql'] : ['default'];
     let [probedAtMs, rightAtMs] = [this.#nowMs, this.#nowMs];
     const canaries = groups.map((group) => ({
+      id: service.id,
       group,
       servedAtMs: -Infinity,
       servedSinceMs: 0,
@@ -106,7 +108,7 @@ class Probes implements ServiceDriver {
         );
       const isExcused = !ok || isLate || this.#hasUnnoticedHang(threads);
       for (const canary of canaries) {
-        if (isExcused) canary.excusedAtMs = probedAtMs;
+        if (isExcused || this.#isBeyondClientProbe(canary)) canary.excusedAtMs = probedAtMs;
         void this.#call(service, canary, () => !signal.aborted && this.#nowMs - probedAtMs <= GAP_MS_MAX);
       }
       await sleep(threads.app.clock, INTERVAL_MS, signal);
@@ -131,6 +133,22 @@ class Probes implements ServiceDriver {
   #hasUnnoticedHang({ machine }: Running['threads']): boolean {
     const { writer } = machine.sqlFiles;
     return writer?.isHung === true && writer.unreadForMs < applyStallMsOf(this.#context.run.scenario);
+  }
+
+  /**
+   * A client's probe reads only the keys. Of another group it needs a known leader, or nothing with `isolate`
+   * (docs/reference/service.md). The client is therefore ready even if none of the members that it reaches serves that group.
+   */
+  #isBeyondClientProbe({ id, group }: Canary): boolean {
+    const { run, spec, instances } = this.#context;
+    const client = instances().find((instance) => instance.id === id && instance.runsOn !== id);
+    if (client === undefined || group === 'default') return false;
+    const reached = instances().filter(
+      ({ host, runsOn }) => host && run.cluster.areConnected(client.runsOn, runsOn),
+    );
+    const serving = this.#canaries.filter((other) => other.group === group && this.#serves(other));
+    if (reached.some((member) => serving.some((other) => other.id === member.id))) return false;
+    return spec.isolate === true || reached.some(({ host }) => host?.nodes.get(group)?.status().leader);
   }
 
   #serves({ servedAtMs }: Canary): boolean {

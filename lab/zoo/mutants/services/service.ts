@@ -133,6 +133,20 @@ export const serviceMutants: readonly Mutant[] = [
     edits: [{ find: 'jumpsBy(tokenFloor - lastToken)', plant: 'jumpsBy(replayed.restoreJump)' }],
   },
   {
+    name: 'service-client-needs-the-sql-leader',
+    description: 'A client that cannot reach the leader of SQL calls no follower, and stays ready.',
+    source: 'docs/reference/service.md: clients',
+    testOnly: true,
+    file: 'src/client/cluster-view.js',
+    edits: [
+      {
+        find: 'return this.#preferred(knowsLeader)[0]',
+        plant:
+          "return this.#settings.group === 'sql' && !this.#settings.usesOnlySeeds ? this.leaderLink : this.#preferred(knowsLeader)[0]",
+      },
+    ],
+  },
+  {
     name: 'service-stays-ready',
     description: 'An instance that has started always passes its readiness probe.',
     source: 'docs/guide/service.md: probes and shutdown',
