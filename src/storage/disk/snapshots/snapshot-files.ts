@@ -84,8 +84,8 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
   #folderIsDurable = false;
   #cleared: Promise<void> | null = null;
   #tempCount = 0;
-  /** The temporary files that have been neither renamed nor deleted. */
-  readonly #unfinished = new Set<string>();
+  /** The temporary files that have been neither renamed nor deleted, each with the function that closes it. */
+  readonly #unfinished = new Map<string, () => Promise<void>>();
   /**
    * Counts the renames of snapshot files. The folder needs a sync while this exceeds `#durableRenames`. It
    * starts at 1 because an earlier process may have left an unsynced rename.
@@ -295,7 +295,11 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
    */
   async close(): Promise<void> {
     await this.idle();
-    for (const name of this.#unfinished) await this.#disk.remove(this.#path(name)).catch(() => {});
+    for (const [name, close] of this.#unfinished) {
+      // The write may be waiting for a chunk. An open file keeps its space, and on Windows it cannot be deleted.
+      await close().catch(() => {});
+      await this.#disk.remove(this.#path(name)).catch(() => {});
+    }
   }
 
   /**
@@ -336,19 +340,27 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
     this.#durableRenames = Math.max(this.#durableRenames, renames);
   }
 
+  async #createTemporary(name: string): Promise<{ file: DiskFile; close: () => Promise<void> }> {
+    const file = await this.#disk.open(this.#path(name), { create: true });
+    let closing: Promise<void> | null = null;
+    const close = (): Promise<void> => {
+      closing ??= file.close();
+      return closing;
+    };
+    this.#unfinished.set(name, close);
+    return { file, close };
+  }
+
   async #write(name: string, content: NewContent): Promise<SnapshotMeta> {
     await this.#makeFolder();
     await this.#prepare();
     await this.dropSpares();
     this.#tempCount += 1;
     const tempName = `${name}.${this.#tempCount}.new`;
-    this.#unfinished.add(tempName);
     let meta: SnapshotMeta;
     try {
-      const file = await this.#step(`opening ${tempName}`, () =>
-        this.#disk.open(this.#path(tempName), { create: true }),
-      );
-      meta = await withFile(file, () => this.#stream(file, tempName, content));
+      const { file, close } = await this.#step(`opening ${tempName}`, () => this.#createTemporary(tempName));
+      meta = await this.#stream(file, tempName, content).finally(close);
       await this.#rename(tempName, name);
       this.#unfinished.delete(tempName);
       this.#sizes.noteRenamed(tempName, name);

@@ -49,6 +49,28 @@ async function written(): Promise<MemoryDisk> {
 }
 
 describe('a snapshot on disk', () => {
+  it('is closed once and then deleted if its storage closes while it waits for a chunk', async () => {
+    const disk = await written();
+    const steps: string[] = [];
+    const [open, remove] = [disk.open.bind(disk), disk.remove.bind(disk)];
+    disk.open = async (path, options) => ({
+      ...(await open(path, options)),
+      close: async () => void steps.push('close'),
+    });
+    disk.remove = (path) => remove(path).then(() => void steps.push('remove'));
+    let failure: StorageFailed | null = null;
+    const snapshots = new SnapshotFiles(disk, { directory: folder, seed, failure: () => failure });
+    async function* interrupted() {
+      yield* chunksAt(3);
+      steps.length = 0;
+      failure = new StorageFailed('the storage is closed');
+      await snapshots.close();
+    }
+    await expect(snapshots.write(at(3), interrupted())).rejects.toThrow('the storage is closed');
+    expect(steps).toEqual(['close', 'remove']);
+    expect(pathOf(disk, 3)).toBe('');
+  });
+
   it('causes no failure if another program deletes it just as compaction does', async () => {
     const disk = await written();
     const snapshots = snapshotsOn(disk);
