@@ -1,4 +1,5 @@
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
+import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
 import type { Persistence } from '../../../src/node/base/persistence.ts';
 import {
   hooks,
@@ -95,7 +96,7 @@ export class ReplicaMachine {
         },
       }),
       ...(given !== undefined && {
-        [hooks]: this.#wrapHooks(given),
+        [hooks]: withoutPauses(this.#wrapHooks(given)),
       }),
     };
   }
@@ -207,6 +208,12 @@ export class ReplicaMachine {
       }),
     };
   }
+}
+
+/** Keeps the node from pausing a definition's migration between slices, which would look like a wait of the user's code. */
+function withoutPauses(given: StateMachineHooks): StateMachineHooks {
+  const defined = definedHooksOf(given);
+  return { ...given, ...(defined && { [definedKey]: { ...defined, attach: (): void => {} } }) };
 }
 
 /** Shows `report` what `call` throws, or what its promise rejects with. */

@@ -122,3 +122,13 @@ it.each([[['run', 'partition-leader']], [['fuzz', '--runs', '1', '--time', '5m']
     expect(await runCli([...command, '--machine', file])).toMatchObject({ code: 0 });
   },
 );
+
+it('a migration that iterates over a table is not blamed for the pauses of its node', async () => {
+  const commands = { add: (db, id) => db.rows.put({ id }) };
+  async function migrate(db) {
+    for await (const row of db.rows) db.rows.put({ ...row, isOld: true });
+  }
+  const next = counter({ commands, versions: { 2: { migrate } } });
+  const report = await test(next, { previous: counter({ commands }), replay: 'cluster:1320046538' });
+  expect(report).toMatchObject({ clusters: 1 });
+});
