@@ -1,6 +1,6 @@
 import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
+import type { Entry, Index, Position, Term } from '../../../src/raft/log/entry.ts';
 import {
   type Activation,
   initialVersions,
@@ -33,6 +33,8 @@ export class LogWitness {
   /** Whether the replay of the log has met a command that the state machine did not refuse. */
   hasAccepted = false;
   readonly #subject: Subject;
+  /** The entries that any replica has written. An index and a term identify an entry (Raft paper, section 5.3). */
+  readonly #written = new Map<`${Index}/${Term}`, Entry>();
   readonly #committed = new Map<Index, Committed>();
   readonly #activations = new Map<Index, AppliedActivation>();
   readonly #stamps = new Map<Index, AppliedStamp>();
@@ -61,6 +63,22 @@ export class LogWitness {
     );
   }
 
+  onWritten(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#written.set(`${entry.index}/${entry.term}`, entry);
+  }
+
+  /**
+   * Records that a persistent state machine stores its state after an entry. A replica reports the entry as applied
+   * only when that call returns. If it crashes in between, it resumes with the entry's effect, and never reports it.
+   */
+  onStoring({ index, term }: Position, isExecuted: boolean, atMs: number): void {
+    const entry = this.#written.get(`${index}/${term}`);
+    if (entry?.kind === 'session') this.#onLibraryRecord(entry, atMs);
+    const bytes = entry && isExecuted ? commandOf(entry) : null;
+    if (bytes !== null && !this.#committed.has(index))
+      this.#committed.set(index, { index, term, bytes, atMs, first: null });
+  }
+
   /**
    * Records that a replica applied an entry.
    *
@@ -71,20 +89,21 @@ export class LogWitness {
     const executed = executedBy(entry, result);
     if (executed === null) return;
     const { bytes, text } = executed;
-    const known = this.#committed.get(entry.index);
-    if (known === undefined) {
-      const { index, term } = entry;
-      this.#committed.set(index, { index, term, bytes, text, by: replica, code, atMs });
-      return;
-    }
+    const { index, term } = entry;
+    const known = this.#committed.get(index) ?? { index, term, bytes, atMs, first: null };
+    const first = known.first ?? { text, by: replica, code };
+    this.#committed.set(index, { ...known, first });
     if (Buffer.compare(known.bytes, bytes) !== 0) {
-      fail('lost-or-late', `${replica} and ${known.by} applied different commands as entry ${entry.index}`);
+      fail(
+        'lost-or-late',
+        `${replica} and ${known.first?.by ?? 'another replica'} applied different commands as entry ${index}`,
+      );
     }
-    if (known.text === text) return;
-    if (known.code !== code) this.#failBetweenCodes(known, text, code);
+    if (first.text === text) return;
+    if (first.code !== code) this.#failBetweenCodes(known, first, text, code);
     fail(
       'replicas-differ',
-      `${this.#describeCommand(known)} returned ${known.text} on ${known.by}, but ${text} on ${replica}`,
+      `${this.#describeCommand(known)} returned ${first.text} on ${first.by}, but ${text} on ${replica}`,
     );
   }
 
@@ -147,8 +166,8 @@ export class LogWitness {
         await instance.activate(entry.activation, { index: entry.index, term: entry.term });
       else if ('record' in entry) await instance.applyTimeRecord(entry, entry.record);
       else {
-        await this.#replayEntry(instance, entry, calls);
-        checkAgainstModel?.(userBytes(entry.bytes), entry.text);
+        const text = await this.#replayEntry(instance, entry, calls);
+        checkAgainstModel?.(userBytes(entry.bytes), text);
         position += 1;
       }
       if (this.#subject.isPersistent && this.versionAt(entry.index) >= after) {
@@ -198,30 +217,32 @@ export class LogWitness {
     }
   }
 
-  #failBetweenCodes(known: Committed, text: string, code: Code): never {
+  #failBetweenCodes(known: Committed, first: Reported, text: string, code: Code): never {
     fail(
       'upgrade-differs',
-      `apply(${this.#describeCommand(known)}) returned ${known.text} in the ${known.code} code, but ${text} in the ${code} code`,
+      `apply(${this.#describeCommand(known)}) returned ${first.text} in the ${first.code} code, but ${text} in the ${code} code`,
     );
   }
 
-  async #replayEntry(instance: Instance, entry: Committed, calls: readonly Call[]): Promise<void> {
-    const { index, term } = entry;
+  /** Returns the result as text. */
+  async #replayEntry(instance: Instance, entry: Committed, calls: readonly Call[]): Promise<string> {
+    const { index, term, first } = entry;
     const outcome = await instance.apply(userBytes(entry.bytes), { index, term });
     const { text } = outcome;
     this.hasAccepted ||= outcome.kind === 'result';
     const call = `apply(${this.#describeCommand(entry)})`;
-    if (text !== entry.text) {
-      if (entry.code === 'previous') this.#failBetweenCodes(entry, text, 'new');
+    if (first !== null && text !== first.text) {
+      if (first.code === 'previous') this.#failBetweenCodes(entry, first, text, 'new');
       fail(
         'replicas-differ',
-        `${call} returned ${entry.text} on ${entry.by}, but ${text} on a state machine that was never restarted`,
+        `${call} returned ${first.text} on ${first.by}, but ${text} on a state machine that was never restarted`,
       );
     }
     const made = calls[operationOf(entry.bytes)];
     if (made?.response?.kind === 'answer' && !hasReceived(made, outcome)) {
       fail('replicas-differ', `${call} returned ${text}, but its caller received ${made.response.text}`);
     }
+    return text;
   }
 
   /**
@@ -269,13 +290,25 @@ export class LogWitness {
  * Returns the command that an entry has passed to the state machine, directly or in a session, and its
  * answer.
  */
-function executedBy(entry: Entry, result: unknown): Pick<Committed, 'bytes' | 'text'> | null {
+function executedBy(entry: Entry, result: unknown): { bytes: Uint8Array; text: string } | null {
   if (entry.kind === 'command') return { bytes: entry.payload, text: textOf(result) };
   const outcome = result as SessionOutcome | null;
   if (entry.kind !== 'session' || outcome?.kind !== 'executed') return null;
   const { answer } = outcome;
   const bytes = commandIn(entry.payload);
   return bytes && { bytes, text: textOf(answer.kind === 'result' ? answer.value : answer.error) };
+}
+
+function commandOf(entry: Entry): Uint8Array | null {
+  if (entry.kind === 'session') return commandIn(entry.payload);
+  return entry.kind === 'command' ? entry.payload : null;
+}
+
+/** The result of a command on one replica. */
+interface Reported {
+  readonly text: string;
+  readonly by: NodeId;
+  readonly code: Code;
 }
 
 interface Committed {
@@ -286,9 +319,8 @@ interface Committed {
    * command.
    */
   readonly bytes: Uint8Array;
-  readonly text: string;
-  readonly by: NodeId;
-  readonly code: Code;
+  /** The first result that a replica reported, or null if none has. */
+  readonly first: Reported | null;
   /** The time at which the first replica applied the entry. */
   readonly atMs: number;
 }

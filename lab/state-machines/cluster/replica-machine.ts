@@ -10,6 +10,7 @@ import {
 } from '../../../src/node/base/state-machine.ts';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import type { Index, Position } from '../../../src/raft/log/entry.ts';
 import { everyHook, wrappingHooks } from '../../world/simulated/every-hook.ts';
 import type { CreatedMachine } from '../instance/created-machine.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';
@@ -28,6 +29,8 @@ export interface Surroundings {
   readonly ask: (query: unknown, call: () => unknown) => unknown;
   readonly onThrown: (command: unknown, error: unknown) => void;
   readonly onTrialFailed: (migration: Migration, error: unknown) => void;
+  /** `isExecuted` says whether the entry at that position has passed a command to `apply`. */
+  readonly onStoring: (position: Position, isExecuted: boolean) => void;
   readonly onResumed: () => void;
   readonly onSynced: () => void;
 }
@@ -41,6 +44,7 @@ export class ReplicaMachine {
   readonly #around: Surroundings;
   /** The snapshots that are being read. They may hold files open. */
   readonly #snapshots = new Set<Iterator<Uint8Array> | AsyncIterator<Uint8Array>>();
+  #executedIndex: Index = 0;
 
   constructor(created: CreatedMachine, code: Code, around: Surroundings) {
     this.created = created;
@@ -57,8 +61,9 @@ export class ReplicaMachine {
     const { isPersistent } = this.created;
     const querySignal = takesQueryContext(machine);
     return {
-      apply: ({ command }, meta) =>
-        this.#call(
+      apply: ({ command }, meta) => {
+        this.#executedIndex = meta.index;
+        return this.#call(
           () => `apply(${printBriefly(command)})`,
           () =>
             reportingErrors(
@@ -68,7 +73,8 @@ export class ReplicaMachine {
                 if (asRefusal(error) === null) this.#around.onThrown(command, error);
               },
             ),
-        ),
+        );
+      },
       query: (query, ...context: []) => {
         const call = (): unknown => machine.query(copyQuery(query), ...context);
         if (!isPersistent) return ask(query, call);
@@ -173,7 +179,11 @@ export class ReplicaMachine {
           this.#around.onResumed();
           return { position: stored.position, records };
         }),
-      commit: (commit) => run('commit', () => given.commit(commit)),
+      commit: (commit) =>
+        run('commit', () => {
+          this.#around.onStoring(commit.position, commit.position.index === this.#executedIndex);
+          return given.commit(commit);
+        }),
       stage: stage && ((commit) => run('stage', () => stage.call(given, commit))),
       sync: () =>
         run('sync', async () => {

@@ -9,6 +9,7 @@ import { type Environment, randomFraction, withEnvironment } from '../instance/e
 import { printBriefly } from '../instance/print.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { limitedYields } from '../instance/yields.ts';
+import type { LogWitness } from './log-witness.ts';
 import type { Caller, RealCalls } from './real-calls.ts';
 import { ReplicaFiles } from './replica-files.ts';
 import { ReplicaMachine } from './replica-machine.ts';
@@ -46,6 +47,7 @@ export class ReplicaMachines {
   readonly #subject: Subject;
   readonly #simulation: Simulation;
   readonly #realCalls: RealCalls;
+  readonly #witness: LogWitness;
   readonly #recordFault: (fault: Fault) => void;
   readonly #files = new Map<NodeId, ReplicaFiles>();
 
@@ -53,11 +55,13 @@ export class ReplicaMachines {
     subject: Subject,
     simulation: Simulation,
     realCalls: RealCalls,
+    witness: LogWitness,
     recordFault: (fault: Fault) => void,
   ) {
     this.#subject = subject;
     this.#simulation = simulation;
     this.#realCalls = realCalls;
+    this.#witness = witness;
     this.#recordFault = recordFault;
   }
 
@@ -92,6 +96,8 @@ export class ReplicaMachines {
           kind: 'migration',
           message: `the trial of the migration from version ${from} to ${to} threw ${String(error)}`,
         }),
+      onStoring: (position, isExecuted) =>
+        this.#witness.onStoring(position, isExecuted, this.#simulation.nowUs / 1000),
       onResumed: () => {
         this.#subject.coverage.resumes += 1;
       },

@@ -66,7 +66,7 @@ export class WitnessedCluster {
     this.simulation = new Simulation({ seed });
     const simulation = this.simulation;
     this.#realCalls = new RealCalls(simulation);
-    this.#machines = new ReplicaMachines(subject, simulation, this.#realCalls, (fault) =>
+    this.#machines = new ReplicaMachines(subject, simulation, this.#realCalls, this.witness, (fault) =>
       this.#recordFault(fault),
     );
     this.#machines.mayQueriesWait = mayQueriesWait;
@@ -196,7 +196,8 @@ export class WitnessedCluster {
     this.#machines.observe(world);
     if (world.kind !== 'replica') return;
     const { replica, observation, atMs } = world;
-    if (observation.kind === 'applied') {
+    if (observation.kind === 'write') this.witness.onWritten(observation.write.entries);
+    else if (observation.kind === 'applied') {
       this.witness.onApplied(
         replica,
         observation.entry,

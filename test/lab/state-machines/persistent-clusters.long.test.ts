@@ -78,6 +78,33 @@ describe('underFaults with a persistent state machine in a cluster', () => {
     expect((await livesIn(powerCut, { isSlow: true })).lives).toEqual(lives);
   });
 
+  it('accepts a read of a command that its replica stored, but did not report before a power cut', async () => {
+    const name = fc.constantFrom('apples', 'crème brûlée', '🍐');
+    const create = () =>
+      levelStateMachine({
+        directory: replicaDirectory(),
+        apply: async (db, name: string) => db.put(name, String(Number((await db.get(name)) ?? 0) + 1)),
+        query: (db, name: string) => db.get(name),
+      });
+    const report = await inCluster(create, {
+      commands: name,
+      queries: name,
+      replay: 'cluster:1222772740:515',
+    });
+    expect(report).toMatchObject({ clusters: 1, faults: 1 });
+  });
+
+  it('accepts a stored command that no replica ever reports', async () => {
+    // Some of these crashes fall into a commit of the only replica.
+    const crashes = Array.from({ length: 30 }, (_, at) => `  - {at: ${at + 1}s, for: 1ms, crash: all}`);
+    const text = `duration: 31s\ncluster: {replicas: 1}\ntimeline:\n${crashes.join('\n')}`;
+    const scenario = parseScenario({ file: 'test', text });
+    expect(await inCluster(() => new FileCounters(), { scenario })).toMatchObject({
+      clusters: 1,
+      faults: 30,
+    });
+  });
+
   it('reports data that only a replica with a long history loses at a restart', async () => {
     class LosesLate extends FileCounters {
       override async load(): Promise<Content> {
