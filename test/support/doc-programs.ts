@@ -81,7 +81,9 @@ async function run(file: string, block: Block, folder: string, page: string): Pr
     writeFileSync(join(folder, 'sqlite-port.cjs'), RESOLVE_SQLITE_PORT);
     env.NODE_OPTIONS = `--require ${JSON.stringify(join(folder, 'sqlite-port.cjs'))}`;
   }
-  const child = spawn(process.execPath, [file], { cwd: folder, env });
+  // The guide's tests draw their seeds from `Math.random`. A fixed seed gives a commit the same verdict in every run.
+  const seed = `--random-seed=${process.env.KONTIKI_SEED ?? 1}`;
+  const child = spawn(process.execPath, [...(isTest(block) ? [seed] : []), file], { cwd: folder, env });
   onTestFinished(() => void child.kill('SIGKILL'));
   let [stdout, stderr] = ['', ''];
   child.stderr.on('data', (chunk) => (stderr += chunk));
