@@ -25,15 +25,15 @@ export interface CallTarget {
 
 export interface IdempotencyOptions {
   /**
-   * Makes every call with this key, through any server, get the outcome of the first. It has 1 to 255 characters, and is
-   * remembered for `idempotencyMs`.
+   * Makes every call with this key, through any server, get the outcome of the first. It has 1 to 255
+   * characters, and is remembered for `idempotencyMs`.
    */
   readonly idempotencyKey?: string | undefined;
 }
 
 /**
- * Returns a command or query as it travels. The schema runs here, and the log holds its output. In `apply`, a stricter
- * schema would change how old commands replay.
+ * Returns a command or query as it travels. The schema runs here, and the log holds its output. In `apply`, a
+ * stricter schema would change how old commands replay.
  *
  * @throws CommandRefused if the input or the key is invalid.
  */
@@ -50,7 +50,10 @@ function asCall(envelope: Envelope): DefinedCall {
   return envelope as unknown as DefinedCall;
 }
 
-/** A retry is recognized by what the caller gave, because a schema can add a random default, or change in a deploy. */
+/**
+ * A retry is recognized by what the caller gave, because a schema can add a random default, or change in a
+ * deploy.
+ */
 function dataOr(given: unknown, output: unknown): unknown {
   try {
     return asData(given, 'input');

@@ -1,16 +1,21 @@
-// Decides what a defined state machine accepts as data. The rule is part of the format, because it refuses commands. It
-// accepts only what the default codec carries unchanged, so a node and a client in another process get equal results.
+// Decides what a defined state machine accepts as data. The rule is part of the format, because it refuses
+// commands. It accepts only what the default codec carries unchanged, so a node and a client in another
+// process get equal results.
 import { types } from 'node:util';
 import { losesMark } from '../common/codec/value-packer.ts';
 import { fieldOf, invalidValue } from './refusals.ts';
 
-/** This limit also makes a circular value a refusal, and not a stack overflow, which only some replicas might get. */
+/**
+ * This limit also makes a circular value a refusal, and not a stack overflow, which only some replicas might
+ * get.
+ */
 export const DEPTH_MAX = 100;
 /** Converting a bigint to text takes more than linear time. */
 const BIGINT_BITS_MAX = 4096;
 
 /**
- * Returns a deep copy of plain data. The copy has no fields that are `undefined`, and U+FFFD in place of lone surrogates.
+ * Returns a deep copy of plain data. The copy has no fields that are `undefined`, and U+FFFD in place of lone
+ * surrogates.
  *
  * @param root - The name of the value in a refusal.
  * @throws CommandRefused if a part of the value is not data.
@@ -23,7 +28,10 @@ export function copyData<Value>(value: Value, root: string): Value {
   }
 }
 
-/** Like `copyData`, for a value that goes straight to `encodeRow`. It returns the value itself if that gives the same bytes. */
+/**
+ * Like `copyData`, for a value that goes straight to `encodeRow`. It returns the value itself if that gives
+ * the same bytes.
+ */
 export function asData<Value>(value: Value, root: string): Value {
   return isSimple(value, 0) ? value : copyData(value, root);
 }
@@ -74,7 +82,10 @@ function copy(value: unknown, depth: number): unknown {
   }
 }
 
-/** Built-in types are recognized by the shape of their prototypes, so that values from another realm work too (`node:vm`). */
+/**
+ * Built-in types are recognized by the shape of their prototypes, so that values from another realm work too
+ * (`node:vm`).
+ */
 function copyObject(value: object, depth: number): unknown {
   if (depth === DEPTH_MAX) throw new NotData(`is circular, or has more than ${DEPTH_MAX} levels`);
   const prototype: object | null = Object.getPrototypeOf(value);

@@ -20,8 +20,8 @@ export interface Definition<
   /** Returns a new state machine, for one call of `RaftNode.open` or `RaftHost.open`. */
   create(): StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
   /**
-   * Returns an object with a method for each command and query, and with `subscribe` for each stream. A method takes its
-   * input, and then the options of the target's `propose` or `read`.
+   * Returns an object with a method for each command and query, and with `subscribe` for each stream. A
+   * method takes its input, and then the options of the target's `propose` or `read`.
    *
    * @param target - A node, a client, or the `machine()` of a service.
    */
@@ -99,11 +99,16 @@ export function defineStateMachine<
 >(options: {
   /** All of the state, from `table` and `cell`. */
   readonly tables: Declared;
-  /** The handlers that change the state. They must be deterministic and synchronous. `CommandRefused` undoes one. */
+  /**
+   * The handlers that change the state. They must be deterministic and synchronous. `CommandRefused` undoes
+   * one.
+   */
   readonly commands: Commands;
   /** The handlers that read the state. Their `version` shows which migrations it has had. */
   readonly queries: Queries;
-  /** Schemas, by the name of a command or query. They run in the caller, and the handler gets their output. */
+  /**
+   * Schemas, by the name of a command or query. They run in the caller, and the handler gets their output.
+   */
   readonly inputs?: Inputs;
   /** The handlers that `timers.set` schedules. They follow the rules of commands. */
   readonly timers?: Record<

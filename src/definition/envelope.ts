@@ -4,13 +4,16 @@
 //     a command with an idempotency key   [1, name, input, key, hash of the name and input, lifetime in milliseconds]
 //     the answer to a query               [1, answer], or [0, message, details] for a refusal
 //
-// The first number of a call is its format. Replicas refuse any other, so a later format must wait for an activation.
+// The first number of a call is its format. Replicas refuse any other, so a later format must wait for an
+// activation.
 import { CommandRefused } from '../common/errors.ts';
 import { invalidValue, malformedCall } from './refusals.ts';
 
 declare const brand: unique symbol;
 
-/** A command or query of a defined state machine. Only `bind` makes one, so every input has passed its schema. */
+/**
+ * A command or query of a defined state machine. Only `bind` makes one, so every input has passed its schema.
+ */
 export interface DefinedCall {
   readonly [brand]: 'call';
 }
@@ -19,7 +22,9 @@ export type Envelope =
   | readonly [format: typeof FORMAT, name: string, input: unknown]
   | readonly [format: typeof FORMAT, name: string, input: unknown, key: string, hash: number, keepMs: number];
 
-/** A refusal travels as data, because a client would get a thrown error as `ReadFailed`, without its details. */
+/**
+ * A refusal travels as data, because a client would get a thrown error as `ReadFailed`, without its details.
+ */
 export type Outcome =
   | readonly [isAnswer: 1, value: unknown]
   | readonly [isAnswer: 0, message: string, details: unknown];

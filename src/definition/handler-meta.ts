@@ -7,7 +7,8 @@ import type { StreamDeclaration } from './tables/declarations.ts';
 import { KEY_BYTES_MAX } from './tables/sort-key.ts';
 
 /**
- * The third parameter of a command or timer. It is equal on every replica, and valid only while the handler runs.
+ * The third parameter of a command or timer. It is equal on every replica, and valid only while the handler
+ * runs.
  *
  * @typeParam TimerName - The names of the definition's `timers`.
  * @typeParam Streams - The type of the definition's `events`.
@@ -22,7 +23,10 @@ export interface HandlerMeta<TimerName extends string = never, Streams = Record<
   /** The leader's wall-clock time, and a random seed. */
   readonly stamp: Stamp;
   readonly timers: {
-    /** Calls the timer's handler with `id` once, no earlier than `delayMs` from now. It replaces a pending call with that id. */
+    /**
+     * Calls the timer's handler with `id` once, no earlier than `delayMs` from now. It replaces a pending
+     * call with that id.
+     */
     set(timer: TimerName, id: string, delayMs: number): void;
     cancel(timer: TimerName, id: string): void;
   };
@@ -51,11 +55,11 @@ export function parseTimerName(name: string): readonly [timer: string, id: strin
 }
 
 /**
- * Returns the one `HandlerMeta` of a state machine. Its getters read the call in progress, so a command allocates nothing
- * for it, and derives a seed only if it reads one.
+ * Returns the one `HandlerMeta` of a state machine. Its getters read the call in progress, so a command
+ * allocates nothing for it, and derives a seed only if it reads one.
  *
- * An invalid value is refused, because every replica gets the same one. An undeclared name is an error, because other
- * replicas may run code that declares it.
+ * An invalid value is refused, because every replica gets the same one. An undeclared name is an error,
+ * because other replicas may run code that declares it.
  */
 export function handlerMeta(current: () => TimedMeta, isTimer: (name: string) => boolean): AnyHandlerMeta {
   const nameOf = (timer: string, id: string): string => {
@@ -99,7 +103,10 @@ export function handlerMeta(current: () => TimedMeta, isTimer: (name: string) =>
   });
 }
 
-/** Returns a copy of a string that the node will keep. The original can be a slice that keeps its whole command alive. */
+/**
+ * Returns a copy of a string that the node will keep. The original can be a slice that keeps its whole
+ * command alive.
+ */
 function keptText(text: unknown, field: string): string {
   if (typeof text === 'string' && Buffer.byteLength(text) <= KEY_BYTES_MAX)
     return Buffer.from(text).toString();

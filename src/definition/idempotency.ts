@@ -22,11 +22,12 @@ const EXPIRY_DELAY_MS_MIN = 1000;
 const EXPIRY_DELAY_MS_MAX = 3_600_000;
 
 /**
- * Gives every attempt with one idempotency key the outcome of the first. That includes a refusal. Otherwise a delayed
- * attempt could take effect after its caller was told that the retry had been refused.
+ * Gives every attempt with one idempotency key the outcome of the first. That includes a refusal. Otherwise a
+ * delayed attempt could take effect after its caller was told that the retry had been refused.
  *
- * The lifetime travels in the command, so replicas with different options agree. Each new record deletes two expired ones,
- * which bounds their number under any load, and a timer deletes those that are left when the calls end.
+ * The lifetime travels in the command, so replicas with different options agree. Each new record deletes two
+ * expired ones, which bounds their number under any load, and a timer deletes those that are left when the
+ * calls end.
  */
 export class IdempotentCalls {
   readonly #database: Database;
@@ -43,7 +44,9 @@ export class IdempotentCalls {
     this.#timer = database.add(EXPIRY_TIMER, CELL);
   }
 
-  /** Runs `command` atomically, unless the key has a record. @throws CommandRefused, or what `command` throws. */
+  /**
+   * Runs `command` atomically, unless the key has a record. @throws CommandRefused, or what `command` throws.
+   */
   once(
     { key, hash, keepMs }: { readonly key: string; readonly hash: number; readonly keepMs: number },
     time: number,
@@ -71,7 +74,10 @@ export class IdempotentCalls {
     }
   }
 
-  /** Called after each accepted command. A refused one can set no timer, so its record waits for the next that is accepted. */
+  /**
+   * Called after each accepted command. A refused one can set no timer, so its record waits for the next that
+   * is accepted.
+   */
   startTimer({ time, timers }: TimedMeta): void {
     if (this.#records.size === 0 || this.#timer.size > 0) return;
     const [first] = this.#records.treeOf('until').values('', PREFIX_END);

@@ -32,9 +32,9 @@ const CODECS = ['codec', 'resultCodec', 'queryCodec', 'answerCodec'];
 const FOREIGN_LOG = 'the log was not written for a state machine from defineStateMachine';
 
 /**
- * The state machine of a definition. It runs the handlers that the active version's manifest lists, and undoes one that
- * throws. Only a `CommandRefused` lets the replica continue. If any other error were a refusal, a faulty release would
- * erase acknowledged commands when it replays them.
+ * The state machine of a definition. It runs the handlers that the active version's manifest lists, and
+ * undoes one that throws. Only a `CommandRefused` lets the replica continue. If any other error were a
+ * refusal, a faulty release would erase acknowledged commands when it replays them.
  */
 export class DefinedMachine implements StateMachine<DefinedCall, unknown, DefinedCall, unknown> {
   readonly [hooks]: StateMachineHooks & { readonly [definedKey]: MachineInternals };
@@ -177,7 +177,10 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     }
   }
 
-  /** A replica that stopped only when the timer is due would do so long after the deploy, together with all the others. */
+  /**
+   * A replica that stopped only when the timer is due would do so long after the deploy, together with all
+   * the others.
+   */
   #checkTimer(name: string): void {
     const [timer] = parseTimerName(name);
     if (name === EXPIRY_TIMER || this.#plan.timers.has(timer)) return;
@@ -201,8 +204,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   }
 
   /**
-   * A new cluster runs no migration. Code that has dropped the older versions replays its first activation too, and
-   * could not repeat their migrations.
+   * A new cluster runs no migration. Code that has dropped the older versions replays its first activation
+   * too, and could not repeat their migrations.
    */
   async #migrate({ from, to, isTrial }: Migration): Promise<void> {
     if (this.#commands === null) return;

@@ -1,5 +1,6 @@
-// A manifest lists the commands of one version. It is ASCII text: the format of the calls, and then the names in ascending
-// order, separated by spaces. The activation of the version carries it, and the state keeps the latest one.
+// A manifest lists the commands of one version. It is ASCII text: the format of the calls, and then the names
+// in ascending order, separated by spaces. The activation of the version carries it, and the state keeps the
+// latest one.
 import { FORMAT } from './envelope.ts';
 import type { Plan } from './plan.ts';
 
@@ -10,7 +11,8 @@ export function manifestOf(plan: Plan, version: number): string {
 /**
  * Returns the commands of a manifest from the log.
  *
- * @throws Error if this code cannot run them all. Refusing one instead would erase the commands that were acknowledged.
+ * @throws Error if this code cannot run them all. Refusing one instead would erase the commands that were
+ *   acknowledged.
  */
 export function commandsIn(manifest: string, version: number, plan: Plan): ReadonlySet<string> {
   const [format, ...names] = manifest.split(' ');
@@ -29,7 +31,10 @@ export function commandsIn(manifest: string, version: number, plan: Plan): Reado
   return recorded;
 }
 
-/** Reports the commands that this code has, but can never run. The first member of a deploy then shows the mistake. */
+/**
+ * Reports the commands that this code has, but can never run. The first member of a deploy then shows the
+ * mistake.
+ */
 function warnOfUnlisted(recorded: ReadonlySet<string>, version: number, plan: Plan): void {
   const unlisted =
     version < plan.versions.max ? [] : namesIn(plan, version).filter((name) => !recorded.has(name));

@@ -69,8 +69,9 @@ const COMMANDS_MAX = 1000;
 const DAY_MS = 86_400_000;
 
 /**
- * Other code calls these methods of any object. A command with such a name would be sent by `await`, by `JSON.stringify`
- * or by a template string. All names follow the rule, because handlers reach their tables as properties too.
+ * Other code calls these methods of any object. A command with such a name would be sent by `await`, by
+ * `JSON.stringify` or by a template string. All names follow the rule, because handlers reach their tables as
+ * properties too.
  */
 const RESERVED = [
   'then',
@@ -136,7 +137,10 @@ const aName: Check = (path, name) =>
           'and not then, toJSON or a method of every object',
       ];
 
-/** Inherited members would be typed, but missing at run time. `__proto__: handler` in a literal makes such an object too. */
+/**
+ * Inherited members would be typed, but missing at run time. `__proto__: handler` in a literal makes such an
+ * object too.
+ */
 function sectionOf(check: Check, checkName: Check = aName): Check {
   return (path, section) => {
     const prototype = isOptions(section) ? Object.getPrototypeOf(section) : undefined;

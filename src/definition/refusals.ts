@@ -1,6 +1,7 @@
-// The refusals that a defined state machine makes by itself. Sessions and idempotency records store them, so their
-// messages and details are part of the format (test/definition/golden.json). They may depend only on the log: not on the
-// name of a class, which a bundler can change, nor on `util.inspect` or Unicode tables, which differ between Node.js versions.
+// The refusals that a defined state machine makes by itself. Sessions and idempotency records store them, so
+// their messages and details are part of the format (test/definition/golden.json). They may depend only on
+// the log: not on the name of a class, which a bundler can change, nor on `util.inspect` or Unicode tables,
+// which differ between Node.js versions.
 import { CommandRefused } from '../common/errors.ts';
 
 export type Path = readonly (string | number)[];

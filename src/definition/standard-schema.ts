@@ -2,7 +2,10 @@ import { CommandRefused } from '../common/errors.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { fieldOf } from './refusals.ts';
 
-/** The part of version 1 of the Standard Schema interface that Kontiki uses. Zod, Valibot and ArkType implement it. */
+/**
+ * The part of version 1 of the Standard Schema interface that Kontiki uses. Zod, Valibot and ArkType
+ * implement it.
+ */
 export interface Schema<Input = unknown, Output = Input> {
   readonly '~standard': {
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;

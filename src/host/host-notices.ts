@@ -6,8 +6,9 @@ export type HostNotice = Readonly<Record<string, unknown>>;
 export const isNotice = (body: Uint8Array): boolean => body[0] === '{'.charCodeAt(0);
 
 /**
- * Messages between two hosts that concern no running replica. A notice travels as a host heartbeat whose body is a JSON
- * object. Earlier releases ignore it as malformed, or ignore the fields that they do not know. Notices can be lost.
+ * Messages between two hosts that concern no running replica. A notice travels as a host heartbeat whose body
+ * is a JSON object. Earlier releases ignore it as malformed, or ignore the fields that they do not know.
+ * Notices can be lost.
  */
 export class HostNotices {
   readonly #send: (to: NodeId, body: Uint8Array) => void;

@@ -11,7 +11,10 @@ export const HOST_OWNER = Symbol('host owner');
 export interface HostOwner {
   /** Receives the groups and the admin API that accept clients, in place of the transport. */
   readonly clients: ClientListener;
-  /** Whether the host's port has only just been chosen. No existing cluster can list it, so no peer needs time to call. */
+  /**
+   * Whether the host's port has only just been chosen. No existing cluster can list it, so no peer needs time
+   * to call.
+   */
   readonly hasNewAddress: boolean;
   /** Called before the host opens. */
   attach(control: HostControl): void;

@@ -1,6 +1,9 @@
 import type { Metrics } from './catalogue.ts';
 
-/** The metrics that a state machine reports through its plugin. Every node has them, with these values by default. */
+/**
+ * The metrics that a state machine reports through its plugin. Every node has them, with these values by
+ * default.
+ */
 export const pluginMetricDefaults: PluginMetrics = {
   raft_sql_writes_refused_total: 0,
   raft_sql_writer_restarts_total: 0,

@@ -19,10 +19,11 @@ interface OwnState {
 /**
  * Finds out whether a command has stopped a group on the whole cluster.
  *
- * Readiness should send calls to the members that can serve them. If a command has stopped a group everywhere, there is no
- * such member, and a failed probe would only take the keys and locks out of service, and halt the deploy of the fix. One member
- * cannot tell that case from a fault of its own. The last one does not even stop, because it never learns that the command
- * was committed. So each member whose replica has stopped announces that to the others.
+ * Readiness should send calls to the members that can serve them. If a command has stopped a group
+ * everywhere, there is no such member, and a failed probe would only take the keys and locks out of service,
+ * and halt the deploy of the fix. One member cannot tell that case from a fault of its own. The last one does
+ * not even stop, because it never learns that the command was committed. So each member whose replica has
+ * stopped announces that to the others.
  *
  * The announcement is a host notice, which earlier releases ignore. Such a member counts as running.
  */

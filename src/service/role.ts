@@ -29,7 +29,10 @@ export interface Role {
     question: Question,
     timeoutMs: number,
   ): Promise<Answers[Question] | null>;
-  /** Returns the member that takes the backup of this client's group. It is absent if the instance's own member does. */
+  /**
+   * Returns the member that takes the backup of this client's group. It is absent if the instance's own
+   * member does.
+   */
   backupSource?(client: AnyClient, route: Route, limits: RequestOptions): Promise<DialledReplica>;
   /** A member lacks this method and the next, because its replicas report its certificates. */
   certificates?(): readonly CertificateStatus[];

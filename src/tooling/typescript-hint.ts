@@ -1,4 +1,7 @@
-/** Returns advice if an error's text shows that Node.js could not load a TypeScript file, and otherwise nothing. */
+/**
+ * Returns advice if an error's text shows that Node.js could not load a TypeScript file, and otherwise
+ * nothing.
+ */
 export function typeScriptHint(text: string): string[] {
   if (!/Unknown file extension "\.[cm]?tsx?"/.test(text)) return [];
   return [

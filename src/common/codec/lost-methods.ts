@@ -5,8 +5,9 @@ const checked = new WeakSet<object>();
 const warned = new Set<string>();
 
 /**
- * Warns, once for each class, that the instances in a command reach `apply` without their methods. An `apply` that calls
- * one stops every replica. The command is not refused, because programs that use only the fields work.
+ * Warns, once for each class, that the instances in a command reach `apply` without their methods. An `apply`
+ * that calls one stops every replica. The command is not refused, because programs that use only the fields
+ * work.
  */
 export function warnOfLostMethods(prototype: object): void {
   if (checked.has(prototype)) return;

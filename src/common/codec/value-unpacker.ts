@@ -7,9 +7,10 @@ import { losesMark } from './value-packer.ts';
 /**
  * Decodes MessagePack to the value that msgpackr returns, or throws msgpackr's error.
  *
- * msgpackr cuts the strings of a value out of blocks of up to 6,000 characters, and V8 keeps a whole block alive for any
- * one of them. A state machine that keeps the id of each command would thereby keep the commands. This decoder gives each
- * string its own memory. It reads only what `ValuePacker` writes, and leaves all other input to msgpackr.
+ * msgpackr cuts the strings of a value out of blocks of up to 6,000 characters, and V8 keeps a whole block
+ * alive for any one of them. A state machine that keeps the id of each command would thereby keep the
+ * commands. This decoder gives each string its own memory. It reads only what `ValuePacker` writes, and
+ * leaves all other input to msgpackr.
  *
  * @param isUntrusted - If true, such input must first pass `checkPacked`.
  */
@@ -124,7 +125,10 @@ class ValueUnpacker {
     return object;
   }
 
-  /** Keys recur, so the recent short ones are kept in a table. That also spares V8 the search for a property's name. */
+  /**
+   * Keys recur, so the recent short ones are kept in a table. That also spares V8 the search for a property's
+   * name.
+   */
   #key(depth: number): unknown {
     const bytes = this.#bytes;
     const length = (bytes[this.#at] as number) - 0xa0;
@@ -217,6 +221,6 @@ const UNUSUAL = Symbol('unusual input');
 const scratch: Buffer = Buffer.alloc(4096);
 const scratchView: DataView = new DataView(scratch.buffer, scratch.byteOffset, scratch.length);
 const unpacker = new ValueUnpacker();
-// Bytes are copied. Otherwise a decoded value would alias those in the log or in a session's results, and a caller that
-// modified the value would corrupt them.
+// Bytes are copied. Otherwise a decoded value would alias those in the log or in a session's results, and a
+// caller that modified the value would corrupt them.
 const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });

@@ -1,6 +1,8 @@
 import { BINARY_TYPES, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
 
-/** Decodes the items of one frame (item-tags.ts). Every method throws a RangeError if the bytes are malformed. */
+/**
+ * Decodes the items of one frame (item-tags.ts). Every method throws a RangeError if the bytes are malformed.
+ */
 export class ItemReader {
   readonly #bytes: Buffer;
   #at = 0;

@@ -1,10 +1,11 @@
 /**
- * The encoding of an item of `encodeItems`, version 1. Each value begins with one of these bytes. A *size* is an unsigned
- * integer in groups of seven bits, the lowest first, and a set top bit means that another group follows.
+ * The encoding of an item of `encodeItems`, version 1. Each value begins with one of these bytes. A *size* is
+ * an unsigned integer in groups of seven bits, the lowest first, and a set top bit means that another group
+ * follows.
  *
- * The default codec cannot serve here. Its MessagePack must stay readable for the first release, so it replaces unpaired
- * surrogates, and refuses the key `__proto__` and some byte order marks. `apply` can create all of those. V8's serializer
- * writes different bytes for equal values.
+ * The default codec cannot serve here. Its MessagePack must stay readable for the first release, so it
+ * replaces unpaired surrogates, and refuses the key `__proto__` and some byte order marks. `apply` can create
+ * all of those. V8's serializer writes different bytes for equal values.
  */
 export const Tag = {
   undefined: 0,
@@ -68,5 +69,8 @@ export const ERROR_TYPES = [
   URIError,
 ] as const;
 
-/** A command can have 1,000 levels, and the state may wrap it in more. Both directions recurse, so there must be a limit. */
+/**
+ * A command can have 1,000 levels, and the state may wrap it in more. Both directions recurse, so there must
+ * be a limit.
+ */
 export const ITEM_DEPTH_MAX = 1200;

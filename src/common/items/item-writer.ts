@@ -43,7 +43,8 @@ export class ItemWriter {
     else if (typeof value !== 'object') this.#refuse(depth, `is a ${typeof value}`, 'Keep only data');
     else if (depth === ITEM_DEPTH_MAX) this.#refuseNesting(value, depth);
     else {
-      // Types are recognized by name, so that values from another realm work too (`node:vm`, and some test runners).
+      // Types are recognized by name, so that values from another realm work too (`node:vm`, and some test
+      // runners).
       const type = typeOf(value);
       if (type === 'Object' || type === null) this.#object(value, type === null, depth);
       else this.#builtIn(value, type, depth);
@@ -156,7 +157,10 @@ const ERROR_FIELDS = ['name', 'message', 'cause', 'stack'];
 
 type Kind = 'array' | 'binary' | 'date' | 'map' | 'set' | 'regExp' | 'error';
 
-/** Returns null unless the value is of the built-in class named `type`, and has no fields that this class lacks. */
+/**
+ * Returns null unless the value is of the built-in class named `type`, and has no fields that this class
+ * lacks.
+ */
 function kindOf(value: object, type: string): Kind | null {
   if (type === 'Array' && Array.isArray(value)) return 'array';
   if (BINARY_NAMES.includes(type) && (ArrayBuffer.isView(value) || types.isArrayBuffer(value)))
@@ -183,7 +187,9 @@ function partsOf(value: object, type: string): unknown[] {
   return 'cause' in value ? [type, name, message, cause] : [type, name, message];
 }
 
-/** Returns the name of the value's class, or null if it has no prototype. Only a plain object gets `Object`. */
+/**
+ * Returns the name of the value's class, or null if it has no prototype. Only a plain object gets `Object`.
+ */
 function typeOf(value: object): string | null {
   const prototype: object | null = Object.getPrototypeOf(value);
   if (prototype === null) return null;

@@ -16,35 +16,44 @@ import { ItemWriter } from './item-writer.ts';
 const MAGIC = 'KTKI';
 const VERSION = 1;
 const HEADER_BYTES = 10;
-/** A frame ends with the first item that reaches this size. Encoding or decoding that much takes about a millisecond. */
+/**
+ * A frame ends with the first item that reaches this size. Encoding or decoding that much takes about a
+ * millisecond.
+ */
 export const FRAME_BYTES = 64 * 1024;
 
 export interface ItemOptions<Item> {
-  /** Converts each item to bytes and back, for example to keep its class. Both functions need the same one. */
+  /**
+   * Converts each item to bytes and back, for example to keep its class. Both functions need the same one.
+   */
   readonly codec?: CommandCodec<Item> | undefined;
 }
 
-/** The items as they were at the call of `encodeItems`. The entries of a `Map` are split, which is several times faster to copy. */
+/**
+ * The items as they were at the call of `encodeItems`. The entries of a `Map` are split, which is several
+ * times faster to copy.
+ */
 interface Copy {
   readonly keys: readonly unknown[] | null;
   readonly values: readonly unknown[];
 }
 
 /**
- * Turns a list of items, such as a `Map`, into the chunks of a snapshot. The list is copied at once, and the chunks are encoded
- * as they are read, so a large state does not block the event loop. The items themselves are not copied: `apply` must replace
- * an item instead of changing it. Equal items in the same order give equal bytes.
+ * Turns a list of items, such as a `Map`, into the chunks of a snapshot. The list is copied at once, and the
+ * chunks are encoded as they are read, so a large state does not block the event loop. The items themselves
+ * are not copied: `apply` must replace an item instead of changing it. Equal items in the same order give
+ * equal bytes.
  *
- * Without a codec, an item comes back exactly. It may consist of primitives other than symbols, plain objects, arrays, maps,
- * sets, dates, regular expressions, built-in errors and binary data.
+ * Without a codec, an item comes back exactly. It may consist of primitives other than symbols, plain
+ * objects, arrays, maps, sets, dates, regular expressions, built-in errors and binary data.
  *
  * ```js
  * snapshot() { return encodeItems(this.seats); }
  * async restore(chunks) { this.seats = await decodeItems(chunks, { into: new Map() }); }
  * ```
  *
- * @returns Chunks whose iteration throws `ValueRefused` at an item that would not come back exactly, or an error that names
- *   the item if the codec fails.
+ * @returns Chunks whose iteration throws `ValueRefused` at an item that would not come back exactly, or an
+ *   error that names the item if the codec fails.
  */
 export function encodeItems<Item>(
   items: Iterable<Item>,
@@ -76,11 +85,11 @@ export class ItemChunks implements Iterable<Uint8Array> {
 }
 
 /**
- * Reads the chunks that `encodeItems` has made, however they are divided, and resolves with the items. It waits for each
- * chunk, and a node lets the event loop run between them.
+ * Reads the chunks that `encodeItems` has made, however they are divided, and resolves with the items. It
+ * waits for each chunk, and a node lets the event loop run between them.
  *
- * @param options - `into` is an empty `Map` or `Set` to fill and return, instead of a new array. Building a large one afterwards
- *   would block the event loop.
+ * @param options - `into` is an empty `Map` or `Set` to fill and return, instead of a new array. Building a
+ *   large one afterwards would block the event loop.
  * @throws RangeError if the bytes are not from `encodeItems`, are cut short, or are of a later version.
  */
 export function decodeItems<Key, Value>(
@@ -201,7 +210,8 @@ function parseHeader(header: Buffer | null, hasCodec: boolean): number {
 function adderFor(into: unknown): (item: unknown, at: number) => void {
   if (Array.isArray(into) && into.length === 0) return (item) => into.push(item);
   if (types.isSet(into) && into.size === 0) return (item) => into.add(item);
-  // A restore must replace the whole state, so a collection that is in use would keep what the snapshot lacks.
+  // A restore must replace the whole state, so a collection that is in use would keep what the snapshot
+  // lacks.
   if (!types.isMap(into) || into.size > 0)
     throw new TypeError('decodeItems: `into` must be an empty Map or Set, such as `new Map()`');
   return (item, at) => {

@@ -50,7 +50,10 @@ export class Database {
     return this.#stores.get(name);
   }
 
-  /** The tables that have rows, in the order of their names. Only they are state, so a new table needs no version. */
+  /**
+   * The tables that have rows, in the order of their names. Only they are state, so a new table needs no
+   * version.
+   */
   filled(): Store[] {
     const stores = [...this.#stores.values()].filter(({ size }) => size > 0);
     return stores.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -82,7 +85,10 @@ export class Database {
     if (failure !== null) throw failure;
   }
 
-  /** Like `atomically`, for work that may change every row. It keeps a copy of the tables instead of a step for each write. */
+  /**
+   * Like `atomically`, for work that may change every row. It keeps a copy of the tables instead of a step
+   * for each write.
+   */
   async migrate(work: () => Promise<void>, { isTrial }: { readonly isTrial: boolean }): Promise<void> {
     const copies = [...this.#stores.values()].map((store) => [store, store.freeze()] as const);
     let isKept = false;

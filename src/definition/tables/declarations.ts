@@ -31,7 +31,9 @@ export interface TableRange<Of> {
 export interface ReadonlyTable<Row, RowKey, IndexKeys> {
   readonly size: number;
   get(key: RowKey): Row | undefined;
-  /** Returns rows in the order of their keys. It reads them all in one go, so give a large table a `limit`. */
+  /**
+   * Returns rows in the order of their keys. It reads them all in one go, so give a large table a `limit`.
+   */
   list(range?: TableRange<RowKey> & { readonly index?: undefined }): Row[];
   /** Returns rows in the order of an index, and then of their own keys. */
   list<Name extends keyof IndexKeys>(range: { readonly index: Name } & TableRange<IndexKeys[Name]>): Row[];
@@ -95,7 +97,10 @@ export type ReadonlyTables<Declared> = {
       : never;
 };
 
-/** In a migration, `for await` yields the rows that a table had when the loop began, and lets the event loop run. */
+/**
+ * In a migration, `for await` yields the rows that a table had when the loop began, and lets the event loop
+ * run.
+ */
 export type MigratingTables<Declared> = Tables<Declared> & {
   readonly [Name in keyof Declared]: Declared[Name] extends {
     readonly kind: 'table';
@@ -128,8 +133,8 @@ type OnlyData<Value> = [Value] extends [Data<Value>]
  * ```
  *
  * @param key - Returns the key of a row. It cannot change once the table has rows.
- * @param indexes - Each function returns the key of a row in one index. Several rows may have the same one. A row for
- *   which it returns no key, such as `null` or `undefined`, is left out of the index.
+ * @param indexes - Each function returns the key of a row in one index. Several rows may have the same one. A
+ *   row for which it returns no key, such as `null` or `undefined`, is left out of the index.
  */
 export function table<
   Row extends object,

@@ -1,7 +1,10 @@
 import { Tag } from '../../common/items/item-tags.ts';
 import { BUFFER, type Encoded } from './row-writer.ts';
 
-/** V8 makes a slice of this length refer to the whole string. A caller may keep one field, so only small rows are sliced. */
+/**
+ * V8 makes a slice of this length refer to the whole string. A caller may keep one field, so only small rows
+ * are sliced.
+ */
 const SLICE_LENGTH_MIN = 13;
 const SLICED_ROW_MAX = 256;
 const NAMES = 256;
@@ -64,7 +67,10 @@ class RowReader {
     return items;
   }
 
-  /** A new string must be looked up in V8's table of names before it can name a field, which takes longer than this. */
+  /**
+   * A new string must be looked up in V8's table of names before it can name a field, which takes longer than
+   * this.
+   */
   #name(): string {
     const row = this.#row;
     const length = row.charCodeAt(this.#at + 1);

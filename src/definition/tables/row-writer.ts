@@ -1,6 +1,6 @@
-// A row is stored as its encoding (common/items/item-tags.ts), in a string with one character for each byte. A string
-// cannot be changed, so handlers, undo and snapshots can all share it. It keeps nothing else alive, takes less memory than
-// an object with its fields, and gives the garbage collector no pointers to follow.
+// A row is stored as its encoding (common/items/item-tags.ts), in a string with one character for each byte.
+// A string cannot be changed, so handlers, undo and snapshots can all share it. It keeps nothing else alive,
+// takes less memory than an object with its fields, and gives the garbage collector no pointers to follow.
 //
 // `ItemWriter` writes the same bytes. It accepts more types, checks its input, and is several times slower.
 import { BINARY_TYPES, COUNT_MAX, Tag } from '../../common/items/item-tags.ts';
@@ -17,7 +17,10 @@ const HASH_BYTES = 4;
 const FIRST_BYTES = 4096;
 /** Two tags and a double, or two tags and a size, take at most this much. */
 const PREFIX_BYTES_MAX = 10;
-/** Up to this length, a loop copies a string faster than a call into Node.js does. Its size then takes one byte. */
+/**
+ * Up to this length, a loop copies a string faster than a call into Node.js does. Its size then takes one
+ * byte.
+ */
 const SHORT_TEXT_MAX = 48;
 
 /**
@@ -29,7 +32,10 @@ export function encodeRow(value: unknown): Encoded | null {
   return writer.encode(value);
 }
 
-/** Returns the hash of data of any size. It ignores the order of fields, so reordering them in a handler is no divergence. */
+/**
+ * Returns the hash of data of any size. It ignores the order of fields, so reordering them in a handler is no
+ * divergence.
+ */
 export function hashData(value: unknown): number {
   return writer.hash(value);
 }
@@ -74,7 +80,10 @@ class RowWriter {
     if (this.#bytes.length > 2 * ROW_BYTES_MAX) this.#use(Buffer.allocUnsafeSlow(FIRST_BYTES));
   }
 
-  /** Writes a value, and returns its hash. That also covers the bytes since `from`, which are the name of its field. */
+  /**
+   * Writes a value, and returns its hash. That also covers the bytes since `from`, which are the name of its
+   * field.
+   */
   #value(value: unknown, from: number): number {
     this.#reserve(PREFIX_BYTES_MAX);
     if (typeof value === 'string') this.#text(value);

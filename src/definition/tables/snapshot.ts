@@ -1,10 +1,11 @@
-// The snapshot of a defined state machine is a list of items (common/items/items.ts), so `decodeItems` can read it:
+// The snapshot of a defined state machine is a list of items (common/items/items.ts), so `decodeItems` can
+// read it:
 //
 //     ['kontiki.tables', 1]
 //     for each table that has rows, in the order of the names: [name, number of rows, hash], and its rows in key order
 //
-// A cell's row is a list of its value. Keys and indexes are not stored: a restore computes them, and so builds a new index.
-// The hash covers the keys, and shows if the code would give a row another one.
+// A cell's row is a list of its value. Keys and indexes are not stored: a restore computes them, and so
+// builds a new index. The hash covers the keys, and shows if the code would give a row another one.
 import { FRAME_BYTES, forEachItem, ItemChunks, itemsHeader } from '../../common/items/items.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Database } from './database.ts';
@@ -54,8 +55,8 @@ function bytesOf(frame: string): Uint8Array {
 }
 
 /**
- * Replaces all rows, in slices. The old ones are dropped first, so that the heap never holds both. A node reads nothing
- * from a state whose restore has not completed.
+ * Replaces all rows, in slices. The old ones are dropped first, so that the heap never holds both. A node
+ * reads nothing from a state whose restore has not completed.
  */
 export async function restore(database: Database, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   for (const store of database.filled()) store.clear(null);

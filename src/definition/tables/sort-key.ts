@@ -1,10 +1,12 @@
-// Turns keys into strings whose order under `<` is that of the keys. Each character is one byte, and each part of a key is
+// Turns keys into strings whose order under `<` is that of the keys. Each character is one byte, and each
+// part of a key is
 //
 //     a number   1, then the big-endian double with its sign bit flipped, or all bits if it is negative; -0 counts as 0
 //     a string   2, then UTF-8 with 255 after each zero byte, then 0
 //
-// No part begins with 0 or with more than 2. The keys that extend a prefix therefore lie below the prefix plus 3, and an
-// index key that is followed by 0 sorts before all its extensions. The digest covers sort keys, so they are part of the format.
+// No part begins with 0 or with more than 2. The keys that extend a prefix therefore lie below the prefix
+// plus 3, and an index key that is followed by 0 sorts before all its extensions. The digest covers sort
+// keys, so they are part of the format.
 
 export const KEY_BYTES_MAX = 1024;
 /** Appended to a prefix, this gives the exclusive end of its range. */
@@ -22,8 +24,8 @@ const SCRATCH_BYTES = 4 * KEY_BYTES_MAX;
 const scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
 
 /**
- * Returns null unless `key` is a string, a number other than NaN, or a list of those. Once the result has been read, V8
- * has flattened it, and it keeps no other string alive.
+ * Returns null unless `key` is a string, a number other than NaN, or a list of those. Once the result has
+ * been read, V8 has flattened it, and it keeps no other string alive.
  *
  * @param rowKey - For an entry of an index, the sort key of its row.
  */

@@ -12,14 +12,19 @@ export interface Keys {
   readonly indexes: Readonly<Record<string, (row: never) => unknown>>;
 }
 
-/** The steps that take back a handler's writes, when they are called in reverse order. They call no code of the user. */
+/**
+ * The steps that take back a handler's writes, when they are called in reverse order. They call no code of
+ * the user.
+ */
 export type Undo = (() => void)[];
 
 /** All that a table holds. Each tree maps sort keys to encoded rows. */
 export interface Content {
   readonly rows: Tree;
   readonly indexes: readonly Tree[];
-  /** The sum of the rows' hashes, as a signed 32-bit integer. It does not depend on the order of the writes. */
+  /**
+   * The sum of the rows' hashes, as a signed 32-bit integer. It does not depend on the order of the writes.
+   */
   hash: number;
 }
 
@@ -133,8 +138,8 @@ export class Store {
   }
 
   /**
-   * An index needs no version, so one replica may have it while another does not. It must therefore never cause a
-   * refusal: its keys have no limit, and a row without a valid one is left out.
+   * An index needs no version, so one replica may have it while another does not. It must therefore never
+   * cause a refusal: its keys have no limit, and a row without a valid one is left out.
    */
   #indexKey(name: string, row: unknown, rowKey: string): string | null {
     let key: unknown;
@@ -158,7 +163,9 @@ export class Store {
 
 const warnedIndexes = new Set<string>();
 
-/** A falsy part causes no warning, because an index such as `row.isOpen && row.id` means to leave rows out. */
+/**
+ * A falsy part causes no warning, because an index such as `row.isOpen && row.id` means to leave rows out.
+ */
 function warnOfInvalidKey(index: string, key: unknown): void {
   const parts: readonly unknown[] = Array.isArray(key) ? key : [key];
   const isInvalid = parts.some((part) => part && typeof part !== 'string' && typeof part !== 'number');

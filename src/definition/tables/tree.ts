@@ -1,13 +1,17 @@
-// A B+ tree from strings to strings, whose copies share their nodes. sorted-btree, which coordination uses, needs a second
-// search to return the value that a write replaces, and two comparisons for each step. Searches are most of a command's cost.
+// A B+ tree from strings to strings, whose copies share their nodes. sorted-btree, which coordination uses,
+// needs a second search to return the value that a write replaces, and two comparisons for each step.
+// Searches are most of a command's cost.
 
-/** A node is split once it has more entries than this, and merged with a neighbor once it has fewer than a quarter. */
+/**
+ * A node is split once it has more entries than this, and merged with a neighbor once it has fewer than a
+ * quarter.
+ */
 const ENTRIES_MAX = 64;
 const ENTRIES_MIN = ENTRIES_MAX / 4;
 
 /**
- * In a leaf, `items` are the values of `keys`. In an inner node they are its children, and child i holds the keys from
- * `keys[i]` up to `keys[i + 1]`. The first key of the leftmost inner nodes is empty.
+ * In a leaf, `items` are the values of `keys`. In an inner node they are its children, and child i holds the
+ * keys from `keys[i]` up to `keys[i + 1]`. The first key of the leftmost inner nodes is empty.
  */
 interface TreeNode {
   keys: string[];
@@ -56,7 +60,9 @@ export class Tree {
     return before;
   }
 
-  /** Yields the values whose keys lie from `from` up to `to`, exclusive. The tree must not change meanwhile. */
+  /**
+   * Yields the values whose keys lie from `from` up to `to`, exclusive. The tree must not change meanwhile.
+   */
   values(from: string, to: string, isReversed = false): Generator<string> {
     return valuesIn(this.#root, this.#height, from, to, isReversed);
   }
@@ -87,7 +93,10 @@ export class Tree {
     return before;
   }
 
-  /** Keys often arrive in ascending order, as in a restore. If `newKey` is at its end, the left part therefore stays fuller. */
+  /**
+   * Keys often arrive in ascending order, as in a restore. If `newKey` is at its end, the left part therefore
+   * stays fuller.
+   */
   #split(parent: TreeNode, at: number, newKey = ''): void {
     const { keys, items } = parent.items[at] as TreeNode;
     const cut = newKey >= (keys.at(-1) as string) ? keys.length - ENTRIES_MIN : keys.length >> 1;

@@ -1,5 +1,5 @@
-// What a state machine from `defineStateMachine` needs of its node beyond the public hooks. The keys are registered
-// symbols, because the definition and the node may come from two copies of Kontiki.
+// What a state machine from `defineStateMachine` needs of its node beyond the public hooks. The keys are
+// registered symbols, because the definition and the node may come from two copies of Kontiki.
 import type { StateMachineHooks } from './state-machine.ts';
 
 /** The key of the `DefinedHooks` among a state machine's hooks, and of the internals of a definition. */
@@ -8,8 +8,9 @@ export const definedKey: unique symbol = Symbol.for('kontiki.defined');
 const REMEDY = Symbol.for('kontiki.remedy');
 
 /**
- * A *manifest* is the text that lists the commands of one version. The leader appends it with the version's activation, once
- * every member has reported the same one. From then on the log decides which commands exist, and not each replica's code.
+ * A *manifest* is the text that lists the commands of one version. The leader appends it with the version's
+ * activation, once every member has reported the same one. From then on the log decides which commands exist,
+ * and not each replica's code.
  */
 export interface DefinedHooks {
   /**
@@ -26,9 +27,14 @@ export interface DefinedHooks {
    * @throws Error if this code cannot run under the manifest, or the activation has none.
    */
   prepare(version: number, manifest: string | undefined): () => void;
-  /** Called for each pending timer of a snapshot. @throws StateMachineFailed if this code lacks its handler. */
+  /**
+   * Called for each pending timer of a snapshot. @throws StateMachineFailed if this code lacks its handler.
+   */
   readonly checkTimer: (name: string) => void;
-  /** @param pause - Restores and migrations call it after each step. It returns a promise once their slice is over. */
+  /**
+   * @param pause - Restores and migrations call it after each step. It returns a promise once their slice is
+   *   over.
+   */
   attach(pause: () => Promise<void> | undefined): void;
 }
 
@@ -40,7 +46,10 @@ export function isDefinition(value: unknown): boolean {
   return definedKey in Object(value);
 }
 
-/** Gives an error the advice that its `StateMachineFailed` has, in place of that for a hand-written state machine. */
+/**
+ * Gives an error the advice that its `StateMachineFailed` has, in place of that for a hand-written state
+ * machine.
+ */
 export function withRemedy(error: Error, remedy: string): Error {
   return Object.defineProperty(error, REMEDY, { value: remedy });
 }

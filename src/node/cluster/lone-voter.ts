@@ -6,9 +6,9 @@ import type { BootstrapMember } from '../../raft/message.ts';
 export const LONE_VOTER = 'KONTIKI_LONE_VOTER';
 
 /**
- * Returns a warning if a replica has opened as the only voter, although its options list servers that its cluster lacks.
- * A list does not change a stored cluster, so servers that were each tried alone would go on as separate clusters. The
- * replica keeps working, because the cluster may also have been shrunk on purpose.
+ * Returns a warning if a replica has opened as the only voter, although its options list servers that its
+ * cluster lacks. A list does not change a stored cluster, so servers that were each tried alone would go on
+ * as separate clusters. The replica keeps working, because the cluster may also have been shrunk on purpose.
  */
 export function describeLoneVoter(
   id: NodeId,

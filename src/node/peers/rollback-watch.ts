@@ -14,15 +14,19 @@ interface Sighting {
   readonly lastAt: number;
 }
 
-/** A member without a leader campaigns within this multiple of `electionTimeoutMaxMs`, so a longer silence is a break. */
+/**
+ * A member without a leader campaigns within this multiple of `electionTimeoutMaxMs`, so a longer silence is
+ * a break.
+ */
 const BREAK_AFTER = 3;
 
 /**
  * Explains a cluster that has no leader because the storages of members were rolled back.
  *
- * A leader has such a member replaced. If a majority is rolled back, there is no leader: the members ignore each other on
- * purpose, because a leader among them could lack acknowledged writes. They know that only in memory, so the restart that an
- * unexplained outage invites would lose those writes. This class only reports, and changes no decision.
+ * A leader has such a member replaced. If a majority is rolled back, there is no leader: the members ignore
+ * each other on purpose, because a leader among them could lack acknowledged writes. They know that only in
+ * memory, so the restart that an unexplained outage invites would lose those writes. This class only reports,
+ * and changes no decision.
  */
 export class RollbackWatch {
   readonly #state: RaftState;
@@ -38,8 +42,9 @@ export class RollbackWatch {
   }
 
   /**
-   * The members, possibly including this one, that are running from a storage whose later boot is known. One message of an
-   * earlier boot may just have been delayed, so they must have kept arriving for an election timeout.
+   * The members, possibly including this one, that are running from a storage whose later boot is known. One
+   * message of an earlier boot may just have been delayed, so they must have kept arriving for an election
+   * timeout.
    */
   get members(): NodeId[] {
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = this.#state.options;

@@ -1,5 +1,5 @@
-// The way in which one of Kontiki's own state machines takes part in the node's work. It is not public, because it
-// exposes the node's components.
+// The way in which one of Kontiki's own state machines takes part in the node's work. It is not public,
+// because it exposes the node's components.
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import type { PluginMetrics } from '../../metrics/plugin-metrics.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -53,7 +53,10 @@ export interface RunningPlugin {
 export interface CommandProcess {
   /** Grows while a command is being worked on, so that a long one does not count as a stall. */
   progress(): number;
-  /** Replaces the listener that is called when a wait for the process begins or ends, and whenever the process makes progress. */
+  /**
+   * Replaces the listener that is called when a wait for the process begins or ends, and whenever the process
+   * makes progress.
+   */
   watch(listener: ((isAwaited: boolean) => void) | null): void;
   /** Called when the node closes. A command that is still running need not finish. */
   interrupt(): void;
@@ -71,11 +74,17 @@ export interface PluginNode<Running> {
   readonly taker: { readonly isWriting: boolean };
   /** Returns the result of `start` for the current boot, or null if there is no boot. */
   running(): Running | null;
-  /** Whether the log's files were deleted, so that the state machine may hold the last copy and must stay open. */
+  /**
+   * Whether the log's files were deleted, so that the state machine may hold the last copy and must stay
+   * open.
+   */
   hasLostDirectory(): boolean;
   /** See `Applier.upcoming`. */
   upcoming(): UpcomingEntries;
-  /** Makes a leader tell its followers at once what is committed, because a caller on one of them may be waiting. */
+  /**
+   * Makes a leader tell its followers at once what is committed, because a caller on one of them may be
+   * waiting.
+   */
   announceCommit(): void;
 }
 

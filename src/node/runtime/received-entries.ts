@@ -7,9 +7,9 @@ import type { Envelope } from '../../raft/message.ts';
 type Item = Entry | CommandProposal;
 
 /**
- * Moves the commands that a replica receives into memory of its own log. A transport delivers them as views, and a view
- * keeps its whole buffer alive. That can be one read of a socket, with the messages of much busier groups. The commands of
- * a large message that fill half of their buffer stay where they are.
+ * Moves the commands that a replica receives into memory of its own log. A transport delivers them as views,
+ * and a view keeps its whole buffer alive. That can be one read of a socket, with the messages of much busier
+ * groups. The commands of a large message that fill half of their buffer stay where they are.
  */
 export class ReceivedEntries {
   readonly #allocate = logMemory();

@@ -22,16 +22,19 @@ interface Sample {
 /**
  * Measures how fast the state machine applies entries, and so how long it needs to catch up with the log.
  *
- * It samples only while committed entries are waiting without a break, because the pace of an idle state machine says
- * nothing about its pace in a backlog. At first the faster of the last two samples counts, so one long command or one pause
- * of the process does not make a replica seem slow. Once the replica is behind, commands are held and dropped by the
- * estimate, so it becomes a steadier average over an election timeout. A command that never ends gives no sample, and is
- * left to `StallWatch`.
+ * It samples only while committed entries are waiting without a break, because the pace of an idle state
+ * machine says nothing about its pace in a backlog. At first the faster of the last two samples counts, so
+ * one long command or one pause of the process does not make a replica seem slow. Once the replica is behind,
+ * commands are held and dropped by the estimate, so it becomes a steadier average over an election timeout. A
+ * command that never ends gives no sample, and is left to `StallWatch`.
  */
 export class ApplyPace {
   /** The estimated time for one entry. It is 0 until there are two samples. */
   msPerEntry = 0;
-  /** Whether the state machine has needed more than an election timeout to catch up, and has not nearly done so since. */
+  /**
+   * Whether the state machine has needed more than an election timeout to catch up, and has not nearly done
+   * so since.
+   */
   isBehind = false;
   readonly #state: RaftState;
   readonly #clock: Clock;
@@ -45,7 +48,10 @@ export class ApplyPace {
   #sampleAt = 0;
   #sampleIndex: Index = 0;
   #last: Sample | null = null;
-  /** The number of entries that the average stands for, with older ones counting less. It is null before the average begins. */
+  /**
+   * The number of entries that the average stands for, with older ones counting less. It is null before the
+   * average begins.
+   */
   #averagedEntries: number | null = null;
   /** Null unless the state machine is persistent. */
   readonly #commitCost: CommitCost | null;
@@ -62,14 +68,19 @@ export class ApplyPace {
     this.#commitCost = applier.persistent === null ? null : new CommitCost();
   }
 
-  /** Returns whether the state machine is behind, and needs more than this many election timeouts to catch up. */
+  /**
+   * Returns whether the state machine is behind, and needs more than this many election timeouts to catch up.
+   */
   isBehindBy(timeouts: number): boolean {
     const { commitIndex, options } = this.#state;
     const hasQueue = commitIndex - this.#applier.appliedIndex > this.entriesMin;
     return this.isBehind && hasQueue && this.msUntil(commitIndex) > timeouts * options.electionTimeoutMaxMs;
   }
 
-  /** The fewest entries that must wait for the state machine so that it keeps its pace: one in progress, and the next batch. */
+  /**
+   * The fewest entries that must wait for the state machine so that it keeps its pace: one in progress, and
+   * the next batch.
+   */
   get entriesMin(): number {
     return 1 + Math.min(this.#commitCost?.entriesMin ?? 1, this.#state.options.applyEntriesMax);
   }
@@ -130,7 +141,8 @@ export class ApplyPace {
     if (this.#busySince === null) return;
     const [now, { appliedIndex }] = [this.#clock.now(), this.#applier];
     const elapsedMs = now - this.#sampleAt;
-    // The timer may have been started for an earlier backlog. A negative time means that the clock has jumped back.
+    // The timer may have been started for an earlier backlog. A negative time means that the clock has jumped
+    // back.
     if (appliedIndex > this.#sampleIndex && Math.abs(elapsedMs) >= this.#sampleIntervalMs / 2) {
       const sample = { entries: appliedIndex - this.#sampleIndex, ms: elapsedMs };
       if (this.#last !== null && sample.ms > 0) this.#estimate(sample, this.#last);
@@ -147,7 +159,8 @@ export class ApplyPace {
     const timeoutMs = options.electionTimeoutMaxMs;
     if (this.#averagedEntries === null) this.msPerEntry = Math.min(ms / entries, last.ms / last.entries);
     else {
-      // A commit can divide a batch unevenly between two samples, so even a long sample keeps half of the past.
+      // A commit can divide a batch unevenly between two samples, so even a long sample keeps half of the
+      // past.
       const earlier = this.#averagedEntries * Math.max(0.5, 1 - ms / timeoutMs);
       this.#averagedEntries = earlier + entries;
       // One long command can at most double the average.

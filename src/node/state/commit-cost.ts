@@ -1,15 +1,20 @@
-/** The largest factor by which a batch may exceed the two before it. It limits the harm of a wrong estimate. */
+/**
+ * The largest factor by which a batch may exceed the two before it. It limits the harm of a wrong estimate.
+ */
 const GROWTH_MAX = 4;
-/** The least share by which the sizes of two batches must differ. The line through closer ones would only show their noise. */
+/**
+ * The least share by which the sizes of two batches must differ. The line through closer ones would only show
+ * their noise.
+ */
 const STEP_MIN = 0.1;
 
 /**
  * Estimates the part of a persistent state machine's commit that costs the same for any number of entries.
  *
- * Such a cost misleads a member that holds commands back: each smaller batch makes an entry seem slower, which leads to a
- * smaller one still. Two batches of different sizes give a line, `ms = fixed + entries * each`, and it pays to let a batch
- * grow until its entries cost as much as the fixed part. An error in either direction changes the size of the next batch,
- * which then corrects the estimate.
+ * Such a cost misleads a member that holds commands back: each smaller batch makes an entry seem slower,
+ * which leads to a smaller one still. Two batches of different sizes give a line,
+ * `ms = fixed + entries * each`, and it pays to let a batch grow until its entries cost as much as the fixed
+ * part. An error in either direction changes the size of the next batch, which then corrects the estimate.
  */
 export class CommitCost {
   #entries = 1;

@@ -1,4 +1,7 @@
-/** Returns bytes that take their full space on a file system that compresses. They come from a linear congruential generator. */
+/**
+ * Returns bytes that take their full space on a file system that compresses. They come from a linear
+ * congruential generator.
+ */
 export function incompressible(length: number): Uint8Array {
   const words = new Int32Array(Math.ceil(length / 4));
   for (let at = 0, state = 0; at < words.length; at += 1) {

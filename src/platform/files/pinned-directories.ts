@@ -4,10 +4,10 @@ import { dirname, join, resolve } from 'node:path';
 /**
  * Keeps an open directory reachable while a symbolic link in its path is missing.
  *
- * Deploy scripts often link a data volume into the application's folder, and remove and recreate that link while the process
- * runs. So a storage or state machine *pins* its directory when it opens, and all access to files in it then goes through the
- * link's target. Only the code that calls the file system does that. Everything above keeps the configured path, which is the
- * one that users know from their options.
+ * Deploy scripts often link a data volume into the application's folder, and remove and recreate that link
+ * while the process runs. So a storage or state machine *pins* its directory when it opens, and all access to
+ * files in it then goes through the link's target. Only the code that calls the file system does that.
+ * Everything above keeps the configured path, which is the one that users know from their options.
  */
 
 /** The last symbolic link in a path, with the real path to which it led. */
@@ -19,7 +19,10 @@ export interface Link {
 export interface Pin {
   /** Null if the directory's path has no link. */
   readonly link: Link | null;
-  /** Whether the link's path now leads to another directory, in which a restart would look. A missing link leads nowhere. */
+  /**
+   * Whether the link's path now leads to another directory, in which a restart would look. A missing link
+   * leads nowhere.
+   */
   isRedirected(): boolean;
   /** Idempotent. */
   release(): void;
@@ -55,7 +58,10 @@ export function pinDirectory(given: string, earlier: Link | null = null): Pin {
   };
 }
 
-/** Returns the path with which to call the file system. It is `path` itself, unless that is in a pinned directory. */
+/**
+ * Returns the path with which to call the file system. It is `path` itself, unless that is in a pinned
+ * directory.
+ */
 export function pinnedPath(path: string): string {
   if (pinned.size === 0) return path;
   const absolute = resolve(path);
@@ -66,13 +72,19 @@ export function pinnedPath(path: string): string {
   return path;
 }
 
-/** Like `pinnedPath`, for a path that is passed to a user's function. It stays as configured while it reaches the same place. */
+/**
+ * Like `pinnedPath`, for a path that is passed to a user's function. It stays as configured while it reaches
+ * the same place.
+ */
 export function reachablePath(path: string): string {
   const real = pinnedPath(path);
   return real === path || realPathOf(dirname(path)) === realPathOf(dirname(real)) ? path : real;
 }
 
-/** A group can reopen while the link is missing. The storage of its host is still pinned then, and knows the link. */
+/**
+ * A group can reopen while the link is missing. The storage of its host is still pinned then, and knows the
+ * link.
+ */
 function missingLinkOf(directory: string, earlier: Link | null): Link | null {
   const parents = new Set(selfAndParentsOf(directory));
   const isMissing = (link: Link): boolean => parents.has(link.path) && !existsSync(link.path);

@@ -1,12 +1,16 @@
 import { Socket } from 'node:net';
 
 const ROUND_MS = 100;
-/** Test runners time out after 5 s. Each round takes a turn of the event loop, so a busy thread is not mistaken for a hang. */
+/**
+ * Test runners time out after 5 s. Each round takes a turn of the event loop, so a busy thread is not
+ * mistaken for a hang.
+ */
 const ROUNDS_MAX = 20;
 
 /**
- * Follows the timers that Kontiki has set with a test runner's fake `setTimeout`, and warns once if the test does not
- * advance them. It would otherwise wait for an election until it times out. A test that does advance them works.
+ * Follows the timers that Kontiki has set with a test runner's fake `setTimeout`, and warns once if the test
+ * does not advance them. It would otherwise wait for an election until it times out. A test that does advance
+ * them works.
  */
 export class FakeTimerWatch {
   static readonly #watches = new WeakMap<object, FakeTimerWatch>();

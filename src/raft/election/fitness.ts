@@ -13,15 +13,18 @@ import { type Fitness, Grade, type ReportedFitness } from './state.ts';
  * - Which voter a leader chooses as its successor (leadership-transfer.ts).
  * - Whether a leader hands over without being asked (stalled-leader.ts, fitter-successor.ts).
  *
- * None of these can affect safety. Raft is safe whenever an election starts (paper 5.6), and whichever voter a transfer
- * names (dissertation 3.10). A late, lost or false report therefore costs at most a transfer. Fitness never keeps a member
- * from voting or from winning, so an unfit member leads if no other can.
+ * None of these can affect safety. Raft is safe whenever an election starts (paper 5.6), and whichever voter
+ * a transfer names (dissertation 3.10). A late, lost or false report therefore costs at most a transfer.
+ * Fitness never keeps a member from voting or from winning, so an unfit member leads if no other can.
  */
 
 /** The fitness of a healthy member with the default priority. No member is fitter. */
 export const FULLY_FIT: Fitness = { grade: Grade.sound, priority: defaultRaftOptions.electionPriority };
 
-/** Returns a positive number if `one` is fitter, and a negative one if `other` is. The priority only breaks a tie. */
+/**
+ * Returns a positive number if `one` is fitter, and a negative one if `other` is. The priority only breaks a
+ * tie.
+ */
 export function compareFitness(one: Fitness, other: Fitness): number {
   return one.grade - other.grade || one.priority - other.priority;
 }
@@ -36,8 +39,8 @@ export function gradeOf(state: RaftState): Grade {
 }
 
 /**
- * An operator's choice overrides the configured priority for one term. Otherwise leadership would return to the preferred
- * member seconds after the operator has moved it.
+ * An operator's choice overrides the configured priority for one term. Otherwise leadership would return to
+ * the preferred member seconds after the operator has moved it.
  */
 function priorityOf({ fitness, hardState: { term }, options, role }: RaftState): number {
   if (role !== 'leader') return term === fitness.yieldedTerm ? 0 : options.electionPriority;
@@ -46,8 +49,8 @@ function priorityOf({ fitness, hardState: { term }, options, role }: RaftState):
 }
 
 /**
- * Returns what a leader knows of a peer's fitness. A peer that has reported nothing counts as fully fit: such a member has
- * nothing to report, and releases up to 0.5.0 never report.
+ * Returns what a leader knows of a peer's fitness. A peer that has reported nothing counts as fully fit: such
+ * a member has nothing to report, and releases up to 0.5.0 never report.
  */
 export function fitnessOfPeer(state: RaftState, progress: Progress): Fitness {
   return reportOf(state, progress)?.report ?? FULLY_FIT;

@@ -11,16 +11,21 @@ import type { FitnessReport, Handicap, ReportedFitness } from './state.ts';
 import { currentBackoffMs, handBackWaitMs, increaseBackoff } from './transfer-backoff.ts';
 
 /**
- * A leader that has a handicap or a low priority still serves most calls, so it is in no hurry, unlike a stalled one
- * (stalled-leader.ts). It hands over only to a voter whose every report has been *clearly* fitter for several election
- * timeouts. A passing burst then moves nothing, and neither does a load that all members suffer from alike.
+ * A leader that has a handicap or a low priority still serves most calls, so it is in no hurry, unlike a
+ * stalled one (stalled-leader.ts). It hands over only to a voter whose every report has been *clearly* fitter
+ * for several election timeouts. A passing burst then moves nothing, and neither does a load that all members
+ * suffer from alike.
  *
- * The leader does not step down when it sends TimeoutNow. If its successor does not campaign, it goes on leading.
+ * The leader does not step down when it sends TimeoutNow. If its successor does not campaign, it goes on
+ * leading.
  */
 
 /** How long a peer must have been clearly fitter, as a multiple of `electionTimeoutMaxMs`. */
 const CLEARLY_FITTER_FOR = 3;
-/** The longest gap between two reports that leaves that period unbroken, as a multiple of `electionTimeoutMaxMs`. */
+/**
+ * The longest gap between two reports that leaves that period unbroken, as a multiple of
+ * `electionTimeoutMaxMs`.
+ */
 const REPORT_GAP_MAX = 2;
 
 const reasons: Readonly<Record<Handicap, string>> = {
@@ -56,7 +61,10 @@ export function onFitnessReported(
   if (!mustStay) handOverIfDue(context);
 }
 
-/** Returns whether the leader may soon hand over. Its group must not quiesce meanwhile, because reports would stop. */
+/**
+ * Returns whether the leader may soon hand over. Its group must not quiesce meanwhile, because reports would
+ * stop.
+ */
 export function hasFitterPeer(state: RaftState): boolean {
   if (state.fitness.peers.length === 0) return false;
   const own = fitnessOf(state);
@@ -75,7 +83,8 @@ function isClearlyFitter(
   if (compareFitness(report, fitnessOf(state)) <= 0 || !report.reachesQuorum) return false;
   // A transfer holds all proposals until the successor has the whole log, so its log must be keeping up.
   if (matchIndex < (last?.commitIndex ?? 0)) return false;
-  // A leader that is behind gets commands only at its own pace, at which an equally slow follower keeps up too.
+  // A leader that is behind gets commands only at its own pace, at which an equally slow follower keeps up
+  // too.
   return !(report.isBusy && state.fitness.handicaps.includes('apply-backlog'));
 }
 
@@ -84,7 +93,8 @@ function handOverIfDue(context: Context): void {
   const { fitness, now, options } = state;
   if (state.leadershipTransfer !== null || isStalled(state)) return;
   const [handicap] = fitness.handicaps;
-  // A transfer would end a membership change or the trial of a migration, and a mere preference is not worth that.
+  // A transfer would end a membership change or the trial of a migration, and a mere preference is not worth
+  // that.
   if (handicap === undefined && (state.change !== null || state.expectsPauses)) return;
   const best = bestTransferTarget(state, (progress) => fitterForMs(state, progress) !== null);
   if (best === null) return;
@@ -99,7 +109,9 @@ function handOverIfDue(context: Context): void {
   beginLeadershipTransfer(context, to, { thenStepDown: false, isNamed: false, reason });
 }
 
-/** Returns the voter that is as fit as `best` and caught up first, because its state machine is the fastest. */
+/**
+ * Returns the voter that is as fit as `best` and caught up first, because its state machine is the fastest.
+ */
 function firstToCatchUp(state: RaftState, best: Progress): Progress {
   const isEarlier = (other: Progress): boolean =>
     compareFitness(fitnessOfPeer(state, other), fitnessOfPeer(state, best)) === 0 &&

@@ -2,9 +2,9 @@ import type { NodeId } from '../identity.ts';
 import type { RaftState } from '../state.ts';
 
 /**
- * The backoff between the leadership transfers that a leader begins by itself. If all members have the same problem,
- * leadership would otherwise rotate endlessly. So after each such transfer a replica doubles the time that it waits before
- * the next one.
+ * The backoff between the leadership transfers that a leader begins by itself. If all members have the same
+ * problem, leadership would otherwise rotate endlessly. So after each such transfer a replica doubles the
+ * time that it waits before the next one.
  */
 
 /** The longest backoff, as a multiple of `electionTimeoutMaxMs`. */
@@ -20,9 +20,10 @@ export function currentBackoffMs({ stall, now }: RaftState): number {
 /**
  * Returns the backoff before a leader hands over to a member for its priority.
  *
- * If the leader has recently handed over to that member, and has since been elected without a transfer, then the member has
- * failed while it led. Each such failure costs the cluster an election timeout, so the member gets the longest backoff at
- * once. Doubling would be too slow, because the other members take turns at succeeding it, and each has its own backoff.
+ * If the leader has recently handed over to that member, and has since been elected without a transfer, then
+ * the member has failed while it led. Each such failure costs the cluster an election timeout, so the member
+ * gets the longest backoff at once. Doubling would be too slow, because the other members take turns at
+ * succeeding it, and each has its own backoff.
  */
 export function handBackWaitMs(state: RaftState, to: NodeId): number {
   const { fitness, hardState, stall, options, now } = state;

@@ -6,8 +6,8 @@ import type { Found } from './reader.ts';
 export type CertificateFile = 'ca' | 'cert' | 'key';
 
 /**
- * Finds a file in the directory of `KONTIKI_CERTS`, under the name that `kontiki certs` gives it or that of a Kubernetes
- * secret. If there is neither, it appends a message to `problems` and returns null.
+ * Finds a file in the directory of `KONTIKI_CERTS`, under the name that `kontiki certs` gives it or that of a
+ * Kubernetes secret. If there is neither, it appends a message to `problems` and returns null.
  *
  * @param holder - The id of a member, `client` or `admin`.
  */
@@ -28,7 +28,10 @@ export function findCertificateFile(
   return path;
 }
 
-/** Returns what to do if the key at `path` needs a passphrase, which no variable or flag can give, and otherwise null. */
+/**
+ * Returns what to do if the key at `path` needs a passphrase, which no variable or flag can give, and
+ * otherwise null.
+ */
 export function encryptedKeyProblem(path: string, pem: string): string | null {
   // OpenSSL uses the first key of a file.
   const header = /-----BEGIN [A-Z ]*PRIVATE KEY-----(\s*Proc-Type: *4,ENCRYPTED)?/.exec(pem)?.[0];

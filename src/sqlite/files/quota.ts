@@ -8,12 +8,13 @@ export const QUOTA_PROBE = 'quota-probe';
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * Finds out whether a quota explains a failed write. SQLite reports a quota as it does a broken disk, and the free space
- * need not show it, so this writes a file of its own and looks at the system's error.
+ * Finds out whether a quota explains a failed write. SQLite reports a quota as it does a broken disk, and the
+ * free space need not show it, so this writes a file of its own and looks at the system's error.
  *
- * @param releasedBytes - The most space that the failed work has released since, for example that of its temporary files.
- * @returns How many bytes the quota still allows, or null if no write was refused for lack of space. A disk that is
- *   full as well hides its quota.
+ * @param releasedBytes - The most space that the failed work has released since, for example that of its
+ *   temporary files.
+ * @returns How many bytes the quota still allows, or null if no write was refused for lack of space. A disk
+ *   that is full as well hides its quota.
  */
 export async function probeQuota(
   disk: Disk,

@@ -6,15 +6,16 @@ export const FRAME_HEADER_BYTES = 24;
 const FRAMES_PER_READ = 64;
 
 /**
- * Removes the frames that follow the last commit of a WAL, which a large transaction leaves if it fails or its process dies.
- * No reader uses them. Unlike SQLite's own way to find the last commit, this runs no checkpoint, and so works on a full disk.
- * The caller must be the only writer, and have no transaction open.
+ * Removes the frames that follow the last commit of a WAL, which a large transaction leaves if it fails or
+ * its process dies. No reader uses them. Unlike SQLite's own way to find the last commit, this runs no
+ * checkpoint, and so works on a full disk. The caller must be the only writer, and have no transaction open.
  */
 export async function cutWalTail(wal: DiskFile): Promise<void> {
   const [header, size] = [bufferOf(await wal.read(0, WAL_HEADER_BYTES)), await wal.size()];
   if (header.length < WAL_HEADER_BYTES) return;
   const frameBytes = FRAME_HEADER_BYTES + header.readUInt32BE(8);
-  // A frame that ends a transaction has the size of the database at offset 4. One from before the WAL's restart has other salts.
+  // A frame that ends a transaction has the size of the database at offset 4. One from before the WAL's
+  // restart has other salts.
   const isCommit = (frame: Buffer): boolean =>
     frame.readUInt32BE(4) !== 0 && frame.subarray(8, 16).equals(header.subarray(16, 24));
   let end = size - ((size - WAL_HEADER_BYTES) % frameBytes);

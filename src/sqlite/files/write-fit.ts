@@ -6,7 +6,10 @@ import type { Pages } from './database-size.ts';
 export interface Demand extends Pages {
   /** Whether the write has added pages that the budget must have room for. */
   readonly mustFitBudget: boolean;
-  /** The most that the files take until the write's checkpoint has ended, or 0 for a write that needs next to nothing. */
+  /**
+   * The most that the files take until the write's checkpoint has ended, or 0 for a write that needs next to
+   * nothing.
+   */
   readonly peakBytes: number;
   /** Like `peakBytes`, but it assumes the worst of the temporary files. */
   readonly worstPeakBytes: number;
@@ -16,11 +19,17 @@ export interface Demand extends Pages {
 
 /** A `VACUUM` copies all data, which is worth its time only if at least this share of the pages is free. */
 const FREE_SHARE_MIN = 1 / 4;
-/** The reserve and the headroom of the WAL grow with a small disk, so it must grow by more than the space that it lacks. */
+/**
+ * The reserve and the headroom of the WAL grow with a small disk, so it must grow by more than the space that
+ * it lacks.
+ */
 const OVERHEAD = 1.25;
 const MIB = 2 ** 20;
 
-/** Whether only its free pages put a database beyond the budget. A snapshot copies them too, so the members remove them. */
+/**
+ * Whether only its free pages put a database beyond the budget. A snapshot copies them too, so the members
+ * remove them.
+ */
 export function needsVacuum(pages: Pages, databaseBytesMax: number): boolean {
   const { databaseBytes } = pages;
   return (

@@ -24,8 +24,8 @@ interface JournalFacts {
 }
 
 /**
- * Builds the schema of a `sqlDatabase` from command format 2 on. An activation carries the text of its steps, so every
- * replica runs what the log holds, and records it in the journal.
+ * Builds the schema of a `sqlDatabase` from command format 2 on. An activation carries the text of its steps,
+ * so every replica runs what the log holds, and records it in the journal.
  */
 export class JournalMigrator {
   /** The first activation has already decided how the initial steps run. */
@@ -58,7 +58,10 @@ export class JournalMigrator {
     return this.#facts.commandFormat;
   }
 
-  /** The survey works on a copy of the facts, because the node also asks for it while the database is being replaced. */
+  /**
+   * The survey works on a copy of the facts, because the node also asks for it while the database is being
+   * replaced.
+   */
   get survey(): Survey {
     this.#survey ??= journalSurvey(this.#facts, this.#member);
     return this.#survey;
@@ -70,7 +73,10 @@ export class JournalMigrator {
     this.#runner.try(active, pendingUpTo(active, version), stamp);
   }
 
-  /** The steps, their rows in the journal and the entry's position are committed together, so a crash repeats no step. */
+  /**
+   * The steps, their rows in the journal and the entry's position are committed together, so a crash repeats
+   * no step.
+   */
   activate({ index, stamp, isFirst, commandFormat }: StepActivation): void {
     const { state } = this.#runner;
     const change = storedChange(state.database.writer);

@@ -16,10 +16,11 @@ export interface PositionalSettings extends MemberSteps {
 }
 
 /**
- * Builds the schema of a database without a journal. An activation holds only a number, and each replica runs its own
- * steps up to that position. Command format 2 differs from format 1 only in how it reads the files.
+ * Builds the schema of a database without a journal. An activation holds only a number, and each replica runs
+ * its own steps up to that position. Command format 2 differs from format 1 only in how it reads the files.
  *
- * Each opened database needs a new instance. A waiting step that is left over from the last would cause its data to be dropped.
+ * Each opened database needs a new instance. A waiting step that is left over from the last would cause its
+ * data to be dropped.
  */
 export class PositionalMigrator {
   readonly #settings: PositionalSettings;
@@ -29,7 +30,9 @@ export class PositionalMigrator {
   #commandFormat: number;
   /** The stamps of the steps that were activated while the active version was below `versionMin`. */
   readonly #waitingSteps = new Map<number, Stamp>();
-  /** The stamp of the first of those activations, with which other replicas have run their provisional steps. */
+  /**
+   * The stamp of the first of those activations, with which other replicas have run their provisional steps.
+   */
   #firstStamp: Stamp | undefined;
 
   constructor(settings: PositionalSettings, runner: StepRunner, facts: PositionalFacts) {
@@ -47,7 +50,10 @@ export class PositionalMigrator {
     return isDeferred(this.#facts);
   }
 
-  /** The survey works on a copy of the facts, because the node also asks for it while the database is being replaced. */
+  /**
+   * The survey works on a copy of the facts, because the node also asks for it while the database is being
+   * replaced.
+   */
   get survey(): Survey {
     this.#survey ??= positionalSurvey(this.#facts, this.#settings);
     return this.#survey;
@@ -58,7 +64,10 @@ export class PositionalMigrator {
     this.#survey = null;
   }
 
-  /** Compares the steps with those of the last start. Call it once, with false if the database holds no applied entry. */
+  /**
+   * Compares the steps with those of the last start. Call it once, with false if the database holds no
+   * applied entry.
+   */
   async remember(hasEntries: boolean): Promise<void> {
     const reading = this.#commandFormat === 1 ? 'original' : 'current';
     await this.#settings.remembered.open(reading, hasEntries ? this.#facts.version : 0);
@@ -84,7 +93,8 @@ export class PositionalMigrator {
     if (this.#runner.state.version >= version) return;
     if (stamp === undefined && this.isDeferred) this.#runner.state.setFormat(FORMATS.firstRules);
     const { comparison, plan } = this.survey.active;
-    // This member has not offered such a step, but its files can have changed between its report and the entry.
+    // This member has not offered such a step, but its files can have changed between its report and the
+    // entry.
     if (comparison.matches.some((at = -1) => at >= plan.applied && at < version))
       throw new StateMachineFailed(String(plan.obstacle), { reason: 'migrate-failed' });
     this.#runOwn(version, stamp);
@@ -117,8 +127,9 @@ export class PositionalMigrator {
   }
 
   /**
-   * The steps up to `versionMin` ran when the database was created, without a stamp. If the log activates some of them
-   * only now, or they were provisional, no command has been applied, and they run again as on every other replica.
+   * The steps up to `versionMin` ran when the database was created, without a stamp. If the log activates
+   * some of them only now, or they were provisional, no command has been applied, and they run again as on
+   * every other replica.
    */
   async onActivated({ from, to, stamp }: Pick<StepActivation, 'from' | 'to' | 'stamp'>): Promise<void> {
     const { state } = this.#runner;
@@ -141,7 +152,10 @@ export class PositionalMigrator {
     this.#refresh();
   }
 
-  /** Runs the initial steps under the first rules, as earlier releases did, or under the second if those refuse them. */
+  /**
+   * Runs the initial steps under the first rules, as earlier releases did, or under the second if those
+   * refuse them.
+   */
   async #createSchema(version: number, stamp: Stamp): Promise<void> {
     const { state } = this.#runner;
     try {

@@ -87,7 +87,10 @@ interface PositionalSettings {
   readonly memoryPath: string;
 }
 
-/** Without a journal, step n creates version n. That is sound only while the applied steps keep their positions. */
+/**
+ * Without a journal, step n creates version n. That is sound only while the applied steps keep their
+ * positions.
+ */
 function positionalOutlook(
   applied: readonly AppliedStep[],
   list: StepList,

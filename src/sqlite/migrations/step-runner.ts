@@ -36,8 +36,8 @@ export class StepRunner {
   }
 
   /**
-   * Runs steps, and rolls them back. Only new problems of the final schema count, so a history in which a later step
-   * repairs a default still runs.
+   * Runs steps, and rolls them back. Only new problems of the final schema count, so a history in which a
+   * later step repairs a default still runs.
    */
   try({ plan }: Outlook, steps: readonly RunnableStep[], stamp: Stamp | undefined): void {
     if (steps.length === 0) return;

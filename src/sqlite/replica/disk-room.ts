@@ -12,15 +12,19 @@ export interface StorageUsage {
   readonly latestSnapshotBytes: number;
 }
 
-/** On a small disk, the WAL's headroom takes at most this share. A disk of four times the database then still suffices. */
+/**
+ * On a small disk, the WAL's headroom takes at most this share. A disk of four times the database then still
+ * suffices.
+ */
 const HEADROOM_SHARE_MAX = 1 / 8;
 
 /**
- * Works out how large a member's database may become. The disk must hold it three times: as the file, as the latest
- * snapshot, and as the next snapshot or a restored copy. All space that the member can free by itself counts as free.
+ * Works out how large a member's database may become. The disk must hold it three times: as the file, as the
+ * latest snapshot, and as the next snapshot or a restored copy. All space that the member can free by itself
+ * counts as free.
  *
- * **Why deletes still fit.** A write in progress is bounded only by `filesBytesMax`. It can therefore use the headroom
- * and the space of the next snapshot, which growth has left free.
+ * **Why deletes still fit.** A write in progress is bounded only by `filesBytesMax`. It can therefore use the
+ * headroom and the space of the next snapshot, which growth has left free.
  */
 export function roomOf(usage: DiskUsage, storage: StorageUsage): DiskRoom {
   const { totalBytes, blockedWalBytes, databaseBytes } = usage;
@@ -41,7 +45,10 @@ export function roomOf(usage: DiskUsage, storage: StorageUsage): DiskRoom {
   };
 }
 
-/** Returns the size of a database that fits three times, whatever its WAL and its snapshots take at the moment. */
+/**
+ * Returns the size of a database that fits three times, whatever its WAL and its snapshots take at the
+ * moment.
+ */
 export function budgetOf(usage: DiskUsage, storage: StorageUsage): number {
   const capacity = capacityOf(usage, storage);
   return (capacity - Math.min(usage.headroomBytes, HEADROOM_SHARE_MAX * capacity)) / 3;
@@ -55,8 +62,9 @@ function capacityOf(
 }
 
 /**
- * Returns whether this member, as the leader, would soon refuse writes that another leader could accept. Both conditions are
- * needed: a disk that is merely smaller than the others is no reason to move leadership, and nor is one that is as full as they are.
+ * Returns whether this member, as the leader, would soon refuse writes that another leader could accept. Both
+ * conditions are needed: a disk that is merely smaller than the others is no reason to move leadership, and
+ * nor is one that is as full as they are.
  *
  * @param quorumBytesMax - The size that the database may reach on a quorum.
  */
@@ -73,7 +81,10 @@ export function isCramped(
 
 const FIELDS = ['databaseBytesMax', 'filesBytesMax', 'unvacuumedBytesMax', 'diskBytes'] as const;
 
-/** A report is four big-endian doubles. Release 0.5.0 sends and reads only two, and a later release may append more. */
+/**
+ * A report is four big-endian doubles. Release 0.5.0 sends and reads only two, and a later release may append
+ * more.
+ */
 export function encodeRoom(room: DiskRoom): Uint8Array {
   const body = Buffer.alloc(8 * FIELDS.length);
   for (const [at, name] of FIELDS.entries()) body.writeDoubleBE(room[name], 8 * at);

@@ -6,8 +6,8 @@ export interface SpaceHooks extends Pick<SnapshotGuard, 'whileFitting'> {
   /** Whether the writer applies nothing until its disk has more space. */
   readonly isPaused: boolean;
   /**
-   * Frees the space that the database no longer needs, and measures between two statements, when none has temporary files.
-   * Resolves with null if it cannot.
+   * Frees the space that the database no longer needs, and measures between two statements, when none has
+   * temporary files. Resolves with null if it cannot.
    */
   measure(): Promise<DiskUsage | null>;
 }
@@ -18,7 +18,10 @@ export interface DiskUsage {
   /** The size of the database file, which includes its free pages. */
   readonly fileBytes: number;
   readonly walBytes: number;
-  /** The part of the WAL that the member cannot free, because a reader or a lack of space prevents its checkpoint. */
+  /**
+   * The part of the WAL that the member cannot free, because a reader or a lack of space prevents its
+   * checkpoint.
+   */
   readonly blockedWalBytes: number;
   /** The size that the file will have after the next checkpoint. */
   readonly databaseBytes: number;
@@ -58,6 +61,9 @@ export interface RoomSource {
   storageSpace(): StorageSpace | null;
   /** Returns the size of the unfinished and older snapshots, whose space will soon be free. */
   spareSnapshotBytes(): number;
-  /** Returns whether there is ample room for a command of this encoded size that skips its trial, and sets it aside. */
+  /**
+   * Returns whether there is ample room for a command of this encoded size that skips its trial, and sets it
+   * aside.
+   */
   admitsUntried(bytes: number): boolean;
 }

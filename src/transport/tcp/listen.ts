@@ -6,15 +6,18 @@ import type { TcpSettings } from '../tcp-settings.ts';
 
 /** @throws TransportFailed */
 export async function listen(server: Server, settings: TcpSettings): Promise<void> {
-  // A socket on `::` accepts both families, except on OpenBSD. Only an attempt shows whether the kernel, a sandbox and
-  // the other users of the port allow it.
+  // A socket on `::` accepts both families, except on OpenBSD. Only an attempt shows whether the kernel, a
+  // sandbox and the other users of the port allow it.
   const triesBoth = settings.alsoIpv6 && process.platform !== 'openbsd';
   if (triesBoth && (await bind(server, { ...settings.listen, host: '::' })) === null) return;
   const error = await bind(server, settings.listen);
   if (error !== null) throw listenFailed(settings, error);
 }
 
-/** Returns the address of an accepted connection. An IPv4 peer has the same one whether or not IPv6 is accepted too. */
+/**
+ * Returns the address of an accepted connection. An IPv4 peer has the same one whether or not IPv6 is
+ * accepted too.
+ */
 export function remoteAddressOf(socket: Socket, { alsoIpv6 }: TcpSettings): Address {
   const { remoteAddress: host = 'unknown', remotePort: port = 0 } = socket;
   return { host: alsoIpv6 ? host.replace(/^::ffff:(?=\d+\.)/, '') : host, port };

@@ -1,13 +1,17 @@
 import type { Clock } from '../../platform/clock.ts';
 
-/** A refusal lasts once it has recurred for this long, without a pause of `PAUSE_MS`. A restart takes less. */
+/**
+ * A refusal lasts once it has recurred for this long, without a pause of `PAUSE_MS`. A restart takes less.
+ */
 const LASTING_MS = 30_000;
 /** A refused dialler tries again sooner, even after a handshake that has timed out. */
 const PAUSE_MS = 15_000;
 /** Beyond this number, the refusal that has not recurred for the longest time is forgotten. */
 const TRACKED_MAX = 256;
 
-/** Tells the refusals that pass by themselves, such as those of a restart, from the same ones when they last. */
+/**
+ * Tells the refusals that pass by themselves, such as those of a restart, from the same ones when they last.
+ */
 export class TemporaryRefusals {
   readonly #clock: Clock;
   /** When each refusal began and last occurred, least recent first. */
@@ -17,7 +21,9 @@ export class TemporaryRefusals {
     this.#clock = clock;
   }
 
-  /** Records an occurrence of the refusal that `key` identifies, and returns whether it is still temporary. */
+  /**
+   * Records an occurrence of the refusal that `key` identifies, and returns whether it is still temporary.
+   */
   record(key: string): boolean {
     const now = this.#clock.now();
     const run = this.#runs.get(key);

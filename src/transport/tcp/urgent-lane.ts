@@ -15,13 +15,14 @@ export interface UrgentLaneOwner {
 }
 
 /**
- * The second connection to a peer, for urgent messages such as heartbeats. Its failures emit no events, because those
- * messages then simply use the data connection.
+ * The second connection to a peer, for urgent messages such as heartbeats. Its failures emit no events,
+ * because those messages then simply use the data connection.
  *
- * A connection can be silent although the peer is reachable. A firewall may have forgotten it, and after a partition
- * TCP waits for about as long again before it retransmits. A new connection has neither problem, so this class dials
- * one beside a silent one, and uses whichever answers first. A slow link delays both alike. For a paused peer the
- * exchange is needless, but it can lose only the small messages in transit, which Raft repeats.
+ * A connection can be silent although the peer is reachable. A firewall may have forgotten it, and after a
+ * partition TCP waits for about as long again before it retransmits. A new connection has neither problem, so
+ * this class dials one beside a silent one, and uses whichever answers first. A slow link delays both alike.
+ * For a paused peer the exchange is needless, but it can lose only the small messages in transit, which Raft
+ * repeats.
  */
 export class UrgentLane {
   readonly #context: TcpContext;
@@ -46,8 +47,8 @@ export class UrgentLane {
   }
 
   /**
-   * The connection to send on, which is ready. It is null during a replacement, because the peer is about to close the
-   * previous connection, and a whole round trip of heartbeats would be lost on it.
+   * The connection to send on, which is ready. It is null during a replacement, because the peer is about to
+   * close the previous connection, and a whole round trip of heartbeats would be lost on it.
    */
   get connection(): TcpOutbound | null {
     return this.#attempt?.hasSentHello ? null : this.#connection;
@@ -75,7 +76,8 @@ export class UrgentLane {
       onEnded: () => this.#onEnded(attempt),
     });
     this.#attempt = attempt;
-    // The kernel doubles its pause between two attempts to connect, and would find the end of a partition late.
+    // The kernel doubles its pause between two attempts to connect, and would find the end of a partition
+    // late.
     this.#timer.start(this.#redialMs, () => {
       if (this.#isSilent && attempt.isConnecting) this.#dial();
     });

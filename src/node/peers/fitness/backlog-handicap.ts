@@ -24,7 +24,10 @@ interface Reading {
   readonly appliedIndex: Index;
 }
 
-/** What a follower has seen of a handicapped leader, and of its own state machine at that leader's first and latest report. */
+/**
+ * What a follower has seen of a handicapped leader, and of its own state machine at that leader's first and
+ * latest report.
+ */
 interface HandicappedLeader {
   readonly term: Term;
   readonly reportedAt: number;
@@ -36,21 +39,29 @@ interface HandicappedLeader {
 
 /** For how long a successor stays, as a multiple of `electionTimeoutMaxMs`. */
 const STAYS_FOR = 60;
-/** For how long a successor compares its pace with the one that it had as a follower, as a multiple of `electionTimeoutMaxMs`. */
+/**
+ * For how long a successor compares its pace with the one that it had as a follower, as a multiple of
+ * `electionTimeoutMaxMs`.
+ */
 const COMPARES_FOR = 5;
-/** A successor was at least twice as fast as its leader, so a role that explains the difference slows it by more than this. */
+/**
+ * A successor was at least twice as fast as its leader, so a role that explains the difference slows it by
+ * more than this.
+ */
 const SLOWED_FACTOR = 1.5;
 
 /**
- * Decides when a state machine's backlog makes its member less fit to lead. Only a backlog that another member would not
- * have should move leadership or delay a campaign, and two kinds are not of that sort:
+ * Decides when a state machine's backlog makes its member less fit to lead. Only a backlog that another
+ * member would not have should move leadership or delay a campaign, and two kinds are not of that sort:
  *
- * - **The load causes it.** A follower's backlog does not count while its leader's log is long too. Every follower would
- *   otherwise delay the failover for nothing.
- * - **The role causes it,** as when the leader serves the reads. Every follower then seems faster, and only a hand-over
- *   can show otherwise. So a successor that has become slower by leading keeps the role for as long as it is behind.
+ * - **The load causes it.** A follower's backlog does not count while its leader's log is long too. Every
+ *   follower would otherwise delay the failover for nothing.
+ * - **The role causes it,** as when the leader serves the reads. Every follower then seems faster, and only a
+ *   hand-over can show otherwise. So a successor that has become slower by leading keeps the role for as long
+ *   as it is behind.
  *
- * A successor does not hand back for its priority at once either, because its predecessor would fall behind again.
+ * A successor does not hand back for its priority at once either, because its predecessor would fall behind
+ * again.
  */
 export class BacklogHandicap {
   readonly #state: RaftState;
@@ -62,7 +73,10 @@ export class BacklogHandicap {
   #inherited = { lastIndex: 0, at: Number.NEGATIVE_INFINITY, reading: { busyMs: 0, appliedIndex: 0 } };
   #isSlowedByRole = false;
   #staysUntil = 0;
-  /** The latest verdict on the held commands. It lasts until the gate opens, because the last of them are still in the log. */
+  /**
+   * The latest verdict on the held commands. It lasts until the gate opens, because the last of them are
+   * still in the log.
+   */
   #holdsBurst = false;
   /** When the gate closed, or null while it is open. */
   #closedAt: number | null = null;
@@ -74,7 +88,10 @@ export class BacklogHandicap {
     this.#held = held;
   }
 
-  /** Whether an equally fast follower may count as far behind. The margin allows for the error of its estimate. */
+  /**
+   * Whether an equally fast follower may count as far behind. The margin allows for the error of its
+   * estimate.
+   */
   get isLong(): boolean {
     return this.#gate.pace.isBehindBy(0.75);
   }
@@ -87,8 +104,9 @@ export class BacklogHandicap {
   }
 
   /**
-   * A hand-over rejects the held commands that may not be forwarded, which is worse than a slow answer to most of
-   * them. But a load that has outlasted its own timeouts is no burst, and would go on failing the others.
+   * A hand-over rejects the held commands that may not be forwarded, which is worse than a slow answer to
+   * most of them. But a load that has outlasted its own timeouts is no burst, and would go on failing the
+   * others.
    */
   get #isWorthFinishing(): boolean {
     const { all } = this.#held;
@@ -131,8 +149,8 @@ export class BacklogHandicap {
   }
 
   /**
-   * The commands that the predecessor held arrive at once, and linearizable reads wait behind them. The role may
-   * therefore cost nothing until they are applied, so the comparison lasts beyond that.
+   * The commands that the predecessor held arrive at once, and linearizable reads wait behind them. The role
+   * may therefore cost nothing until they are applied, so the comparison lasts beyond that.
    */
   #comparePace({ first, latest }: HandicappedLeader): void {
     const { log, options } = this.#state;

@@ -5,7 +5,10 @@ import type { Term } from '../../../raft/log/entry.ts';
 
 /** The topic of a member's fitness in a term. A follower answers the report of its leader with its own. */
 export const REPORT_TOPIC = 'fitness';
-/** The topic with which a leader announces that it has chosen the receiver to lead a term. The body is that term. */
+/**
+ * The topic with which a leader announces that it has chosen the receiver to lead a term. The body is that
+ * term.
+ */
 export const HEIR_TOPIC = 'heir';
 
 /** A term is a big-endian double. */

@@ -25,7 +25,10 @@ import { QuorumProbe } from './quorum-probe.ts';
 
 /** Reports have no receipt, so a follower repeats its latest one less and less often. */
 const REPEAT_MAX_MS = 60_000;
-/** The share of the time above which a state machine counts as busy. A follower below it is at least twice as fast as needed. */
+/**
+ * The share of the time above which a state machine counts as busy. A follower below it is at least twice as
+ * fast as needed.
+ */
 const BUSY_SHARE = 0.5;
 
 interface FitnessParts {
@@ -38,9 +41,9 @@ interface FitnessParts {
 /**
  * Tells a leader how fit its followers are to lead (raft/election/fitness.ts).
  *
- * Fully fit members send nothing. A follower that is less fit reports that by itself, so that a closing leader knows at once
- * whom to pass over. A leader that is less fit asks its followers once per `electionTimeoutMinMs`. Nothing here sets a timer,
- * so a quiescent group stays quiescent.
+ * Fully fit members send nothing. A follower that is less fit reports that by itself, so that a closing
+ * leader knows at once whom to pass over. A leader that is less fit asks its followers once per
+ * `electionTimeoutMinMs`. Nothing here sets a timer, so a quiescent group stays quiescent.
  */
 export class FitnessReports implements BootService {
   readonly #state: RaftState;

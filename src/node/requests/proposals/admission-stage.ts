@@ -3,8 +3,9 @@ import type { NodeId } from '../../../raft/identity.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 
 /**
- * A stage in which a leader's proposals can wait before they are appended. A `NodePlugin` may bring one. The stage gets the
- * leader's own proposals and the forwarded ones, and may divide a batch or replace its payloads.
+ * A stage in which a leader's proposals can wait before they are appended. A `NodePlugin` may bring one. The
+ * stage gets the leader's own proposals and the forwarded ones, and may divide a batch or replace its
+ * payloads.
  */
 export interface AdmissionStage {
   /** Whether this replica leads, and all commands must wait. */
@@ -19,9 +20,15 @@ export type Proposed = CommandProposal & Partial<TimedCall>;
 /** The proposals of one member that wait for their turn. */
 export interface WaitingBatch {
   isDivisible(): boolean;
-  /** Returns the proposals. They stay the same until `release` or `putBack` is called, even if their callers give up. */
+  /**
+   * Returns the proposals. They stay the same until `release` or `putBack` is called, even if their callers
+   * give up.
+   */
   take(): readonly Proposed[];
-  /** Proposes that many of them in the usual way and in one append, with these payloads. The member offers the rest again. */
+  /**
+   * Proposes that many of them in the usual way and in one append, with these payloads. The member offers the
+   * rest again.
+   */
   release(proposals: readonly CommandProposal[]): void;
   putBack?(): void;
 }

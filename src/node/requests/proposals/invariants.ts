@@ -10,8 +10,9 @@ export type WaitingProposals = Pick<
 >;
 
 /**
- * Checks the invariants of a member's waiting commands, and returns one message per violation. A callback at the end of a
- * drain can break the last one until the next drain. The cost grows with the number of commands, so only the lab calls this.
+ * Checks the invariants of a member's waiting commands, and returns one message per violation. A callback at
+ * the end of a drain can break the last one until the next drain. The cost grows with the number of commands,
+ * so only the lab calls this.
  */
 export function checkProposalInvariants(queue: WaitingProposals, state: RaftState): string[] {
   const findings: string[] = [];

@@ -15,7 +15,10 @@ interface StageParts {
   readonly instruments: Pick<Instruments, 'appended'>;
 }
 
-/** What a command passes on the leader after its `ProposalGate`, whether it is the leader's own or a forwarded one. */
+/**
+ * What a command passes on the leader after its `ProposalGate`, whether it is the leader's own or a forwarded
+ * one.
+ */
 export class LeaderStages {
   readonly #parts: StageParts;
 
@@ -28,7 +31,10 @@ export class LeaderStages {
     return this.#parts.agreement.holdsProposals || this.#parts.admission?.isBusy === true;
   }
 
-  /** Proposals that an activation has `paused` must be offered again. If they are `held`, `batch.release` is called later. */
+  /**
+   * Proposals that an activation has `paused` must be offered again. If they are `held`, `batch.release` is
+   * called later.
+   */
   offer(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): 'paused' | 'held' | 'passed' {
     const { agreement, admission } = this.#parts;
     if (agreement.holdsProposals) return 'paused';

@@ -19,28 +19,37 @@ interface GateParts {
   readonly queue: ProposalQueue<unknown, unknown>;
 }
 
-/** The leader allows forwarded commands a little more than the highest urgency, because their member saw an older log. */
+/**
+ * The leader allows forwarded commands a little more than the highest urgency, because their member saw an
+ * older log.
+ */
 const FORWARDED_URGENCY = 1.2;
-/** The members compete for the room that each applied entry makes, so they look for it this often per election timeout. */
+/**
+ * The members compete for the room that each applied entry makes, so they look for it this often per election
+ * timeout.
+ */
 const POLLS_PER_TIMEOUT = 40;
 
 /**
  * Keeps a member from proposing commands faster than the leader applies them.
  *
- * An appended command must be applied, even if its caller has left. Without a limit, a surge would fill the log with such
- * commands, and every later call would time out behind them. So while the leader's state is far behind, the members' gates
- * are *closed*: each holds its own ordinary commands, whose timeouts it knows, and one whose caller leaves costs nothing.
+ * An appended command must be applied, even if its caller has left. Without a limit, a surge would fill the
+ * log with such commands, and every later call would time out behind them. So while the leader's state is far
+ * behind, the members' gates are *closed*: each holds its own ordinary commands, whose timeouts it knows, and
+ * one whose caller leaves costs nothing.
  *
- * A command's *urgency* is the share of its timeout that it will have used once it is applied. It passes in two ways:
+ * A command's *urgency* is the share of its timeout that it will have used once it is applied. It passes in
+ * two ways:
  *
- * - **The log is short.** The limit rises with the urgency, from a quarter of an election timeout of work to half of one. So
- *   the state machine does not run dry, the most urgent member is served first, and a high-priority command, which is never
- *   held, finds little work ahead of it.
- * - **Its member has little in the log.** The member's share rises with the urgency, to 1/(n+1) among n members. So no other
- *   load starves it. The shares add up to less than the whole, so they cannot keep a log long.
+ * - **The log is short.** The limit rises with the urgency, from a quarter of an election timeout of work to
+ *   half of one. So the state machine does not run dry, the most urgent member is served first, and a
+ *   high-priority command, which is never held, finds little work ahead of it.
+ * - **Its member has little in the log.** The member's share rises with the urgency, to 1/(n+1) among n
+ *   members. So no other load starves it. The shares add up to less than the whole, so they cannot keep a log
+ *   long.
  *
- * Members of earlier releases hold nothing, and neither does one that applies faster than the leader. The leader therefore
- * applies the same rule to the commands that are forwarded to it.
+ * Members of earlier releases hold nothing, and neither does one that applies faster than the leader. The
+ * leader therefore applies the same rule to the commands that are forwarded to it.
  */
 export class ProposalGate implements BootService {
   readonly watches = Change.cluster;
@@ -121,7 +130,10 @@ export class ProposalGate implements BootService {
     queue.batcher.applyLagMs = () => 0;
   }
 
-  /** A leader that has chosen to hand over is slower than its successor, and would only fall further behind by waiting. */
+  /**
+   * A leader that has chosen to hand over is slower than its successor, and would only fall further behind by
+   * waiting.
+   */
   #onRoleChanged(): void {
     const { role, fitness, hardState } = this.#state;
     const { held } = this.#parts.queue;
@@ -133,7 +145,9 @@ export class ProposalGate implements BootService {
     for (const proposal of held.takeAll()) this.#hold(proposal);
   }
 
-  /** A proposal that cannot reach a leader is refused at once. In the queue, it could overtake the held ones. */
+  /**
+   * A proposal that cannot reach a leader is refused at once. In the queue, it could overtake the held ones.
+   */
   readonly #hold = (proposal: QueuedProposal): void => {
     const leader = leaderOf(this.#state);
     const mayWait =
@@ -173,8 +187,9 @@ export class ProposalGate implements BootService {
     const isHurried = held.all.some((one, at) => 2 * one.timeoutMs <= dueMs && this.canFinish(one, at, 1.5));
     const urgency = isHurried ? 1 : Math.min(1, (now - first.begunAt + waitMs) / dueMs);
     let count = Math.min(held.length, this.#roomOf(this.#state.self.id, urgency));
-    // Commands that do not fit into memory wait in the log instead, if they can finish in time. So do all those of a
-    // follower that holds alone, if it is far behind or they fit into a short log, because others would only take its turns.
+    // Commands that do not fit into memory wait in the log instead, if they can finish in time. So do all
+    // those of a follower that holds alone, if it is far behind or they fit into a short log, because others
+    // would only take its turns.
     const fits = this.pace.msUntil(this.#lastIndex + held.length) < this.#state.options.electionTimeoutMaxMs;
     const isAlone = !this.#wasLeader && !this.#isLeaderBehind && (fits || this.pace.isBehindBy(1));
     let excessBytes = held.bytes - (isAlone ? 0 : limits.queuedBytesMax);
@@ -194,7 +209,10 @@ export class ProposalGate implements BootService {
     }
   }
 
-  /** A follower's command also waits for the batch in flight, for its own way to the leader, and for the commit. */
+  /**
+   * A follower's command also waits for the batch in flight, for its own way to the leader, and for the
+   * commit.
+   */
   get #linksMs(): number {
     return this.#wasLeader ? 0 : 2 * this.#parts.queue.batcher.answerMs;
   }
@@ -219,7 +237,8 @@ export class ProposalGate implements BootService {
       if (batch.source === source) pending += Math.min(batch.count, batch.lastIndex - appliedIndex);
     // Commands that have passed may never reach the log, and must not keep others out of an empty one.
     pending = Math.min(pending, backlog);
-    // Among members of equal urgency, the one with less in the log goes first. Otherwise the leader would always win.
+    // Among members of equal urgency, the one with less in the log goes first. Otherwise the leader would
+    // always win.
     const window = windowMs / this.pace.msPerEntry - pending / 4;
     return Math.ceil(Math.max(0, window - backlog, this.pace.entriesMin - backlog, share - pending));
   }

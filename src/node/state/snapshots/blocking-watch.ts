@@ -11,8 +11,9 @@ interface BlockingActions {
 }
 
 /**
- * Reports the first time that a state machine's `snapshot()`, or one of its chunks, blocks the event loop for so long that the
- * followers of a leader may campaign. A state grows slowly, so the warning comes well before the first such election.
+ * Reports the first time that a state machine's `snapshot()`, or one of its chunks, blocks the event loop for
+ * so long that the followers of a leader may campaign. A state grows slowly, so the warning comes well before
+ * the first such election.
  */
 export class BlockingWatch {
   readonly #clock: Pick<Clock, 'now'>;
@@ -27,7 +28,10 @@ export class BlockingWatch {
     this.#actions = actions;
   }
 
-  /** Calls `snapshot`, and returns the same chunks. Anything that is not iterable is passed on, for its reader to report. */
+  /**
+   * Calls `snapshot`, and returns the same chunks. Anything that is not iterable is passed on, for its reader
+   * to report.
+   */
   watch<Given extends Chunks | undefined>(snapshot: () => Given): Given {
     this.#count += 1;
     const begunAt = this.#clock.now();
@@ -63,7 +67,8 @@ export class BlockingWatch {
     if (this.#hasReported || forMs <= this.#actions.limitMs()) return;
     const isRepeated = this.#lastBlocked === this.#count - 1;
     this.#lastBlocked = this.#count;
-    // `encodeItems` is the remedy. If it is in use, one long pause is more likely a garbage collection than a huge item.
+    // `encodeItems` is the remedy. If it is in use, one long pause is more likely a garbage collection than a
+    // huge item.
     if (given instanceof ItemChunks && !isRepeated) return;
     this.#hasReported = true;
     // A listener may close the node, which must not happen in the middle of taking a snapshot.

@@ -20,7 +20,10 @@ export interface LineOwner {
 
 const REDIAL_MS = 1000;
 
-/** A connection from the application's thread to a child process of its member's replica, which is opened on demand. */
+/**
+ * A connection from the application's thread to a child process of its member's replica, which is opened on
+ * demand.
+ */
 export class DirectLine {
   /** The address of the latest connection. */
   address = '';

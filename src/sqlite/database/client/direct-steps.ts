@@ -18,14 +18,15 @@ const SLOW_MS = 50;
 const STATEMENT_BYTES_MAX = 32 * 1024;
 
 /**
- * Sends the statements of a shared hold from the application's thread straight to the writer, so that they do not wake the
- * replica's thread. The hold's first step goes through the replica, which then permits others for a short time. `DirectGate`
- * decides which may run, and explains why that changes no guarantee.
+ * Sends the statements of a shared hold from the application's thread straight to the writer, so that they do
+ * not wake the replica's thread. The hold's first step goes through the replica, which then permits others
+ * for a short time. `DirectGate` decides which may run, and explains why that changes no guarantee.
  *
- * **Why a statement takes effect once.** A step is sent again only if the writer has declined it. If the connection is lost, the
- * answer is 'unknown', as when the writer dies under an ordinary step. The transaction then sends all its writes, and the
- * writer starts from the committed state. A step that is slow, or that has lost its connection, is followed by a query
- * that only asks for its outcome. That query has the call's timeout, and fails a step that has exceeded a limit.
+ * **Why a statement takes effect once.** A step is sent again only if the writer has declined it. If the
+ * connection is lost, the answer is 'unknown', as when the writer dies under an ordinary step. The
+ * transaction then sends all its writes, and the writer starts from the committed state. A step that is slow,
+ * or that has lost its connection, is followed by a query that only asks for its outcome. That query has the
+ * call's timeout, and fails a step that has exceeded a limit.
  */
 export class DirectSteps {
   readonly #link: ClusterLink;
@@ -92,7 +93,8 @@ export class DirectSteps {
   }
 
   async #inquire(pending: Pending): Promise<void> {
-    // The writer can die just after it has answered an earlier inquiry, so only one that follows the cut is final.
+    // The writer can die just after it has answered an earlier inquiry, so only one that follows the cut is
+    // final.
     const { isCutOff, isWrite } = pending;
     try {
       const failure = await this.#link.readLong<Failure | null>([
@@ -125,8 +127,8 @@ export class DirectSteps {
 }
 
 /**
- * Whether the codec would neither refuse nor change a statement. Its commit passes through the codec, so any other statement
- * could run differently there, or fail the successors too.
+ * Whether the codec would neither refuse nor change a statement. Its commit passes through the codec, so any
+ * other statement could run differently there, or fail the successors too.
  */
 function isPlain(statement: WireStatement): boolean {
   const [sql, values] = statement;

@@ -12,7 +12,10 @@ export interface Step {
   readonly writes: readonly TransactionWrite[] | null;
 }
 
-/** The answer is 'unknown' if the writer lacks the earlier writes, and null if the transaction has lost the lock. */
+/**
+ * The answer is 'unknown' if the writer lacks the earlier writes, and null if the transaction has lost the
+ * lock.
+ */
 export type StepAnswer = Answer | 'unknown' | null;
 
 /** The reply to a `[Step]` that was sent straight to the writer. Both ends run the same build. */

@@ -46,16 +46,19 @@ interface SpacePlatform {
 
 /** A `VACUUM` that has failed, or has freed too little, would otherwise be repeated after every commit. */
 const VACUUM_INTERVAL_MS = 60_000;
-/** Only a failed write shows whether a quota has been raised, so what it allows is forgotten after this time. */
+/**
+ * Only a failed write shows whether a quota has been raised, so what it allows is forgotten after this time.
+ */
 const QUOTA_KNOWN_MS = 10_000;
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
 /**
- * Keeps the committed entries within the disk of the writer's own member. An entry that is too large for it fails before it
- * has filled the disk, and pauses the writer. That failure is a local error, so it never becomes the entry's result.
+ * Keeps the committed entries within the disk of the writer's own member. An entry that is too large for it
+ * fails before it has filled the disk, and pauses the writer. That failure is a local error, so it never
+ * becomes the entry's result.
  *
- * These limits leave less of the reserve than a trial does. So a member never pauses for a write that a trial with its own
- * room would have passed.
+ * These limits leave less of the reserve than a trial does. So a member never pauses for a write that a trial
+ * with its own room would have passed.
  */
 export class OwnSpace {
   /** The size up to which committed entries may enlarge the database. */
@@ -82,13 +85,15 @@ export class OwnSpace {
   }
 
   /**
-   * Whether only free pages keep the database beyond the budget, as a rebuilt table or a large delete leaves them. A member with more room than
-   * the quorum removes them too, because as a leader it would otherwise let inserts fill them.
+   * Whether only free pages keep the database beyond the budget, as a rebuilt table or a large delete leaves
+   * them. A member with more room than the quorum removes them too, because as a leader it would otherwise
+   * let inserts fill them.
    */
   get wantsVacuum(): boolean {
     const [{ size }, { room }] = [this.#database.state.database, this.#settings];
     if (room === null || size.databaseBytes <= room.databaseBytesMax) return false;
-    // The budget may date from a shortage that has just ended, so a budget below the data's size is no reason to keep them.
+    // The budget may date from a shortage that has just ended, so a budget below the data's size is no reason
+    // to keep them.
     const ownBytesMax = Math.max(room.ownBudgetBytes, size.usedBytes);
     return (
       [room.databaseBytesMax, ownBytesMax].some((bytesMax) => needsVacuum(size, bytesMax)) &&
@@ -97,8 +102,8 @@ export class OwnSpace {
   }
 
   /**
-   * Whether a `VACUUM` is wanted, and will fit once no snapshot or reader is in its way. A snapshot with the free pages, or
-   * further rows, could take its space for good.
+   * Whether a `VACUUM` is wanted, and will fit once no snapshot or reader is in its way. A snapshot with the
+   * free pages, or further rows, could take its space for good.
    */
   get awaitsVacuum(): boolean {
     const { size } = this.#database.state.database;
@@ -148,7 +153,10 @@ export class OwnSpace {
     }
   }
 
-  /** Members may remove their free pages at different entries, because no command can see the layout of the pages. */
+  /**
+   * Members may remove their free pages at different entries, because no command can see the layout of the
+   * pages.
+   */
   async vacuumIfNeeded(): Promise<void> {
     const { state, path } = this.#database;
     const { size, isHeld } = state.database;
@@ -172,8 +180,8 @@ export class OwnSpace {
   }
 
   /**
-   * Runs an entry while a snapshot is being stored. A large one may need the snapshot's space. It then ends this process, and
-   * with it the snapshot, before the disk is full. The next writer repeats the entry first.
+   * Runs an entry while a snapshot is being stored. A large one may need the snapshot's space. It then ends
+   * this process, and with it the snapshot, before the disk is full. The next writer repeats the entry first.
    */
   besideSnapshot<T>(entry: () => T): T {
     const limits = { timeMs: UNLIMITED, memoryBytes: UNLIMITED, freeBytes: this.#marginBytes };

@@ -16,7 +16,9 @@ export function withRoom(limits: WorkLimits, room: SharedRoom | null | undefined
   return room ? { ...limits, room, freeBytes: room.freeBytesMin } : limits;
 }
 
-/** The kinds of work that is undone. A statement belongs to a transaction, whose commit is tried as a command. */
+/**
+ * The kinds of work that is undone. A statement belongs to a transaction, whose commit is tried as a command.
+ */
 export type Trial =
   | { readonly kind: 'command' | 'statement'; readonly texts: readonly string[] }
   | { readonly kind: 'migration' | 'estimate' };
@@ -29,13 +31,14 @@ const COPIES_OF_NEW_PAGE = 2;
 /** After a delete, the file must still fit beside its next snapshot. */
 const COPIES_AFTER_DELETE = 2;
 /**
- * A rebuild of every table in a database of size D writes D of new pages to the WAL, and overwrites D of old ones. Its
- * temporary files can be as large as that WAL (see `peaksOf`). With the file itself, that makes D + 2 D + 2 D.
+ * A rebuild of every table in a database of size D writes D of new pages to the WAL, and overwrites D of old
+ * ones. Its temporary files can be as large as that WAL (see `peaksOf`). With the file itself, that makes D +
+ * 2 D + 2 D.
  */
 const COPIES_IN_REBUILD = 5;
 /**
- * `WalSpace` pauses a member once its WAL has less than one checkpoint's size left to grow by. Writes are refused
- * one such size earlier.
+ * `WalSpace` pauses a member once its WAL has less than one checkpoint's size left to grow by. Writes are
+ * refused one such size earlier.
  */
 const CHECKPOINTS_BEFORE_REFUSAL = 2;
 
@@ -66,7 +69,8 @@ export class TrialSpace {
     const budgetBytes = this.#budgetFor(trial, room);
     const spareBytes = Math.min(room.filesBytesMax, this.#own.filesBytesMax) - before.databaseBytes;
     size.undone = null;
-    // A rebuild exceeds the budget until it drops the old table, so work may add as many pages as the disk can take.
+    // A rebuild exceeds the budget until it drops the old table, so work may add as many pages as the disk
+    // can take.
     size.limit(Math.max(budgetBytes, before.databaseBytes + spareBytes / COPIES_OF_NEW_PAGE));
     try {
       const result = work();
@@ -94,8 +98,9 @@ export class TrialSpace {
   }
 
   /**
-   * Runs the trial of a migration without overwriting the pages that it frees, and only counts those. A rebuild that cannot
-   * fit is then refused with its true needs, and without filling the disk at each of its attempts.
+   * Runs the trial of a migration without overwriting the pages that it frees, and only counts those. A
+   * rebuild that cannot fit is then refused with its true needs, and without filling the disk at each of its
+   * attempts.
    *
    * @throws NoRoom
    */
@@ -140,7 +145,10 @@ export class TrialSpace {
     };
   }
 
-  /** Refuses writes a little before the member would have to pause for its WAL, so that it goes on answering queries. */
+  /**
+   * Refuses writes a little before the member would have to pause for its WAL, so that it goes on answering
+   * queries.
+   */
   #whyBlocked(trial: Trial): string | null {
     const { blockedWalBytes, size } = this.#database.state.database;
     if (blockedWalBytes === 0 || (trial.kind === 'statement' && trial.texts.every(isQuery))) return null;

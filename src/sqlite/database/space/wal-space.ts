@@ -27,9 +27,10 @@ const POLL_MS = 100;
 /**
  * Shares the disk between the WAL, its checkpoint and the snapshot in progress, on the replica's thread.
  *
- * A WAL grows while a reader, a snapshot or a digest delays its checkpoint. Entries wait before it takes the space that
- * the checkpoint or the rest of the snapshot will need, or the reserve of the log. Unlike a writer that is replaced for lack
- * of space, this wait ends no snapshot, so a snapshot completes under any load. Entries also wait for a `VACUUM` that is due.
+ * A WAL grows while a reader, a snapshot or a digest delays its checkpoint. Entries wait before it takes the
+ * space that the checkpoint or the rest of the snapshot will need, or the reserve of the log. Unlike a writer
+ * that is replaced for lack of space, this wait ends no snapshot, so a snapshot completes under any load.
+ * Entries also wait for a `VACUUM` that is due.
  */
 export class WalSpace {
   /** Whether an entry waits for something other than this member's own snapshot or digest. */
@@ -78,7 +79,8 @@ export class WalSpace {
   async *whileFitting(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     let obstacle: string | null = null;
     for await (const chunk of chunks) {
-      // A trial or a transaction may have the space only for a moment, so a second look follows the writer's work.
+      // A trial or a transaction may have the space only for a moment, so a second look follows the writer's
+      // work.
       obstacle =
         (await this.#obstacleTo(chunk)) && (await this.#parts.review().then(() => this.#obstacleTo(chunk)));
       if (obstacle !== null) break;
@@ -90,12 +92,16 @@ export class WalSpace {
     }
     const error = new Error(`there is not enough space for a snapshot of the SQL database: ${obstacle}`);
     if (!this.#usage?.isWalLong && !this.#usage?.awaitsVacuum) throw error;
-    // A large write has taken the space. The next attempt can have it again, once this one's digest has let go of the WAL.
+    // A large write has taken the space. The next attempt can have it again, once this one's digest has let
+    // go of the WAL.
     await this.#pollWhile(() => this.#usage?.isWalHeld === true);
     throw Object.assign(error, { code: WRITER_RESTARTED });
   }
 
-  /** Work that was stopped for lack of space during a snapshot may fit without it, so it is not to blame the first time. */
+  /**
+   * Work that was stopped for lack of space during a snapshot may fit without it, so it is not to blame the
+   * first time.
+   */
   excuse(exit: ChildExit): ChildExit {
     if (exit.exceeded !== 'freeBytes' || this.snapshots.size === 0 || this.#hasMadeWay) return exit;
     this.#hasMadeWay = true;
@@ -118,7 +124,8 @@ export class WalSpace {
     if ([...this.snapshots].some(({ awaitsVacuum }) => awaitsVacuum))
       return 'its free pages must first be removed, which a long reader can delay';
     const { directory, enoughBytes = 0 } = this.#parts.storageSpace() ?? {};
-    // A snapshot may use the reserve, but not while a reader delays the checkpoint, whose space the log would take next.
+    // A snapshot may use the reserve, but not while a reader delays the checkpoint, whose space the log would
+    // take next.
     const floorBytes = this.#usage?.blockedWalBytes ? enoughBytes : 0;
     const space = directory === undefined ? null : await this.#parts.disk.space(directory).catch(() => null);
     const lackingBytes = space === null ? 0 : chunk.length + this.#owedBytes + floorBytes - space.freeBytes;

@@ -19,14 +19,15 @@ type RunStep = (step: Step, grant: Grant, limits: WriteLimits) => StepAnswer;
 /**
  * Decides in the writer which of the steps that bypass the replica may run.
  *
- * **Why a direct step is as good as an ordinary one.** It runs only during the call `serveDirect`, which the replica makes
- * right behind a step that it has accepted. That call ends before the writer begins any other. So the database is still in
- * the state in which the ticket had the lock, and the step does exactly what it would have done if the replica had sent
- * it then, with the same grant and limits. The argument in `WriteLock` therefore holds unchanged, also for a transaction that
- * writes nothing. Only a commit in the log changes the database, so no direct step can make replicas differ.
+ * **Why a direct step is as good as an ordinary one.** It runs only during the call `serveDirect`, which the
+ * replica makes right behind a step that it has accepted. That call ends before the writer begins any other.
+ * So the database is still in the state in which the ticket had the lock, and the step does exactly what it
+ * would have done if the replica had sent it then, with the same grant and limits. The argument in
+ * `WriteLock` therefore holds unchanged, also for a transaction that writes nothing. Only a commit in the log
+ * changes the database, so no direct step can make replicas differ.
  *
- * The replica ends the call when the ticket loses the lock. If it stops serving reads for another reason, for example because it
- * has diverged, the call ends by itself within `PERMIT_MS`.
+ * The replica ends the call when the ticket loses the lock. If it stops serving reads for another reason, for
+ * example because it has diverged, the call ends by itself within `PERMIT_MS`.
  */
 export class DirectGate {
   readonly #run: RunStep;

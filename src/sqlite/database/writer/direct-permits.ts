@@ -9,9 +9,10 @@ type OnStopped = (exit: ChildExit, limits: Permit['limits']) => Failure;
 /**
  * The replica's side of `DirectGate`.
  *
- * **Why a limit blames the right statement.** Direct steps run only while the call `serveDirect` is unanswered. If one
- * ends the writer, `WriterLink` finds that this call was running, and not a trial or an entry that waited behind it. A client has
- * one step in flight on its connection, so the connection's address identifies that step.
+ * **Why a limit blames the right statement.** Direct steps run only while the call `serveDirect` is
+ * unanswered. If one ends the writer, `WriterLink` finds that this call was running, and not a trial or an
+ * entry that waited behind it. A client has one step in flight on its connection, so the connection's address
+ * identifies that step.
  */
 export class DirectPermits {
   readonly #link: WriterLink;
@@ -46,7 +47,10 @@ export class DirectPermits {
     if (this.#unanswered > 0) this.#link.ask('endDirect').catch(() => {});
   }
 
-  /** Waits for the step that the writer is running. Returns the failure of one from this address that has ended it, or null. */
+  /**
+   * Waits for the step that the writer is running. Returns the failure of one from this address that has
+   * ended it, or null.
+   */
   async failureAt(address: string): Promise<Failure | null> {
     await this.#link.ask('endDirect').catch(unlessDied);
     return this.#stopped?.address === address ? this.#stopped.failure : null;

@@ -9,12 +9,14 @@ export type UpcomingWork = Work & { readonly bytes: number };
 const UPCOMING_BYTES_MAX = 128 * 1024;
 
 /**
- * Predicts the work of the commands that follow the current one, by deciding them on a copy of the write lock.
+ * Predicts the work of the commands that follow the current one, by deciding them on a copy of the write
+ * lock.
  *
- * **The prediction can be wrong.** The node skips a command that its session has seen already, or whose session is gone
- * (dissertation 6.3), and a commit can fail. The copy knows of neither. It may then run a command that the real lock holds
- * back, or grant the lock at another command, which gives a transaction another time and other random values. Replicas batch
- * entries differently, so they would diverge. An outcome therefore counts only if `isSameWork` confirms its prediction.
+ * **The prediction can be wrong.** The node skips a command that its session has seen already, or whose
+ * session is gone (dissertation 6.3), and a commit can fail. The copy knows of neither. It may then run a
+ * command that the real lock holds back, or grant the lock at another command, which gives a transaction
+ * another time and other random values. Replicas batch entries differently, so they would diverge. An outcome
+ * therefore counts only if `isSameWork` confirms its prediction.
  */
 export function predictWork(
   commands: Iterable<PlacedCommand>,
@@ -36,7 +38,10 @@ export function predictWork(
   return upcoming;
 }
 
-/** Whether the real lock has decided the predicted work. Committed entries never change, so the index stands for the SQL. */
+/**
+ * Whether the real lock has decided the predicted work. Committed entries never change, so the index stands
+ * for the SQL.
+ */
 export function isSameWork(predicted: Work, { meta, granted }: Work): boolean {
   return (
     predicted.meta.index === meta.index &&

@@ -51,7 +51,10 @@ export class FirstRules implements RunnerRole {
     this.#host.failed(error);
   }
 
-  /** Runs the trial of a migration. @throws CommandRefused if its `DROP TABLE` has taken rows from another table. */
+  /**
+   * Runs the trial of a migration. @throws CommandRefused if its `DROP TABLE` has taken rows from another
+   * table.
+   */
   refuseCascadingDrops(trial: () => void): void {
     this.#drops = new CascadingDrops(this.#writer);
     try {

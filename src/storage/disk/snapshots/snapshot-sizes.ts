@@ -1,10 +1,13 @@
 /**
- * A spare snapshot is kept only while the disk has this many times its size free. It then takes too little space to keep
- * anything else from fitting.
+ * A spare snapshot is kept only while the disk has this many times its size free. It then takes too little
+ * space to keep anything else from fitting.
  */
 const AMPLE_FACTOR = 64;
 
-/** The sizes of one group's snapshot files, including unfinished ones. A file is unknown until it is written or read. */
+/**
+ * The sizes of one group's snapshot files, including unfinished ones. A file is unknown until it is written
+ * or read.
+ */
 export class SnapshotSizes {
   readonly #bytes = new Map<string, number>();
 

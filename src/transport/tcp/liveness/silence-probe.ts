@@ -11,20 +11,23 @@ export interface SilenceProbeOptions {
   readonly redialMs: number;
   /** How long a handshake may go on after the probe was dismissed. */
   readonly handshakeTimeoutMs: number;
-  /** Opens a connection to the replica. With `greets`, it sends a client's handshake, and otherwise nothing. */
+  /**
+   * Opens a connection to the replica. With `greets`, it sends a client's handshake, and otherwise nothing.
+   */
   open(greets: boolean): Socket;
   /** Called if a new connection would work. */
   onDead(): void;
 }
 
 /**
- * Finds out whether a client's silent connection is dead, or whether its replica is only paused. A paused replica
- * keeps its connections, which may carry long queries and admin calls. There are two proofs:
+ * Finds out whether a client's silent connection is dead, or whether its replica is only paused. A paused
+ * replica keeps its connections, which may carry long queries and admin calls. There are two proofs:
  *
- * - The replica answers a handshake. A paused replica would have to answer those of all its clients when it resumes, so
- *   this is tried only for a connection that was idle.
- * - The replica's machine was unreachable, and is reachable again. TCP would then still wait to retransmit, for about as
- *   long as the partition has lasted. The kernel of a paused replica accepts the first attempt, which ends the probe.
+ * - The replica answers a handshake. A paused replica would have to answer those of all its clients when it
+ *   resumes, so this is tried only for a connection that was idle.
+ * - The replica's machine was unreachable, and is reachable again. TCP would then still wait to retransmit,
+ *   for about as long as the partition has lasted. The kernel of a paused replica accepts the first attempt,
+ *   which ends the probe.
  */
 export class SilenceProbe {
   readonly #options: SilenceProbeOptions;
@@ -42,8 +45,8 @@ export class SilenceProbe {
   }
 
   /**
-   * Called when the connection has answered. A handshake that has begun is completed, because to the replica a TLS
-   * handshake that is broken off looks like a rejection of its certificate.
+   * Called when the connection has answered. A handshake that has begun is completed, because to the replica
+   * a TLS handshake that is broken off looks like a rejection of its certificate.
    */
   dismiss(): void {
     this.#isDismissed = true;

@@ -10,9 +10,15 @@ export interface SilenceActions {
 export interface SilenceOptions {
   /** How long a connection without a backlog may stay silent. Default: 1,500. */
   readonly patienceMs?: number;
-  /** Whether that also holds for a backlog after an idle time, whose first bytes get a receipt at once (keep-alive.ts). */
+  /**
+   * Whether that also holds for a backlog after an idle time, whose first bytes get a receipt at once
+   * (keep-alive.ts).
+   */
   readonly expectsReceipt?: boolean;
-  /** Returns the longest round trip that the connection's users tolerate. A ping always gets this long for its answer. */
+  /**
+   * Returns the longest round trip that the connection's users tolerate. A ping always gets this long for its
+   * answer.
+   */
   readonly roundTripMsMax?: () => number;
 }
 
@@ -32,13 +38,16 @@ const BYTES_PER_MS_MIN = 8;
 const BACKLOG_MS_MAX = (4 * 1024 * 1024) / BYTES_PER_MS_MIN;
 /** A connection that was wrongly called silent gets the full patience for this long. */
 const SLOW_FOR_MS = 60_000;
-/** A connection on which nothing has arrived for this long is idle. It is the longest interval of receipts. */
+/**
+ * A connection on which nothing has arrived for this long is idle. It is the longest interval of receipts.
+ */
 const IDLE_MS = 3000;
 
 /**
- * Reports that a replica has stopped answering, long before `KeepAlive` closes the connection. A client can then
- * renew its leases through another replica in time, and a dead connection can be replaced. A replica that is only working on a slow request
- * answers a ping, and so is not silent. The connection stays open, so a wrong report costs only a retry.
+ * Reports that a replica has stopped answering, long before `KeepAlive` closes the connection. A client can
+ * then renew its leases through another replica in time, and a dead connection can be replaced. A replica
+ * that is only working on a slow request answers a ping, and so is not silent. The connection stays open, so
+ * a wrong report costs only a retry.
  */
 export class SilenceWatch {
   /** Whether the connection was idle when the data that has had no answer was sent. */
@@ -50,8 +59,8 @@ export class SilenceWatch {
   readonly #actions: SilenceActions;
   readonly #timer: Timer;
   /**
-   * How long nothing has arrived since data was sent, or null if nothing was sent since the last arrival. It is
-   * counted in ticks, so that a pause of this process is not taken for silence.
+   * How long nothing has arrived since data was sent, or null if nothing was sent since the last arrival. It
+   * is counted in ticks, so that a pause of this process is not taken for silence.
    */
   #waitedMs: number | null = null;
   #sentBytes = 0;
