@@ -14,7 +14,7 @@ concurrency:
 jobs:
   full-check:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 100
     steps:
       - uses: actions/checkout@v7
         with:
