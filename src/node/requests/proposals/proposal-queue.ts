@@ -364,7 +364,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     if (isHighPriority && reserved + bytes <= PRIORITY_RESERVE.bytes) return null;
     return new Overloaded(
       'queued-bytes',
-      `${queued} bytes of commands are already queued; wait for the next event-loop turn, then retry`,
+      `${queued} bytes of commands are already queued; retry when some of them have settled`,
     );
   }
 }
