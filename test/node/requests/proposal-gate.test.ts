@@ -199,6 +199,16 @@ describe('held commands', () => {
     },
   );
 
+  it.each([
+    [[2010], 50],
+    [[2000], 0],
+    [[2000, 5000], 50],
+  ])('get a share of a long log only if one of them can finish (timeouts of %j ms)', (timeouts, places) => {
+    const { propose, drain } = setUp();
+    for (const timeoutMs of timeouts) propose(100, { timeoutMs });
+    expect(drain()).toBe(places);
+  });
+
   it('all pass on a follower that alone is behind', () => {
     const { clock, gate, propose, drain } = setUp({ leader: 'n2', forward: true });
     gate.onLeaderBehind();

@@ -46,7 +46,7 @@ const POLLS_PER_TIMEOUT = 40;
  *   high-priority command, which is never held, finds little work ahead of it.
  * - **Its member has little in the log.** The member's share rises with the urgency, to 1/(n+1) among n
  *   members. So no other load starves it. The shares add up to less than the whole, so they cannot keep a log
- *   long.
+ *   long. A member has no share while all its commands would time out, because they would only add work.
  *
  * Members of earlier releases hold nothing, and neither does one that applies faster than the leader. The
  * leader therefore applies the same rule to the commands that are forwarded to it.
@@ -105,7 +105,7 @@ export class ProposalGate implements BootService {
    */
   admit(source: NodeId, count: number, isDivisible: () => boolean): number {
     if (!this.isClosed) return count;
-    const room = this.#roomOf(source, FORWARDED_URGENCY);
+    const room = this.#roomOf(source, FORWARDED_URGENCY, 1);
     const admitted = room >= count || (room > 0 && !isDivisible()) ? count : room;
     if (admitted < count) this.onLeaderBehind();
     if (admitted > 0) this.#passed.push({ source, lastIndex: this.#lastIndex + admitted, count: admitted });
@@ -186,7 +186,8 @@ export class ProposalGate implements BootService {
     const dueMs = Math.min(first.timeoutMs, limits.timeoutMs);
     const isHurried = held.all.some((one, at) => 2 * one.timeoutMs <= dueMs && this.canFinish(one, at, 1.5));
     const urgency = isHurried ? 1 : Math.min(1, (now - first.begunAt + waitMs) / dueMs);
-    let count = Math.min(held.length, this.#roomOf(this.#state.self.id, urgency));
+    const claim = held.all.some((one) => this.canFinish(one, 0)) ? urgency : 0;
+    let count = Math.min(held.length, this.#roomOf(this.#state.self.id, urgency, claim));
     // Commands that do not fit into memory wait in the log instead, if they can finish in time. So do all
     // those of a follower that holds alone, if it is far behind or they fit into a short log, because others
     // would only take its turns.
@@ -224,12 +225,13 @@ export class ProposalGate implements BootService {
     this.#actions.wake();
   }
 
-  #roomOf(source: NodeId, urgency: number): number {
+  /** @param claim - How much of its largest share the member may use, from 0 to 1. */
+  #roomOf(source: NodeId, urgency: number, claim: number): number {
     const { appliedIndex } = this.pace;
     const backlog = this.#lastIndex - appliedIndex;
     const windowMs = this.#linksMs + ((1 + urgency) * this.#state.options.electionTimeoutMaxMs) / 4;
     const counted = Math.min(backlog, this.#parts.queue.limits.timeoutMs / this.pace.msPerEntry);
-    const share = (counted * Math.min(1, urgency)) / (members(currentConfiguration(this.#state)).length + 1);
+    const share = (counted * claim) / (members(currentConfiguration(this.#state)).length + 1);
     // In a partition nothing is applied, but batches keep passing in place of those whose callers have left.
     this.#passed = this.#passed.filter(({ lastIndex }) => lastIndex > appliedIndex).slice(-1 - backlog);
     let pending = 0;
