@@ -25,9 +25,7 @@ import { leaderOf } from '../base/leader.ts';
 import type { AdmissionObstacle } from '../peers/versions/version-admission.ts';
 import { resolveChange } from './requested-change.ts';
 
-/**
- * Runs `act` immediately on the current Raft core and returns its result. Returns null if no core is running.
- */
+/** Runs `act` at once on the Raft core and returns its result, or null if no core is running. */
 export type WithCore = <T>(act: (now: number, core: Raft) => T) => T | null;
 
 /** See `VersionAdmission.obstacleTo`. */

@@ -24,10 +24,7 @@ export interface Batch<Query, Answer> {
   unsettled: number;
   /** The id of the read index request, or null while no core is running. */
   readId: RequestId | null;
-  /**
-   * The read index: the entry that must be applied before the reads are answered. Null until the core grants
-   * it.
-   */
+  /** The entry that must be applied before the reads are answered. Null until the core grants it. */
   index: Index | null;
 }
 

@@ -84,10 +84,7 @@ export class ReadQueue<Query, Answer> {
   readonly #requested = new RenewedMap<number, Batch<Query, Answer>>();
   readonly #unrequested = new RenewedSet<Batch<Query, Answer>>();
   readonly #granted = new RenewedSet<Batch<Query, Answer>>();
-  /**
-   * A lower bound on the read indexes of the batches of reads that are waiting for the state machine to catch
-   * up.
-   */
+  /** A lower bound on the read indexes of the batches that wait for the state machine. */
   #lowestGranted = Number.POSITIVE_INFINITY;
   /** The reads whose `query` returned a promise that is still pending. */
   readonly #answering = new RenewedSet<QueuedRead<Query, Answer>>();
@@ -400,10 +397,7 @@ export class ReadQueue<Query, Answer> {
     else this.#requested.set(batch.readId.sequence, batch);
   }
 
-  /**
-   * Removes a settled read. If it was the last one in its batch, cancels the batch's outstanding read index
-   * request.
-   */
+  /** Removes a settled read. The last one of a batch cancels the batch's read index request. */
   #remove(read: QueuedRead<Query, Answer>): void {
     this.#local.delete(read);
     if (this.#answering.size > 0) this.#answering.delete(read);

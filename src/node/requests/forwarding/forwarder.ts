@@ -81,10 +81,7 @@ export class Forwarder {
     readonly wasAsked: boolean;
     readonly isDeposed: boolean;
   } = unprobedLeader(0);
-  /**
-   * The retry timer. It is set while the forwarder waits for an answer from the leader, or pauses before
-   * resending.
-   */
+  /** The retry timer, which runs while the forwarder awaits an answer or pauses before resending. */
   readonly #timer: Timer;
 
   constructor(

@@ -20,15 +20,9 @@ export type Proposed = CommandProposal & Partial<TimedCall>;
 /** The proposals of one member that wait for their turn. */
 export interface WaitingBatch {
   isDivisible(): boolean;
-  /**
-   * Returns the proposals. They stay the same until `release` or `putBack` is called, even if their callers
-   * give up.
-   */
+  /** Returns the proposals. They stay the same until `release` or `putBack`, even if callers give up. */
   take(): readonly Proposed[];
-  /**
-   * Proposes that many of them in the usual way and in one append, with these payloads. The member offers the
-   * rest again.
-   */
+  /** Proposes that many of them in one append, with these payloads. The member offers the rest again. */
   release(proposals: readonly CommandProposal[]): void;
   putBack?(): void;
 }

@@ -15,10 +15,7 @@ interface StageParts {
   readonly instruments: Pick<Instruments, 'appended'>;
 }
 
-/**
- * What a command passes on the leader after its `ProposalGate`, whether it is the leader's own or a forwarded
- * one.
- */
+/** The stages that the leader's own and forwarded commands pass after their `ProposalGate`. */
 export class LeaderStages {
   readonly #parts: StageParts;
 

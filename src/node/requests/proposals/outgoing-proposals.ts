@@ -51,10 +51,7 @@ export class OutgoingProposals {
     return batch;
   }
 
-  /**
-   * Stops caching the outcomes of applied entries. Called once no forwarded batch is awaiting the leader's
-   * answer.
-   */
+  /** Stops caching the outcomes of applied entries, once no forwarded batch awaits an answer. */
   settled(): void {
     this.#inFlight = 0;
     this.#pending.stopCachingOutcomes();

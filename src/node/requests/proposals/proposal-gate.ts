@@ -19,15 +19,9 @@ interface GateParts {
   readonly queue: ProposalQueue<unknown, unknown>;
 }
 
-/**
- * The leader allows forwarded commands a little more than the highest urgency, because their member saw an
- * older log.
- */
+/** Forwarded commands get a little more than the highest urgency, because their member saw an older log. */
 const FORWARDED_URGENCY = 1.2;
-/**
- * The members compete for the room that each applied entry makes, so they look for it this often per election
- * timeout.
- */
+/** The members compete for room in the log, so they look for it this often per election timeout. */
 const POLLS_PER_TIMEOUT = 40;
 
 /**
@@ -145,9 +139,7 @@ export class ProposalGate implements BootService {
     for (const proposal of held.takeAll()) this.#hold(proposal);
   }
 
-  /**
-   * A proposal that cannot reach a leader is refused at once. In the queue, it could overtake the held ones.
-   */
+  /** A proposal that cannot reach a leader is refused, because in the queue it could overtake held ones. */
   readonly #hold = (proposal: QueuedProposal): void => {
     const leader = leaderOf(this.#state);
     const mayWait =
@@ -210,10 +202,7 @@ export class ProposalGate implements BootService {
     }
   }
 
-  /**
-   * A follower's command also waits for the batch in flight, for its own way to the leader, and for the
-   * commit.
-   */
+  /** A follower's command also waits for the batch in flight, its own forwarding, and the commit. */
   get #linksMs(): number {
     return this.#wasLeader ? 0 : 2 * this.#parts.queue.batcher.answerMs;
   }

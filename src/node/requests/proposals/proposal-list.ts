@@ -41,10 +41,7 @@ export class ProposalList {
     return this.all.splice(0).filter(({ request }) => !request.settled);
   }
 
-  /**
-   * Forgets the oldest proposals if their callers have left. It looks no further, because every refusal calls
-   * it.
-   */
+  /** Forgets only the oldest proposals whose callers have left, because every refusal calls it. */
   forgetSettled(): void {
     const first = this.all.findIndex(({ request }) => !request.settled);
     this.take(first < 0 ? this.length : first);
