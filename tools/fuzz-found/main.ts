@@ -30,6 +30,9 @@ Exit codes:
 
 const folder = join(packageFolder, 'scenarios', 'found');
 
+// One scenario depends on how this driver closes its connections, so every version of Node.js uses it.
+process.env.KONTIKI_SQLITE ??= '@photostructure/sqlite';
+
 await runTool(definition, checkAll);
 
 async function checkAll(args: ArgumentsOf<typeof definition>, env: CliEnvironment): Promise<ExitCode> {

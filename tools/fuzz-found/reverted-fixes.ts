@@ -47,6 +47,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   'job-in-a-full-store': ['lab/features/service/job-workload.js', "error.reason !== 'store-full'", 'true'],
   'power-cut-after-a-killed-writer': ['lab/world/simulated/service/sql-files.js', 'if (power || ', 'if ('],
   'moved-group-meets-old-rot': ['lab/checkers/durability/persisted-survives.js', ' && !world.keepsDisk', ''],
+  'late-commands-fill-the-log': [
+    'src/node/requests/proposals/proposal-gate.js',
+    '? urgency : 0',
+    '? urgency : urgency',
+  ],
   'late-heartbeat-blocks-bootstrap': [
     'src/node/cluster/cluster-startup.js',
     'settings.releasedBy.set(clusterId, coordinator);',
