@@ -1,4 +1,4 @@
-// What a state machine from `defineStateMachine` needs of its node beyond the public hooks. The keys are
+// These hooks connect a state machine from `defineStateMachine` to its node, and are not public. The keys are
 // registered symbols, because the definition and the node may come from two copies of Kontiki.
 import type { StateMachineHooks } from './state-machine.ts';
 
