@@ -20,6 +20,7 @@ const NEEDS: [mutant: RegExp, scenario: RegExp][] = [
   [/last-copy/, /source: memory/],
   [/^(backup|restore)-/, /restore:/],
   [/^service-stays/, /probes:/],
+  [/needs-the-sql-leader/, /from: leader of sql/],
   [/isolate/, /isolate:/],
   [/^memory-guard/, /heap:/],
   [/fills-every-disk|full-member/, /disks:/],
@@ -31,7 +32,9 @@ const NEEDS: [mutant: RegExp, scenario: RegExp][] = [
 
 it.each([...serviceMutants, ...sqlDatabaseMutants])('service scenarios detect $name', async ({ name }) => {
   const needed = NEEDS.find(([mutant]) => mutant.test(name))?.[1];
-  const violation = await firstServiceViolation(1, RUNS, name, (_, text) => needed?.test(text) ?? true);
+  // Some settings appear in only one of 25 scenarios, so a search that skips the others gets more seeds.
+  const seeds = needed === undefined ? RUNS : 5 * RUNS;
+  const violation = await firstServiceViolation(1, seeds, name, (_, text) => needed?.test(text) ?? true);
   console.log(`${name}: ${violation?.slice(0, 200)}`);
   expect(violation).not.toBeNull();
 });
