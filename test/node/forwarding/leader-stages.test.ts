@@ -22,7 +22,10 @@ function setUp(room: number) {
   const forwarded = new ForwardedProposals(state, {
     gate,
     stages,
-    propose: (proposals, from, isHighPriority) => stages.append(now, core, proposals, isHighPriority, from),
+    propose: (proposals, from, isHighPriority) => {
+      stages.stampBefore(proposals);
+      return stages.append(now, core, proposals, isHighPriority, from);
+    },
     send: (_to, answer) => answers.push(answer.reason ?? answer.count ?? 'all'),
     takesPartialAnswers: () => true,
   });

@@ -64,6 +64,7 @@ export class Forwarding implements BootService {
       gate,
       stages,
       propose: (proposals, forwardedBy, isHighPriority) => {
+        stages.stampBefore(proposals);
         let result: ReturnType<Raft['propose']> | null = null;
         actions.input((now, core) => {
           result = stages.append(now, core, proposals, isHighPriority, forwardedBy);

@@ -28,14 +28,16 @@ export class LeaderStages {
     return this.#parts.agreement.holdsProposals || this.#parts.admission?.isBusy === true;
   }
 
-  /**
-   * Proposals that an activation has `paused` must be offered again. If they are `held`, `batch.release` is
-   * called later.
-   */
+  /** Proposals that an activation has `paused` must be offered again. For `held` ones, `batch.release` follows. */
   offer(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): 'paused' | 'held' | 'passed' {
     const { agreement, admission } = this.#parts;
     if (agreement.holdsProposals) return 'paused';
     return admission?.holds(source, proposals, batch) ? 'held' : 'passed';
+  }
+
+  /** Forwarded session entries carry no time. This feeds the core, so call it before `append`'s `now` is read. */
+  stampBefore(forwarded: readonly CommandProposal[]): void {
+    if (forwarded.some(({ kind }) => kind === 'session')) this.#parts.stamps.catchUp();
   }
 
   /** Like `core.propose`, for proposals that have passed or were released. */
@@ -46,9 +48,7 @@ export class LeaderStages {
     isHighPriority: boolean,
     forwardedBy?: ReplicaId,
   ): ProposeResult {
-    const { stamps, reserves, received, instruments } = this.#parts;
-    // The leader's own session entries got their time when they were created.
-    if (forwardedBy !== undefined && proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
+    const { reserves, received, instruments } = this.#parts;
     const kept = forwardedBy === undefined ? proposals : received.detachForwarded(proposals);
     const result = reserves.propose(now, core, kept, isHighPriority, forwardedBy);
     if (result.accepted) instruments.appended(proposals.length, result);

@@ -1,0 +1,29 @@
+import { RaftNode } from 'kontiki';
+import { memoryStorage } from 'kontiki/storage';
+import { memoryNetwork } from 'kontiki/transport';
+import { expect, it, onTestFinished } from 'vitest';
+
+// A simulated clock stands still within a turn, so only the real one shows readings that are used out of order.
+it('a timestamp before a forwarded session entry is not taken for a backward step of the clock', async () => {
+  const network = memoryNetwork();
+  const members = ['a', 'b'].map((id) => ({ id, address: id }));
+  const open = ({ id }) =>
+    RaftNode.open({
+      id,
+      bootstrap: { members },
+      forwardProposals: true,
+      sessionTimeStepMaxMs: 4,
+      storage: memoryStorage(),
+      transport: network.transport(id),
+      stateMachine: { apply: () => null, query: () => null },
+    });
+  const nodes = await Promise.all(members.map(open));
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
+  const anomalies = new Set();
+  for (const node of nodes) node.on('clock-anomaly', ({ anomaly }) => anomalies.add(anomaly));
+  await Promise.all(nodes.map((node) => node.ready()));
+
+  const session = await nodes.find((node) => node.status().role !== 'leader').session();
+  for (let command = 0; command < 200; command += 1) await session.propose(command);
+  expect([...anomalies]).not.toContain('backward');
+});
