@@ -3,7 +3,7 @@ import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
 
-// A simulated clock stands still within a turn, so only the real one shows readings that are used out of order.
+// A simulated clock does not advance within a turn, so only the real one shows readings used out of order.
 it('a timestamp before a forwarded session entry is not taken for a backward step of the clock', async () => {
   const network = memoryNetwork();
   const members = ['a', 'b'].map((id) => ({ id, address: id }));
