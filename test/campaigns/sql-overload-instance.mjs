@@ -67,6 +67,7 @@ process.on('message', async ({ name, callers = 0, rate = 0, ms }) => {
   process.send({
     offered: (1000 * offered) / elapsed(),
     perSecond,
+    succeeded: latencies.length,
     medianMs,
     errors,
     rss,
