@@ -180,12 +180,13 @@ export class ScenarioRun<AnyStage extends Stage> {
     const { heal } = this.stage;
     if (heal !== undefined) await this.#whileSampling(heal);
     const healedAt = heal === undefined ? (this.#timeline.lastHealedAtMs ?? base) : this.#nowMs;
+    const askedAt = this.#nowMs;
     for (const { drivers } of this.#groups) for (const driver of drivers) driver.onHealed?.();
     this.#probeOtherGroups(within);
     if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;
-    // The members must serve their own callers while the clients still load the leader. They are first asked when the
-    // faults are healed, possibly long after the last one has ended.
-    if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, this.#loadEndedAt))) return;
+    // The members must serve their own callers while the clients still load the leader. They are first asked once
+    // the features have completed their work, which can be long after the last fault and the planned load.
+    if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, askedAt))) return;
     let drained = false;
     void Promise.all(this.#groups.map(({ clients }) => clients.stop())).then(() => {
       drained = true;

@@ -25,6 +25,13 @@ describe('the checks at the end of a run accept a healthy cluster', () => {
       'workload: {operations-per-second: 10, calls: {kinds: [wait]}}, expect: {recovery-within: 2s}',
     ],
     [
+      'whose last migration takes longer than recovery-within',
+      `cluster: {spares: 1, persistence: {}, hooks: {activation: automatic, migration: {takes: 2500ms}}},
+       network: {latency: 20ms..50ms}, workload: {operations-per-second: 10, calls: {kinds: [wait]}},
+       timeline: [{at: 100ms, membership: {any: 1}}, {at: 2900ms, upgrade: {on: all, do: deploy, version: 2}}],
+       expect: {recovery-within: 2s, membership-within: 20s}`,
+    ],
+    [
       'whose heartbeat interval is shorter than a leadership transfer',
       'cluster: {election-timeout: 50ms..100ms, heartbeat: 2ms}, workload: {calls: {kinds: [wait]}}, expect: {recovery-within: 300ms}',
       '500ms',
