@@ -22,10 +22,7 @@ function setUp(room: number) {
   const forwarded = new ForwardedProposals(state, {
     gate,
     stages,
-    propose: (proposals, from, isHighPriority) => {
-      stages.stampBefore(proposals);
-      return stages.append(now, core, proposals, isHighPriority, from);
-    },
+    propose: (proposals, from, isHighPriority) => stages.append(now, core, proposals, isHighPriority, from),
     send: (_to, answer) => answers.push(answer.reason ?? answer.count ?? 'all'),
     takesPartialAnswers: () => true,
   });
@@ -35,7 +32,7 @@ function setUp(room: number) {
     const request = { requestId: { boot: 1, sequence: 1 }, leaderTerm: state.hardState.term, proposals };
     forwarded.receive(replica('n2'), request, isHighPriority);
   };
-  return { ...parts, gate, answers, payload, forward };
+  return { ...parts, stages, gate, answers, payload, forward };
 }
 
 it.each([
@@ -79,12 +76,18 @@ it.each([
   },
 );
 
+it.each(['command', 'session'])('a forwarded %s is copied, and appended without a timestamp', (kind) => {
+  const { stamps, reserves, payload, forward } = setUp(3);
+  forward({ kind });
+  expect(stamps.catchUp).not.toHaveBeenCalled();
+  expect(reserves.propose.mock.lastCall[2][0].payload.buffer).not.toBe(payload.buffer);
+});
+
 it.each([
   ['command', 0],
   ['session', 1],
-])("a forwarded %s is copied, and updates the sessions' time %i times", (kind, times) => {
-  const { stamps, reserves, payload, forward } = setUp(3);
-  forward({ kind });
+])("`stampBefore` a forwarded %s updates the sessions' time %i times", (kind, times) => {
+  const { stages, stamps, payload } = setUp(3);
+  stages.stampBefore([{ kind, payload }]);
   expect(stamps.catchUp).toHaveBeenCalledTimes(times);
-  expect(reserves.propose.mock.lastCall[2][0].payload.buffer).not.toBe(payload.buffer);
 });

@@ -3,6 +3,8 @@ import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
 
+const COMMANDS = 200;
+
 // A simulated clock does not advance within a turn, so only the real one shows readings used out of order.
 it('a timestamp before a forwarded session entry is not taken for a backward step of the clock', async () => {
   const network = memoryNetwork();
@@ -23,7 +25,11 @@ it('a timestamp before a forwarded session entry is not taken for a backward ste
   for (const node of nodes) node.on('clock-anomaly', ({ anomaly }) => anomalies.add(anomaly));
   await Promise.all(nodes.map((node) => node.ready()));
 
-  const session = await nodes.find((node) => node.status().role !== 'leader').session();
-  for (let command = 0; command < 200; command += 1) await session.propose(command);
+  const follower = nodes.find((node) => node.status().role !== 'leader');
+  const session = await follower.session();
+  const before = follower.status().appliedIndex;
+  for (let command = 0; command < COMMANDS; command += 1) await session.propose(command);
+  const timestamps = follower.status().appliedIndex - before - COMMANDS;
+  expect(timestamps).toBeGreaterThan(0);
   expect([...anomalies]).not.toContain('backward');
 });

@@ -28,14 +28,20 @@ export class LeaderStages {
     return this.#parts.agreement.holdsProposals || this.#parts.admission?.isBusy === true;
   }
 
-  /** Proposals that an activation has `paused` must be offered again. For `held` ones, `batch.release` follows. */
+  /**
+   * Proposals that an activation has `paused` must be offered again. If they are `held`, `batch.release` is
+   * called later.
+   */
   offer(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): 'paused' | 'held' | 'passed' {
     const { agreement, admission } = this.#parts;
     if (agreement.holdsProposals) return 'paused';
     return admission?.holds(source, proposals, batch) ? 'held' : 'passed';
   }
 
-  /** Forwarded session entries carry no time. This feeds the core, so call it before `append`'s `now` is read. */
+  /**
+   * Brings the sessions' time in the log up to date, because forwarded session entries carry no time. Call it
+   * before reading the clock for `append`, or the core sees its time go backwards.
+   */
   stampBefore(forwarded: readonly CommandProposal[]): void {
     if (forwarded.some(({ kind }) => kind === 'session')) this.#parts.stamps.catchUp();
   }
