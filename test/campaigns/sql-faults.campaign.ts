@@ -32,9 +32,12 @@ const NEEDS: [mutant: RegExp, scenario: RegExp][] = [
 
 it.each([...serviceMutants, ...sqlDatabaseMutants])('service scenarios detect $name', async ({ name }) => {
   const needed = NEEDS.find(([mutant]) => mutant.test(name))?.[1];
-  // Some settings appear in only one of 25 scenarios, so a search that skips the others gets more seeds.
+  // Some settings appear in only one of 50 scenarios, so a search that skips the others gets more seeds.
   const seeds = needed === undefined ? RUNS : 5 * RUNS;
   const violation = await firstServiceViolation(1, seeds, name, (_, text) => needed?.test(text) ?? true);
   console.log(`${name}: ${violation?.slice(0, 200)}`);
   expect(violation).not.toBeNull();
+  // The violation shows the mutant only if its seed passes without the mutant.
+  const [, seed] = /^seed (\d+):/.exec(violation);
+  expect(await firstServiceViolation(Number(seed), 1)).toBeNull();
 });
