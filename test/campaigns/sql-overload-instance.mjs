@@ -40,7 +40,7 @@ const operations = {
 process.on('message', async ({ name, callers = 0, rate = 0, ms }) => {
   const [begin, latencies, errors] = [performance.now(), [], {}];
   const elapsed = () => performance.now() - begin;
-  let [offered, lateSuccesses, rss] = [0, 0, 0];
+  let [offered, lateSuccesses, lateUnknown, rss] = [0, 0, 0, 0];
   const call = (at = elapsed()) =>
     operations[name]().then(
       () => {
@@ -49,6 +49,7 @@ process.on('message', async ({ name, callers = 0, rate = 0, ms }) => {
       },
       ({ code }) => {
         errors[code] = (errors[code] ?? 0) + 1;
+        if (code === 'KONTIKI_OUTCOME_UNKNOWN' && elapsed() > ms / 2) lateUnknown += 1;
       },
     );
   const keepCalling = async () => {
@@ -63,11 +64,11 @@ process.on('message', async ({ name, callers = 0, rate = 0, ms }) => {
   }
   const medianMs = Float64Array.from(latencies).sort()[latencies.length >> 1];
   // In the first half, the queues are still filling.
-  const perSecond = (1000 * lateSuccesses) / (elapsed() - ms / 2);
+  const lateSeconds = (elapsed() - ms / 2) / 1000;
   process.send({
     offered: (1000 * offered) / elapsed(),
-    perSecond,
-    succeeded: latencies.length,
+    perSecond: lateSuccesses / lateSeconds,
+    wastedPerSecond: lateUnknown / lateSeconds,
     medianMs,
     errors,
     rss,

@@ -1,6 +1,7 @@
 // Offers three real processes three times the rate that they sustain. It compares rates, so it needs an idle machine.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
@@ -12,12 +13,16 @@ const TIMEOUT_MS = 10_000;
 /** The share of its sustained rate that a load must keep under overload. */
 const KEPT_MIN = 0.7;
 /**
- * A put costs the members so little that its callers compete with them for the processor. On two cores, the members'
- * threads get 60% of it at the sustained rate. Under overload they get 32%, because the callers and the garbage collection
- * of their waiting calls take the rest. Members that lose no efficiency therefore keep about half of their rate.
+ * A put costs the members so little that its callers compete with them for the processor. On two cores, the
+ * members' threads get 60% of it at the sustained rate. Under overload they get 32%, because the callers and
+ * the garbage collection of their waiting calls take the rest. Members that lose no efficiency therefore keep
+ * about half of their rate.
  */
-const PUTS_KEPT_MIN = 0.4;
-/** The calls that may be sent and then time out, for each call that succeeds. Their work is wasted. */
+const PUTS_KEPT_MIN = availableParallelism() <= 2 ? 0.4 : KEPT_MIN;
+/**
+ * The calls that may be sent and then time out, for each call that succeeds. Their work is wasted. This does
+ * not count transactions that time out while they wait for the write lock.
+ */
 const WASTED_MAX = 0.2;
 const SCHEMA = `CREATE TABLE users (id INTEGER PRIMARY KEY, name TEXT UNIQUE, n INTEGER);
   CREATE TABLE posts (id INTEGER PRIMARY KEY, author INTEGER REFERENCES users, text TEXT);
@@ -55,8 +60,7 @@ it.each<[string, object]>([
     return {
       offered: Math.round(all.reduce((sum, one) => sum + one.offered, 0)),
       perSecond: Math.round(all.reduce((sum, one) => sum + one.perSecond, 0)),
-      succeeded: all.reduce((sum, one) => sum + one.succeeded, 0),
-      wasted: all.reduce((sum, one) => sum + (one.errors.KONTIKI_OUTCOME_UNKNOWN ?? 0), 0),
+      wastedPerSecond: Math.round(all.reduce((sum, one) => sum + one.wastedPerSecond, 0)),
       medianMs: Math.round(Math.max(...all.map((one) => one.medianMs))),
       rssMiB: Math.round(Math.max(...all.map((one) => one.rss)) / 2 ** 20),
       errors: all.flatMap((one) => Object.entries(one.errors)).join(' '),
@@ -76,7 +80,7 @@ it.each<[string, object]>([
   console.log(name, JSON.stringify({ client, terms: idle.terms, sustained, before, during, after }));
   // The callers share the cores with the members, and may fall short of their rate.
   expect(during.offered).toBeGreaterThanOrEqual(2 * sustained.perSecond);
-  expect(during.wasted).toBeLessThanOrEqual(WASTED_MAX * during.succeeded);
+  expect(during.wastedPerSecond).toBeLessThanOrEqual(WASTED_MAX * during.perSecond);
   const keptMin = name === 'put' ? PUTS_KEPT_MIN : KEPT_MIN;
   expect(during.perSecond).toBeGreaterThanOrEqual(keptMin * sustained.perSecond);
   // A call waits for one timeout at most. Without that bound, twice as many would be waiting at the end.
