@@ -5,6 +5,12 @@ import { inScratchDirectory } from './support/scratch-directory.ts';
 import { ServiceCluster } from './support/service-cluster.ts';
 import { row } from './support/table.ts';
 
+/**
+ * The time for scheduling a job, and again for running it. A slow machine needs 20 to 30 ms, and a shorter phase would
+ * report its own end as the last run.
+ */
+const PHASE_MS_PER_JOB = 45;
+
 export async function benchJobs(scratch: string, other: string | undefined, count: number): Promise<void> {
   console.log(`${count} jobs that are due together on three members`);
   row('', 'runs', 'last run', 'longest put');
@@ -17,7 +23,7 @@ export async function benchJobs(scratch: string, other: string | undefined, coun
       const cluster = new ServiceCluster(build, directory);
       try {
         await cluster.startThree();
-        const bursts = await cluster.measureJobs(count, 5000 + 15 * count);
+        const bursts = await cluster.measureJobs(count, 5000 + PHASE_MS_PER_JOB * count);
         const times = (['lastRunMs', 'longestPutMs'] as const).map((field) =>
           Math.max(...bursts.map((one) => one[field])),
         );
