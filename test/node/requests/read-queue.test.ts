@@ -1,49 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Closed, Overloaded, ReadFailed, type TooStale } from '../../../src/common/errors.ts';
-import { Instruments } from '../../../src/node/base/instruments.ts';
-import { ReadQueue } from '../../../src/node/requests/read-queue.ts';
-import { ManualClock } from '../manual-clock.ts';
-
-function setUp(pendingMax = 10) {
-  const clock = new ManualClock();
-  const state = {
-    index: 5 as number | null,
-    query: (q: string): string => {
-      if (q === 'bad') throw new Error('no such thing');
-      return `${q} at ${state.index}`;
-    },
-  };
-  const requests: { readonly sequence: number; readonly lease: boolean }[] = [];
-  const cancelled: number[] = [];
-  const core = { boot: 1 as number | null, staleness: 40 as number | null, isQuiescent: false };
-  const queue = new ReadQueue<string, string>(
-    {
-      clock,
-      instruments: new Instruments({ id: 'n1', group: 'default' }, clock),
-      applier: {
-        unfinishedReplay: null,
-        get readableIndex() {
-          return state.index;
-        },
-      },
-      replica: {
-        running: null,
-        requestRead: (lease) => {
-          if (core.boot === null) return null;
-          requests.push({ sequence: requests.length + 1, lease });
-          return { boot: core.boot, sequence: requests.length };
-        },
-        cancelRead: ({ sequence }) => void cancelled.push(sequence),
-        staleness: () => core.staleness,
-        wake: () => {},
-        wakeIfQuiescent: () => core.isQuiescent,
-      },
-    },
-    { timeoutMs: 100, pendingMax },
-    state,
-  );
-  return { clock, state, queue, requests, cancelled, core };
-}
+import { setUp } from './read-queue-rig.ts';
 
 const linearizable = 'linearizable';
 
@@ -176,33 +133,6 @@ describe('linearizable reads', () => {
     state.index = 9;
     queue.answerReady();
     expect(queue.unsettled).toBe(0);
-  });
-
-  it('can be granted or aborted in 20,000 separate batches without quadratic cost', () => {
-    const { queue, cancelled } = setUp(100_000);
-    const stops: AbortController[] = [];
-    for (let turn = 1; turn <= 20_000; turn += 1) {
-      const stop = new AbortController();
-      stops.push(stop);
-      queue.read('x', linearizable, { signal: stop.signal }).catch(() => {});
-      queue.flush();
-    }
-    for (let turn = 1; turn <= 10_000; turn += 1) queue.granted({ boot: 1, sequence: turn }, turn % 10);
-    // The reads with a read index above 5 are granted but not yet answered.
-    expect(queue.unsettled).toBe(14_000);
-    for (const stop of stops) stop.abort();
-    expect(queue.unsettled).toBe(0);
-    expect(cancelled).toHaveLength(10_000);
-  });
-
-  it('can be aborted in one batch of 50,000 without quadratic cost', () => {
-    const { queue, cancelled } = setUp(100_000);
-    const stops = Array.from({ length: 50_000 }, () => new AbortController());
-    for (const { signal } of stops) queue.read('x', linearizable, { signal }).catch(() => {});
-    queue.flush();
-    for (const stop of stops) stop.abort();
-    expect(queue.unsettled).toBe(0);
-    expect(cancelled).toEqual([1]);
   });
 
   it('accept any thenable from query(), and stay pending until it settles', async () => {
