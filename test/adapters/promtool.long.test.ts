@@ -113,7 +113,7 @@ function promtool(command: 'check' | 'test', document: object): void {
 const isMissing = spawnSync('promtool', ['--version']).error !== undefined;
 
 // Debian's package `prometheus` has the program.
-describe.skipIf(isMissing && process.env.CI !== 'true')('in promtool', { timeout: 60_000 }, () => {
+describe.skipIf(isMissing && process.env.CI !== 'true')('in promtool', () => {
   it('every alert fires on its condition, and is silent otherwise', () => {
     const { groups } = parse(readFileSync(pathOf('alerts.yaml'), 'utf8'));
     expect(cases.map(([alert]) => alert)).toEqual(

@@ -40,7 +40,7 @@ it('a node whose fake timers stand still warns once, and works when they advance
   await vi.advanceTimersByTimeAsync(30_000);
   expect(await done).toBe(5);
   expect(warnings()).toEqual([[expect.anything(), { type: 'KontikiWarning', code: 'KONTIKI_FAKE_TIMERS' }]]);
-}, 30_000);
+});
 
 it('the mock timers of node:test cause the warning too', async () => {
   const program = `import { mock } from 'node:test';
@@ -77,4 +77,4 @@ it('a job that fake timers have left waiting does not block the jobs of a later 
   void new Slices(nodeClock()).next();
   vi.useRealTimers();
   await expect(new Slices(nodeClock()).next()).resolves.toBeUndefined();
-}, 30_000);
+});

@@ -57,4 +57,4 @@ it('a persistent replica and one of 0.1.0-2 exchange snapshots and directories',
   const again = await start('n1', current);
   expect(await (await again.session({ resume: token })).propose(5)).toBe(5);
   expect(await again.read('')).toBe(7);
-}, 120_000);
+});

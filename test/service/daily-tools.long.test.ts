@@ -163,7 +163,7 @@ it('`migrations --wait` ends with the deploy, at its timeout, or at a failed tri
   expect(waited).toMatchObject({ code: 0, out: expect.stringMatching(/^2 .* applied/m) });
   await Promise.all([deploy('a', good, bad), deploy('b', good, bad)]);
   expect(await wait('1m')).toMatchObject({ code: 1, err: expect.stringContaining('upgrade 3 --group sql') });
-}, 180_000);
+});
 
 it('`kontiki migrations --wait` waits for an SQL group that a deploy is adding', async () => {
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b')];
@@ -179,7 +179,7 @@ it('`kontiki migrations --wait` waits for an SQL group that a deploy is adding',
   await b.close();
   await deploy('b', { sql });
   expect(await waited).toMatchObject({ code: 0, out: expect.stringMatching(/^1 .* applied/m) });
-}, 180_000);
+});
 
 it('`kontiki backup` does not save only one group of a member that was still opening its groups', async () => {
   const { service } = await standalone();

@@ -76,7 +76,7 @@ it('a call that is retried with a new key each time fails the test', async () =>
     for (let attempt = 0; ; attempt += 1) await failing(kv, `${attempt}`).catch(() => {});
   };
   await expect(running(app)).rejects.toThrow(/retries kv.put\('20000', 1\)/);
-}, 60_000);
+});
 
 it('a loop that cannot be ended prints its line, and exits the process', async () => {
   const program = `import { serviceUnderFaults } from 'kontiki/lab';

@@ -76,4 +76,4 @@ it('a script passes if it takes many steps and blocks for long, but sleeps now a
     }
   });
   expect(clusters).toBe(1);
-}, 60_000);
+});
