@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import { atLineOf, captureStack, ownLineOf } from '../applications/sandbox/call-site.ts';
+import { atLineOf, captureStack, lineOf, ownLineOf } from '../applications/sandbox/call-site.ts';
 import { exitFromLoop, StepLimit, silence } from '../applications/sandbox/step-limit.ts';
 import { randomFraction } from '../state-machines/instance/environment.ts';
 import { realNow } from '../state-machines/real-clock.ts';
@@ -24,6 +24,8 @@ const COUNTED_WAIT_MS = 10;
 const CLOCK_READ_MS = 0.001;
 /** A call to the cluster counts as this many steps of a busy loop, because it costs more than a promise. */
 const STEPS_PER_CALL = 20;
+/** The watchdog interrupts a blocked script every second, and this many stacks are searched for the loop's line. */
+const INTERRUPTIONS_MAX = 6;
 
 interface ThreadOptions {
   readonly seed: number;
@@ -80,9 +82,13 @@ export class ScriptThread {
       this.#lab.runInAsyncScope(() => exitFromLoop(`simulate: With seed ${seed}, ${message}`));
     this.#steps = new StepLimit(simulation, ({ message }) => exit(message));
     this.#watchdog = watchdog;
+    let interruptions = 0;
     watchdog.onBlocked = () => {
-      if (this.#realWork.isInScript)
-        exit(`${this.#failBusy().message}, or raise \`timeMs\` if it is a long computation`);
+      if (!this.#realWork.isInScript) return;
+      interruptions += 1;
+      // A loop of promises can be interrupted between two of its steps, where the stack has none of its lines.
+      if (lineOf(captureStack()) === null && interruptions < INTERRUPTIONS_MAX) return;
+      exit(`${this.#failBusy().message}, or raise \`timeMs\` if it is a long computation`);
     };
   }
 
