@@ -6,8 +6,8 @@ import { ServiceCluster } from './support/service-cluster.ts';
 import { row } from './support/table.ts';
 
 /**
- * The time for scheduling a job, and again for running it. A slow machine needs 20 to 30 ms, and a shorter phase would
- * report its own end as the last run.
+ * The benchmark allows this long to schedule each job, and as long to run it. A slow machine can need over 20 ms to run
+ * one, and jobs that run after the phase are not measured.
  */
 const PHASE_MS_PER_JOB = 45;
 
