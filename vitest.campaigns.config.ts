@@ -6,6 +6,7 @@ export default defineConfig({
   resolve: base.resolve ?? {},
   test: {
     include: ['test/campaigns/**/*.campaign.ts'],
+    setupFiles: base.test?.setupFiles ?? [],
     server: base.test?.server ?? {},
     // Run one file at a time. In parallel, the tests would slow down each other's disk writes and elections.
     fileParallelism: false,

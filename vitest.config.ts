@@ -48,6 +48,7 @@ export default defineConfig({
   },
   test: {
     reporters: ['default', new ClosingLineReporter()],
+    setupFiles: ['test/seed.mjs'],
     // Use more workers than cores, because many tests spend their time waiting for real elections and disks.
     maxWorkers: 4,
     sequence: { sequencer: startingWith(first) },

@@ -1,9 +1,10 @@
 // Follows the README step by step outside the checkout, as a new user would. It tests the committed files,
-// not the working tree, and needs Node, npm and git.
+// not the working tree, and needs Node, npm, git and the installed dependencies.
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import '../test/seed.mjs';
 import { codeBlocks, expectIn, fetchWithRetry, runShell, sectionOf, Terminals } from './doc-steps.mjs';
 import { tryOperations, tryStateMachines } from './guides.mjs';
 

@@ -1,4 +1,6 @@
 // The entry point of `npm run campaign [NAME]`. CONTRIBUTING.md describes the campaigns.
+import { readFileSync } from 'node:fs';
+import { globSync } from 'tinyglobby';
 import { exitCode } from '../cli/exit-code.ts';
 import { runNode, vitest } from './run-node.ts';
 
@@ -25,12 +27,20 @@ const filesOf = (name: keyof typeof prefixes): string[] => [
 ];
 const randomized =
   'recover-exhaustive removal-crash storm no-planted-bug run-scenario random-cluster lockstep durable-counter';
+/** The test files whose default seed comes from test/seed.mjs. */
+const properties = globSync('test/**/*.test.ts').filter((file) =>
+  /\b(fc\.assert|underFaults|serviceUnderFaults|simulate|runPrograms)\(/.test(readFileSync(file, 'utf8')),
+);
 
 const campaigns = new Map<string, Campaign>(
   Object.entries({
     randomized: {
       description: 'the randomized tests, with ten times as many seeds',
       steps: [['--env-file=test/campaigns/campaign.env', ...vitest, ...randomized.split(' ')]],
+    },
+    properties: {
+      description: 'the property tests and tests under faults, with the seed in KONTIKI_SEED',
+      steps: [['--env-file=test/built.env', ...vitest, ...properties]],
     },
     fuzzer: {
       description: 'the fuzzer against its mutants, and against the bugs that it has found',

@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        name: [randomized, fuzzer, clusters, comparison, sqlite, sql, service, damage, hosts, etcd, operations]
+        name: [randomized, properties, fuzzer, clusters, comparison, sqlite, sql, service, damage, hosts, etcd, operations]
     runs-on: ubuntu-latest
     timeout-minutes: 240
     steps:
@@ -28,3 +28,6 @@ jobs:
         run: sudo apt-get update && sudo apt-get install --yes etcd-server
       - run: npm ci
       - run: npm run campaign -- ${{ matrix.name }}
+        env:
+          # Each week has new seeds, and a repeated job has the same ones. A campaign counts upwards from this seed.
+          KONTIKI_SEED: ${{ github.run_number }}0000

@@ -1,7 +1,7 @@
-import { randomInt } from 'node:crypto';
 import { uptime } from 'node:process';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
+import { defaultSeed } from '../default-seed.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { ApplicationAtFault } from './errors.ts';
 import { describeFailure } from './explanation/describe-failure.ts';
@@ -62,7 +62,7 @@ class ApplicationTest {
       timeMs = (runs ?? rounds) === undefined ? TIME_MS : Number.POSITIVE_INFINITY,
     } = options;
     const replayed = replay === undefined ? undefined : parseReplay(replay);
-    const seed = replayed?.seed ?? options.seed ?? randomInt(2 ** 31);
+    const seed = replayed?.seed ?? options.seed ?? defaultSeed();
     this.#options = options;
     this.#seed = seed;
     this.#replayed = replayed;

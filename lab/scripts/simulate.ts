@@ -3,6 +3,7 @@ import { emitWarning } from 'node:process';
 import { InvalidOptions } from '../../src/common/errors.ts';
 import type { Definition } from '../../src/definition/define.ts';
 import { captureStack } from '../applications/sandbox/call-site.ts';
+import { defaultSeed, SEEDS } from '../default-seed.ts';
 import { interceptTimeAndRandomness } from '../state-machines/instance/environment.ts';
 import { examineNewInstances } from '../state-machines/instance/new-instances.ts';
 import { Subject } from '../state-machines/instance/subject.ts';
@@ -24,7 +25,6 @@ import type { ScriptedCluster } from './scripted-cluster.ts';
 import { Watchdog } from './watchdog.ts';
 
 const RUNS = 5;
-const SEEDS = 2 ** 31;
 /** A script may compute without a pause for this long, or for `timeMs` if that is longer. */
 const BLOCKED_MAX_MS = 10_000;
 
@@ -69,7 +69,7 @@ export async function simulate(given: object, script: (cluster: never) => unknow
 
 async function runSeeds(options: AnyOptions, script: Script, watchdog: Watchdog): Promise<SimulateReport> {
   const site = captureStack();
-  const { seed = Math.floor(Math.random() * SEEDS), runs = RUNS, scenario } = options;
+  const { seed = defaultSeed(), runs = RUNS, scenario } = options;
   const untilMs =
     realNow() + (options.timeMs ?? (options.runs === undefined ? TIME_MS : Number.POSITIVE_INFINITY));
   const report = { seed, clusters: 0, commands: 0, faults: 0 };

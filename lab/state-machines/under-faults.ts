@@ -1,6 +1,7 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
+import { defaultSeed, SEEDS } from '../default-seed.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
@@ -112,7 +113,7 @@ class Trials {
       scenario,
     };
     this.#standalone = new StandalonePhase(this.#search, this.#time);
-    this.#seed = options.seed ?? Math.floor(Math.random() * SEEDS);
+    this.#seed = options.seed ?? defaultSeed();
   }
 
   async run(sequencesMax: number): Promise<UnderFaultsReport> {
@@ -240,5 +241,3 @@ class Trials {
     return { sequences: this.#standalone.sequences, ...this.#inClusters };
   }
 }
-
-const SEEDS = 2 ** 31;

@@ -13,10 +13,10 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { StorageRefused } from '../../src/storage/index.ts';
 import { seeded } from '../raft/seeded.ts';
+import { SEED as seed } from '../seed.mjs';
 import { DirectoryCluster, type Id, ids } from './directory-cluster.ts';
 
 const FLIPS = Number(process.env.KONTIKI_FLIPS ?? 200);
-const seed = Number(process.env.KONTIKI_SEED ?? 1);
 
 /**
  * Flips one random bit in one file under `directory`. Each file is equally likely. Quarantined files are

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { SEED as seed } from '../seed.mjs';
 import { sendGarbageTraffic } from '../transport/garbage-traffic.ts';
 
 const frames = Number(process.env.KONTIKI_FRAMES ?? 1_000_000);
-const seed = Number(process.env.KONTIKI_SEED ?? 1);
 
 it.each([
   { link: 'plain', as: 'peer' },

@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { eventually, KvCluster } from '../examples/kv-cluster.ts';
 import { KvWriter } from '../examples/kv-writer.ts';
 import { seeded } from '../raft/seeded.ts';
+import { SEED as seed } from '../seed.mjs';
 import { temporaryFolder } from '../support/folders.ts';
 
 const KILLS = Number(process.env.KONTIKI_KILLS ?? 50);
-const seed = Number(process.env.KONTIKI_SEED ?? 1);
 
 it.each(['files', 'level'] as const)(
   `killing a random replica ${KILLS} times under load loses no acknowledged write: %s`,

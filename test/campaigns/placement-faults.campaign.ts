@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { placementMutants } from '../../lab/zoo/mutants/runtime/placement.ts';
 import { firstPlacementViolation, runPlacement } from '../lab/zoo/placement-search.ts';
+import { SEED } from '../seed.mjs';
 
 const RUNS = Number(process.env.KONTIKI_PLACEMENTS ?? 300);
-const FIRST_SEED = Number(process.env.KONTIKI_SEED ?? 1);
 
 it(`${RUNS} simulations of operations on hosts under faults violate nothing`, async () => {
   const totals = { copies: 0, acknowledged: 0 };
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + RUNS; seed += 1) {
+  for (let seed = SEED; seed < SEED + RUNS; seed += 1) {
     const { violation, copies, operations } = await runPlacement(seed);
     expect(violation, `seed ${seed}`).toBeNull();
     totals.copies += copies;

@@ -4,10 +4,10 @@ import { eventually, KvCluster } from '../examples/kv-cluster.ts';
 import { KvWriter } from '../examples/kv-writer.ts';
 import { builtRelease, noHistory, releaseNames } from '../promises/releases.ts';
 import { seeded } from '../raft/seeded.ts';
+import { SEED as seed } from '../seed.mjs';
 import { temporaryFolder } from '../support/folders.ts';
 
 const ROUNDS = Number(process.env.KONTIKI_UPGRADES ?? 5);
-const seed = Number(process.env.KONTIKI_SEED ?? 1);
 const CLIENTS = 8;
 
 const cases = releaseNames.flatMap((name) =>

@@ -1,8 +1,8 @@
 import { serviceUnderFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
 import { applications, type Example } from '../lab/applications/applications.ts';
+import { SEED } from '../seed.mjs';
 
-const SEED = Number(process.env.KONTIKI_SEED ?? 1);
 const RUNS = Number(process.env.KONTIKI_SIMULATIONS ?? 200);
 
 describe.each(Object.entries<Example>(applications))('%s', (_name, example) => {

@@ -1,8 +1,7 @@
 import { serviceUnderFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
 import { type WebExample, webApplications } from '../lab/applications/web-applications.ts';
-
-const SEED = Number(process.env.KONTIKI_SEED ?? 1);
+import { SEED } from '../seed.mjs';
 
 describe.each(Object.entries<WebExample>(webApplications))('%s', (name, example) => {
   /** Runs a full round, and prints its result and its processor time. */

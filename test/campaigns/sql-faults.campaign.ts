@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import { serviceMutants } from '../../lab/zoo/mutants/services/service.ts';
 import { sqlDatabaseMutants } from '../../lab/zoo/mutants/services/sqlite.ts';
 import { firstServiceViolation } from '../lab/zoo/service-search.ts';
+import { SEED } from '../seed.mjs';
 
 const RUNS = Number(process.env.KONTIKI_SIMULATIONS ?? 100);
-const FIRST_SEED = Number(process.env.KONTIKI_SEED ?? 1);
 
 it(`${RUNS} service scenarios violate nothing`, async () => {
-  expect(await firstServiceViolation(FIRST_SEED, RUNS)).toBeNull();
+  expect(await firstServiceViolation(SEED, RUNS)).toBeNull();
 });
 
 /** Maps the names of mutants to the setting that exposes them. Scenarios without that setting are skipped to save time. */

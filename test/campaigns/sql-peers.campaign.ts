@@ -1,5 +1,6 @@
 // Runs a Prisma application on `sqlDatabase`, and compares random SQL with a local `@libsql/client`. Both are installed
 // in a temporary folder, or in the folder `KONTIKI_SQL_TOOLS`, which is kept.
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -7,6 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type InStatement, readMigrations, type SqlClient } from 'kontiki/sqlite';
 import { beforeAll, expect, it } from 'vitest';
+import { SEED } from '../seed.mjs';
 import { sqlCluster, valuesOf } from '../sqlite/database/sql-cluster.ts';
 import { temporaryFolder, temporaryFolderForFile } from '../support/folders.ts';
 
@@ -87,7 +89,7 @@ it('runs a Prisma application', async () => {
 });
 
 it(`gives the results of a local libSQL for ${OPERATIONS} random statements, batches and transactions`, async () => {
-  let state = Number(process.env.KONTIKI_SEED ?? 1);
+  let state = SEED;
   const below = (bound: number): number => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
     return Math.floor((state / 2 ** 32) * bound);

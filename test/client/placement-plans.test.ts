@@ -56,7 +56,7 @@ describe('planRebalance', () => {
           );
       }
     });
-    fc.assert(property, { seed: 1 });
+    fc.assert(property);
   });
 
   it.each<[string, Sketch, string[]]>([
@@ -116,7 +116,7 @@ describe('planLeaderBalance', () => {
       const plan = planLeaderBalance(layout('abcde', groups));
       expect(squares(countsAfter('abcde', groups.map(([leader]) => leader).join(''), plan))).toBe(best);
     });
-    fc.assert(property, { seed: 1 });
+    fc.assert(property);
   });
 });
 

@@ -70,7 +70,6 @@ describe('encodeItems and decodeItems', () => {
         );
         expect(await decodeItems(pieces)).toStrictEqual(items);
       }),
-      { seed: 1 },
     );
   });
 

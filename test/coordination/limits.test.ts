@@ -37,7 +37,7 @@ it('countBelow agrees with a plain count, also in a clone after deletions', () =
           expect(countBelow(map, bound)).toBe(all.filter((key) => key < bound).length);
       }
     }),
-    { seed: 1, numRuns: 5 },
+    { numRuns: 5 },
   );
 });
 

@@ -43,7 +43,7 @@ describe('a histogram', () => {
         expect(rest).toEqual({ count: expected.count, buckets: expected.buckets });
         expect(sum).toBeCloseTo(expected.sum, 6);
       }),
-      { seed: 1, numRuns: 200 },
+      { numRuns: 200 },
     );
   });
 
@@ -81,7 +81,7 @@ describe('a histogram', () => {
         expect(rest).toEqual({ count: combined.count, buckets: combined.buckets });
         expect(sum).toBeCloseTo(combined.sum, 6);
       }),
-      { seed: 2, numRuns: 100 },
+      { numRuns: 100 },
     );
   });
 });

@@ -4,8 +4,7 @@ import { RandomRun } from '../../lab/explore/random/random-run.ts';
 import { replay } from '../../lab/explore/trace.ts';
 import { describeState } from '../../src/raft/describe.ts';
 import { runs } from '../runs.ts';
-
-const SEED = Number(process.env.KONTIKI_SEED ?? 1);
+import { SEED } from '../seed.mjs';
 
 /** A run in which nothing happens proves nothing. These are the least numbers of each event in 100 runs. */
 const expected = {

@@ -72,7 +72,7 @@ function save(folder: string, { code, language, line, name }: Block): string {
 
 async function run(file: string, block: Block, folder: string, page: string): Promise<void> {
   const place = `${page}:${block.line}`;
-  const env: NodeJS.ProcessEnv = { PORT: '0' };
+  const env: NodeJS.ProcessEnv = { PORT: '0', KONTIKI_LAB_SEED: process.env.KONTIKI_LAB_SEED };
   // A user's shell has none of the variables that configure Kontiki or the test runner.
   for (const [name, value] of Object.entries(process.env))
     if (!/^(KONTIKI|KUBERNETES|NODE)_|^PORT$|_COLOR$/.test(name)) env[name] = value;
@@ -81,9 +81,7 @@ async function run(file: string, block: Block, folder: string, page: string): Pr
     writeFileSync(join(folder, 'sqlite-port.cjs'), RESOLVE_SQLITE_PORT);
     env.NODE_OPTIONS = `--require ${JSON.stringify(join(folder, 'sqlite-port.cjs'))}`;
   }
-  // The guide's tests draw their seeds from `Math.random`. A fixed seed gives a commit the same verdict in every run.
-  const seed = `--random-seed=${process.env.KONTIKI_SEED ?? 1}`;
-  const child = spawn(process.execPath, [...(isTest(block) ? [seed] : []), file], { cwd: folder, env });
+  const child = spawn(process.execPath, [file], { cwd: folder, env });
   onTestFinished(() => void child.kill('SIGKILL'));
   let [stdout, stderr] = ['', ''];
   child.stderr.on('data', (chunk) => (stderr += chunk));

@@ -138,7 +138,7 @@ describe('log entries whose latency is being measured for a histogram (EntryTime
         expect(histogram.value().count).toBe(expected.count);
         expect(histogram.value().sum).toBeCloseTo(expected.sum, 6);
       }),
-      { seed: 3, numRuns: 300 },
+      { numRuns: 300 },
     );
   });
 });

@@ -364,7 +364,7 @@ describe('the replicated table of client sessions, given random log entries,', (
           for (const { results, window } of sessions) expect(results.length).toBeLessThanOrEqual(window);
         }
       }),
-      { seed: 11, numRuns: 200 },
+      { numRuns: 200 },
     );
   });
 });

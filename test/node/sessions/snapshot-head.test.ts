@@ -129,7 +129,7 @@ describe("the snapshot header, which stores the client sessions ahead of the use
           await read(bytes).catch((error: unknown) => expect(error).toBeInstanceOf(StorageRefused));
         },
       ),
-      { seed: 3, numRuns: 2_000 },
+      { numRuns: 2_000 },
     );
   });
 

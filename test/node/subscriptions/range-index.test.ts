@@ -29,6 +29,6 @@ it('the index finds exactly the ranges that contain any of the keys in UTF-8 ord
         expect(found.sort((a, b) => a - b)).toEqual(expected);
       },
     ),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
 });

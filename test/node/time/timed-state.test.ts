@@ -102,7 +102,7 @@ it('the tracked rows, the frozen rows and a state loaded from them all agree', (
       expect(loaded.state.timers.first).toEqual(state.timers.first);
       expect(loaded.state.events.bytes).toBe(state.events.bytes);
     }),
-    { seed: 1, numRuns: 50 },
+    { numRuns: 50 },
   );
 });
 
@@ -122,7 +122,7 @@ it('the timer queue agrees with a sorted list', () => {
         expect(queue.first?.name).toBe([...model].sort((a, b) => a[1] - b[1])[0]?.[0]);
       }
     }),
-    { seed: 1, numRuns: 20 },
+    { numRuns: 20 },
   );
 });
 

@@ -1,0 +1,22 @@
+import { fc, simulate, underFaults } from 'kontiki/lab';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { defaultSeed } from '../lab/default-seed.ts';
+
+// This file does not import seed.mjs, because the configuration of vitest must load it.
+const seed = Number(process.env.KONTIKI_SEED || 1);
+const stateMachine = () => ({ apply: () => null, query: () => null });
+
+it('fast-check, underFaults and simulate use the seed of the run', async () => {
+  expect(fc.check(fc.property(fc.nat(), () => true))).toMatchObject({ seed });
+  expect(await underFaults({ stateMachine, commands: fc.nat(), runs: 1, timeMs: 100 })).toMatchObject({
+    seed,
+  });
+  const script = async (cluster) => void (await cluster.client().propose(1));
+  expect(await simulate({ stateMachine, runs: 1 }, script)).toMatchObject({ seed });
+});
+
+it("a user's tests get a new seed each time", () => {
+  vi.stubEnv('KONTIKI_LAB_SEED', undefined);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(new Set([defaultSeed(), defaultSeed(), defaultSeed()]).size).toBeGreaterThan(1);
+});
