@@ -4,6 +4,7 @@ import { engineFlags } from './lab/short-runs.ts';
 import { builtModules } from './test/built-modules.ts';
 import { ClosingLineReporter } from './test/closing-line-reporter.ts';
 import { startingWith } from './test/sequencer.ts';
+import { shortGate } from './test/short-gate.ts';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -12,6 +13,7 @@ const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url
  * kind of fault.
  */
 const long = ['test/**/*.long.test.ts'];
+const longCore = shortGate.map((path) => (path.endsWith('/') ? `${path}**/*.long.test.ts` : path));
 /** The tests of `npm run test:fuzzer`, which run fuzzing campaigns, or check that the lab detects mutants. */
 const fuzzer = [
   'test/lab/zoo/*.long.test.ts',
@@ -85,10 +87,14 @@ export default defineConfig({
       },
       {
         extends: true,
+        test: { name: 'long-core', include: longCore, isolate: false, testTimeout, hookTimeout: testTimeout },
+      },
+      {
+        extends: true,
         test: {
-          name: 'long',
+          name: 'long-rest',
           include: long,
-          exclude: fuzzer,
+          exclude: [...longCore, ...fuzzer],
           isolate: false,
           testTimeout,
           hookTimeout: testTimeout,

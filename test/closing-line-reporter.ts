@@ -1,11 +1,13 @@
+import { writeFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
 
 /**
  * A reporter that prints the reason for each skipped test that has one, then a plain one-line summary that is
- * easy to parse.
+ * easy to parse. It also gives the gate the names of the files that failed (.ci/steps.sh).
  */
 export class ClosingLineReporter implements Reporter {
-  onTestRunEnd(modules: readonly TestModule[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+    recordFailedFiles(modules, unhandledErrors);
     let passed = 0;
     let failed = 0;
     let skipped = 0;
@@ -22,4 +24,12 @@ export class ClosingLineReporter implements Reporter {
     }
     console.log(`${passed} passed, ${failed} failed${skipped === 0 ? '' : `, ${skipped} skipped`}`);
   }
+}
+
+function recordFailedFiles(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+  const path = process.env.GATE_FAILED_FILES;
+  // An unhandled error belongs to no file, so only the whole run repeats it.
+  if (path === undefined || unhandledErrors.length > 0) return;
+  const lines = modules.filter((module) => !module.ok()).map((module) => `${module.relativeModuleId}\n`);
+  writeFileSync(path, lines.join(''));
 }

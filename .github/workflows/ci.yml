@@ -25,7 +25,7 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      - run: .ci/run
+      - run: .ci/run full
       - run: npm run test:fuzzer
 
   test:

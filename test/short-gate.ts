@@ -1,0 +1,22 @@
+/**
+ * How the paths begin of the slow tests that `.ci/run` runs. The other slow tests run in `.ci/run full`, and
+ * `npm run test:long` runs both sets.
+ */
+export const shortGate: readonly string[] = [
+  'test/raft/',
+  'test/raft-api/',
+  'test/storage/',
+  'test/node/',
+  'test/transport/',
+  'test/promises/',
+  // These test definitions.
+  'test/definition/',
+  'test/lab/state-machines/definitions.long.test.ts',
+  'test/examples/hotel.long.test.ts',
+  // These show the guarantees on lost writes, stale reads and locks (docs/reference/guarantees.md).
+  'test/examples/kv.e2e.long.test.ts',
+  'test/examples/paused-leader.e2e.long.test.ts',
+  'test/coordination/locks.long.test.ts',
+  'test/service/backup/restore.long.test.ts',
+  'test/service/sql-reads.long.test.ts',
+];

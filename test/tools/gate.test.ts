@@ -1,0 +1,84 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../support/folders.ts';
+
+const root = join(import.meta.dirname, '../..');
+
+/** Stands for every program that the gate calls. It records its command line, and fails if that matches $FAILING. */
+const PROGRAM = `#!/usr/bin/env bash
+case $2 in
+  *process.versions*) echo "$NODE_MAJOR"; exit ;;
+  *package.json*) exec "$REAL_NODE" "$@" ;;
+esac
+line="\${0##*/} $*"
+echo "$line" >>calls
+[[ $line =~ $FAILING ]] || { echo PASSED; exit; }
+[[ $line != *vitest* ]] || printf 'test/one.test.ts\\ntest/two.test.ts\\n' >"$GATE_FAILED_FILES"
+exit "$CODE"`;
+
+function gate(args, env = {}) {
+  const folder = temporaryFolder();
+  for (const path of ['.ci/run', '.ci/steps.sh', '.ci/regression', 'package.json'])
+    cpSync(join(root, path), join(folder, path));
+  for (const path of ['bin', 'test', 'scenarios/found/one-seed'])
+    mkdirSync(join(folder, path), { recursive: true });
+  for (const name of ['node', 'npm', 'npx', 'chromium', 'promtool'])
+    writeFileSync(join(folder, 'bin', name), PROGRAM, { mode: 0o755 });
+  writeFileSync(join(folder, 'scenarios/found/one-seed/bug.yaml'), '# Seed 13 fails without the fix.');
+  writeFileSync(join(folder, 'calls'), '');
+  const defaults = { REAL_NODE: process.execPath, NODE_MAJOR: '24', FAILING: '^$', CODE: '1' };
+  const { status, stdout } = spawnSync('bash', [join(folder, '.ci/run'), ...args], {
+    encoding: 'utf8',
+    env: { PATH: `${folder}/bin:${process.env.PATH}`, ...defaults, ...env },
+  });
+  const calls = readFileSync(join(folder, 'calls'), 'utf8').split('\n').filter(Boolean);
+  return { status, calls, summary: stdout.split('==== summary')[1] };
+}
+
+describe.skipIf(process.platform === 'win32')('the gate', () => {
+  it('builds once, and its full form includes the short one', () => {
+    const [short, full] = [gate([]), gate(['full'])];
+    expect([short.status, full.status]).toEqual([0, 0]);
+    expect(full.calls).toEqual(expect.arrayContaining(short.calls));
+    expect(full.calls.filter((call) => call.includes('build'))).toHaveLength(1);
+    expect(full.summary).toMatch(/^long-rest +the other slow tests +\d+ +passed$/m);
+    expect(short.summary).not.toContain('long-rest');
+  });
+
+  it('reports the failures of all stages and background steps, each with its command', () => {
+    const FAILING = 'tsconfig.check|biome|long-core|compare-releases|bug.yaml';
+    const { status, summary } = gate([], { FAILING, KONTIKI_SEED: '7' });
+    expect(status).toBe(1);
+    expect(summary.match(/(?<=^KONTIKI_SEED=7 ).*/gm)).toEqual([
+      'npx --no-install tsc -p tsconfig.check.json --noEmit',
+      'npx --no-install biome ci .',
+      'node --env-file=test/built.env node_modules/vitest/vitest.mjs run test/one.test.ts',
+      'node --env-file=test/built.env node_modules/vitest/vitest.mjs run test/two.test.ts',
+      'nice -n 19 node dist/tools/compare-releases/main.js --gate',
+      'nice -n 19 .ci/regression scenarios/found/one-seed/bug.yaml',
+    ]);
+    expect(summary).toMatch(/^sqlite-fast .* passed$/m);
+  });
+
+  it('ends after a failed installation', () => {
+    expect(gate([], { FAILING: 'npm ci' })).toMatchObject({ status: 1, calls: ['npm ci --ignore-scripts'] });
+  });
+
+  it('accepts the exit code of a busy machine only from real processes', () => {
+    expect(gate(['processes'], { FAILING: 'soak', CODE: '4' }).status).toBe(0);
+    expect(gate(['processes'], { FAILING: 'soak' }).status).toBe(1);
+    expect(gate(['processes'], { FAILING: 'fuzz', CODE: '4' }).status).toBe(1);
+  });
+
+  it('skips a stage that lacks its program, unless the stage was named', () => {
+    const summary = expect.stringContaining('Skipped: the stage sqlite-fast');
+    expect(gate([], { NODE_MAJOR: '20' })).toMatchObject({ status: 0, summary });
+    expect(gate(['node-sqlite'], { NODE_MAJOR: '20' })).toMatchObject({ status: 1, summary });
+  });
+
+  it('runs nothing if a name is unknown', () => {
+    expect(gate(['check', 'tests'])).toMatchObject({ status: 2, calls: [] });
+  });
+});
