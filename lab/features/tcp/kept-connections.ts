@@ -15,9 +15,11 @@ export class KeptConnections {
   readonly #judge: (problem: string | null) => void;
   /** For each dialled connection that has been answered, the time of the first write since the last answer, or null. */
   readonly #waitsSince = new WeakMap<SimulatedSocket, number | null>();
+  /** The time of each such connection's last answer. */
+  readonly #answeredAt = new WeakMap<SimulatedSocket, number>();
 
   /**
-   * @param patienceMs - How long a connection must have been silent before the replica may dial its replacement.
+   * @param patienceMs - How long a connection in use must have been silent before the replica may dial its replacement.
    * @param judge - Called whenever the replica could have been too quick, with a problem if it was.
    */
   constructor(clock: Clock, net: SimulatedNet, patienceMs: number, judge: (problem: string | null) => void) {
@@ -61,7 +63,10 @@ export class KeptConnections {
     };
     socket.on('data', (chunk: Uint8Array) => {
       reader.push(chunk);
-      while (reader.next() !== null) this.#waitsSince.set(socket, null);
+      while (reader.next() !== null) {
+        this.#waitsSince.set(socket, null);
+        this.#answeredAt.set(socket, this.clock.now());
+      }
     });
   }
 
@@ -74,9 +79,21 @@ export class KeptConnections {
     if (open.length < 2) return;
     const silentMs = Math.round(now - Math.min(...open.map((one) => this.#waitsSince.get(one) ?? now)));
     this.#judge(
-      silentMs >= patienceMs
+      silentMs >= patienceMs || open.some((one) => this.#mayBeForgotten(one))
         ? null
         : `${this.#name} began to replace a connection to ${host} after ${silentMs} ms of silence, although its election timeout is ${patienceMs} ms`,
     );
   }
+
+  /** Whether a connection was idle, and has been silent since. It may then be replaced within the election timeout. */
+  #mayBeForgotten(socket: SimulatedSocket): boolean {
+    const now = this.clock.now();
+    const sentAt = this.#waitsSince.get(socket) ?? now;
+    return sentAt - (this.#answeredAt.get(socket) ?? now) >= IDLE_MS && now - sentAt >= IDLE_PATIENCE_MS;
+  }
 }
+
+/** A connection that has had no answer for this long before a write is idle. */
+const IDLE_MS = 3000;
+/** The transport gives an idle connection a second, which it counts in ticks of 250 ms. */
+const IDLE_PATIENCE_MS = 750;

@@ -67,6 +67,8 @@ export class TcpOutbound {
   #isConnecting = true;
   #sentHello = false;
   #unsolicitedFrames = 0;
+  /** The number of replies that are still due, up to that for the ping of the last `check`. */
+  #repliesDue = 0;
   #answeredBy: TransportIdentity | null = null;
   /** The timer for the handshake timeout. */
   readonly #timer: Timer;
@@ -135,6 +137,11 @@ export class TcpOutbound {
     return this.#unsolicitedFrames >= 3;
   }
 
+  /** Whether the ping of the last `check` is unanswered. Replies have no ids, but they arrive in order. */
+  get isBeingChecked(): boolean {
+    return this.#repliesDue > 0;
+  }
+
   get queuedBytes(): number {
     return this.#socket.queuedBytes;
   }
@@ -153,6 +160,8 @@ export class TcpOutbound {
     this.silence.noteSent(0);
     this.#keepAlive.noteSent();
     this.#keepAlive.ping();
+    // Each ping in transit lowers `unsolicited` by one from its highest value.
+    this.#repliesDue = this.#unsolicitedFrames - this.#keepAlive.unsolicited;
   }
 
   close(reason: string): void {
@@ -171,6 +180,7 @@ export class TcpOutbound {
         throw new MalformedFrame(`expected a keep-alive frame, but received ${body.length} bytes`);
       this.#keepAlive.noteReceived();
       this.silence?.noteReceived();
+      if (this.#repliesDue > 0) this.#repliesDue -= 1;
       // The first keep-alive frame that answers no ping is the peer's way of advertising that it accepts a second
       // connection for urgent messages (see `TcpInbound`).
       const known = this.#unsolicitedFrames;

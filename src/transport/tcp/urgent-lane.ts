@@ -7,7 +7,7 @@ export interface UrgentLaneOwner {
   /** Called when the connection has stopped answering. */
   onSilent(): void;
   /**
-   * Called when the peer has answered a ping or a handshake.
+   * Called when the peer has answered a handshake, or a ping that is no older than the last `check`.
    *
    * @param replacesSilent - Whether a new connection got this answer, while the previous one got none.
    */
@@ -56,8 +56,11 @@ export class UrgentLane {
 
   /** Asks the peer for an answer. */
   check(): void {
-    if (this.#connection !== null) this.#connection.check();
-    else if (this.#attempt === null) this.#dial();
+    if (this.#connection !== null) {
+      // A receipt in transit looks like a reply (keep-alive.ts), so it takes two pings to be sure of one answer.
+      this.#connection.check();
+      this.#connection.check();
+    } else if (this.#attempt === null) this.#dial();
   }
 
   close(reason: string): void {
@@ -103,7 +106,9 @@ export class UrgentLane {
     this.#isSilent = false;
     // An attempt that has reached the peer must go on (see `isConnecting` and `hasSentHello`).
     if (this.#attempt?.isConnecting) this.#attempt.close('the previous connection has answered');
-    this.#owner.onAnswer(false);
+    // On a slow link, the reply to an earlier ping arrives before the data connection can have answered. Only
+    // the reply to a later ping shows that the data connection was overtaken.
+    if (!this.#connection?.isBeingChecked) this.#owner.onAnswer(false);
   }
 
   #onEnded(ended: TcpOutbound): void {

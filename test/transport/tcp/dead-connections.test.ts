@@ -184,19 +184,61 @@ describe('between replicas', () => {
   });
 
   it.each([1600, 2400])(
-    'a round trip of %i ms causes no redial if the election timeout is longer',
+    'a round trip of %i ms causes no redial of a connection in use if the election timeout is longer',
     async (ms) => {
       const { a, repeat, send, slowDown } = await connected({ electionMs: 2500 });
-      slowDown(ms / 2);
       const both = () => [URGENT, append(10)].map((message) => send(message)());
+      await repeat(both, 1000);
+      slowDown(ms / 2);
       expect(await repeat(both, 10_000, () => attemptOf(a.net) !== undefined)).toBe(10_000);
     },
   );
 
-  it('a forgotten connection is replaced soon after a long election timeout', async () => {
-    const { pass, untilReceived } = await connected({ electionMs: 2500 });
+  it.each([
+    ['an urgent message', URGENT, 1500],
+    ['an entry', append(10), 3000],
+  ])('a long election timeout does not delay %s on forgotten connections', async (_, message, withinMs) => {
+    const { pass, untilReceived } = await connected({ electionMs: 5000 });
     await pass(20_000);
-    expect(await untilReceived(URGENT)).toBeLessThanOrEqual(3200);
+    expect(await untilReceived(message)).toBeLessThanOrEqual(withinMs);
+  });
+
+  it('a long election timeout does not delay an entry if only the data connection is forgotten', async () => {
+    const { repeat, send, untilReceived } = await connected({ electionMs: 5000 });
+    await repeat(send(URGENT), 20_000);
+    expect(await untilReceived(append(10))).toBeLessThanOrEqual(2000);
+  });
+
+  describe.each([1600, 1900, 2400, 4000])('an idle link whose round trip has risen to %i ms', (ms) => {
+    // The outcome depends on which keep-alive pings are in transit, and those are sent every 2 s.
+    const phasesMs = [0, 400, 800, 1200, 1600];
+
+    it.each([
+      ['urgent messages', [URGENT]],
+      ['entries', [append(10)]],
+      ['messages of either kind', [URGENT, append(10)]],
+    ])('loses no %s', async (_, messages) => {
+      for (const phaseMs of phasesMs) {
+        const { a, b, pass, repeat, send, slowDown } = await connected({ electionMs: 5000 });
+        await pass(phaseMs);
+        slowDown(ms / 2);
+        await repeat(() => messages.map((message) => send(message)()), 6000);
+        await pass(ms);
+        expect([b.received, a.events], `phase ${phaseMs}`).toEqual([60 * messages.length, []]);
+      }
+    });
+
+    it('loses nothing if heartbeats have kept its urgent connection in use', async () => {
+      for (const phaseMs of phasesMs) {
+        const { a, b, pass, repeat, send, slowDown } = await connected({ electionMs: 5000 });
+        await repeat(send(URGENT), 500);
+        slowDown(ms / 2);
+        await repeat(send(URGENT), phaseMs);
+        await repeat(() => [URGENT, append(10)].map((message) => send(message)()), 6000);
+        await pass(ms);
+        expect([b.received, a.events], `phase ${phaseMs}`).toEqual([125 + phaseMs / 100, []]);
+      }
+    });
   });
 
   it('heartbeats that are sent while a slow connection is replaced all arrive', async () => {

@@ -40,7 +40,7 @@ export const connectionMutants: readonly Mutant[] = [
   },
   {
     name: 'slow-connection-replaced',
-    description: 'A replica replaces a connection whose round trip its election timeout allows.',
+    description: 'A replica replaces a connection in use whose round trip its election timeout allows.',
     source: 'Kontiki 0.6.0',
     file: 'src/transport/tcp/liveness/silence-watch.js',
     edits: [{ find: 'roundTripMsMax?.() ?? 0', plant: '0' }],

@@ -16,8 +16,8 @@ export interface SilenceOptions {
    */
   readonly expectsReceipt?: boolean;
   /**
-   * Returns the longest round trip that the connection's users tolerate. A ping always gets this long for its
-   * answer.
+   * Returns the longest round trip that the connection's users tolerate. A ping gets at least this long for its
+   * answer, unless the connection was idle.
    */
   readonly roundTripMsMax?: () => number;
 }
@@ -120,7 +120,10 @@ export class SilenceWatch {
     this.mayBeSlow = backlogMs > TICK_MS && !(expectsReceipt && this.wasIdle);
     this.#waitedMs += TICK_MS;
     const isOverdue = this.#waitedMs >= Math.max(patienceMs, this.mayBeSlow ? PATIENCE_MS_MAX : 0);
-    if (isOverdue && this.#waitedMs - PING_AFTER_MS >= (roundTripMsMax?.() ?? 0)) {
+    // An idle connection gets no extra time, because a firewall may have forgotten it. The connections between
+    // followers are idle until an election, which would time out before they were replaced.
+    const roundTripMs = this.wasIdle ? 0 : (roundTripMsMax?.() ?? 0);
+    if (isOverdue && this.#waitedMs - PING_AFTER_MS >= roundTripMs) {
       this.#isSilent = true;
       this.#actions.onChange(true);
       return;
