@@ -62,3 +62,21 @@ describe.each([
     expect(outcome).toMatchObject({ code: 2, err: expect.stringMatching(advice) });
   });
 });
+
+describe('a key that is encrypted with an empty passphrase is accepted', () => {
+  const options = { type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: '' } as const;
+  const key = String(createPrivateKey(own.key).export(options));
+
+  it('in a member', async () => {
+    const certs = secret({ 'tls.key': key });
+    const cluster = await started({ id: 'n1', endpoints: await endpointsOf('n1'), thread: 'main', certs });
+    await expect(cluster.kv.put('a', 'b')).resolves.toBeDefined();
+  });
+
+  it.each([
+    ['alone', key],
+    ['joined to its certificate without a newline', own.cert.trimEnd() + key],
+  ])('on the command line, %s', async (_, text) => {
+    expect((await connectionWith(secret({ 'tls.key': text }))).problems).toEqual([]);
+  });
+});

@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
 import { formatValue } from '../../raft/option-validation.ts';
+import { separateBlocks } from '../../transport/tcp/tls/x509.ts';
 import type { Found } from './reader.ts';
 
 export type CertificateFile = 'ca' | 'cert' | 'key';
@@ -35,6 +37,16 @@ export function findCertificateFile(
 export function encryptedKeyProblem(path: string, pem: string): string | null {
   // OpenSSL uses the first key of a file.
   const header = /-----BEGIN [A-Z ]*PRIVATE KEY-----(\s*Proc-Type: *4,ENCRYPTED)?/.exec(pem)?.[0];
-  if (!header?.includes('ENCRYPTED')) return null;
+  if (!header?.includes('ENCRYPTED') || isReadable(pem)) return null;
   return `the key in ${path} is encrypted: decrypt it with \`openssl pkey -in FILE -out NEW_FILE\`, and use the new file in its place`;
+}
+
+/** Asks OpenSSL as the transport will, because it reads an encrypted key whose passphrase is empty. */
+function isReadable(pem: string): boolean {
+  try {
+    createSecureContext({ key: separateBlocks(pem) });
+    return true;
+  } catch {
+    return false;
+  }
 }
