@@ -58,6 +58,7 @@ it.each([
     'ALTER TABLE a ADD new_x; ALTER TABLE a RENAME COLUMN new_x TO x;\n-- Rollback (irreversible!)\nALTER TABLE a DROP x',
     'CREATE TABLE b AS SELECT x FROM a; ALTER TABLE a DROP x;\n-- Rollback (irreversible!)\nDELETE FROM b;',
     'ALTER TABLE a ADD x;\n-- Undo (irreversible)\nCREATE TABLE b AS SELECT id FROM a; DROP TABLE a; ALTER TABLE b RENAME TO a',
+    'CREATE TABLE scratch (x);\n-- Rollback: not possible\nINSERT INTO a SELECT x FROM scratch; DROP TABLE scratch',
     'ALTER TABLE a ADD x;\n-- Rollback: restore the backup\nALTER TABLE a DROP COLUMN x',
   ].map((text) => ['3.sql', text, 'undo itself from line 2']),
   ['3.sql', 'CREATE TABLE t (\n\u00a0\u00a0name TEXT)', '(U+00A0) in line 2'],
