@@ -1,6 +1,7 @@
 import { CommandRefused, hooks } from 'kontiki';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Sqlite } from '../../src/sqlite/adapter/state-machine.ts';
+import { WalDatabase } from '../../src/sqlite/files/wal-database.ts';
 import { DrivenMachine } from './driven-machine.ts';
 import { isSupported, stamp, stamped } from './stamped-machine.ts';
 
@@ -104,6 +105,30 @@ describe.runIf(isSupported)('replicas that batch or restart differently agree un
     const digest = await driven.digest();
     await driven.exec('VACUUM');
     expect(await driven.digest()).toBe(digest);
+  });
+
+  it.each([
+    ['no rows', []],
+    ['no gap', [1, 2, 3]],
+    ['gaps', [9, 2, 5]],
+    ['rowids below 1', [3, 0, -4]],
+  ])('on a sqlite_sequence with %s, whether or not their VACUUM runs', async (_, rowids) => {
+    const inserts = rowids.map(
+      (rowid, at) => `INSERT INTO sqlite_sequence (rowid, name, seq) VALUES (${rowid}, 's${at}', '0${at}');`,
+    );
+    const stateWithout = async (step: 'renumberSequence' | 'vacuum') => {
+      const driven = await stamped(
+        `CREATE TABLE s (id INTEGER PRIMARY KEY AUTOINCREMENT); ${inserts.join('')}`,
+      );
+      const spy = vi.spyOn(WalDatabase.prototype, step).mockResolvedValue();
+      onTestFinished(() => spy.mockRestore());
+      await driven.exec('VACUUM');
+      spy.mockRestore();
+      const digest = await driven.digest();
+      return [digest, driven.apply((db) => db.prepare('SELECT rowid, * FROM sqlite_sequence').all())];
+    };
+    // Earlier releases leave the renumbering to SQLite.
+    expect(await stateWithout('vacuum')).toEqual(await stateWithout('renumberSequence'));
   });
 
   it('because a table cannot have two temporary triggers, whose order depends on the connection', async () => {

@@ -214,12 +214,25 @@ export class WalDatabase {
   }
 
   /**
+   * Numbers the rows of `sqlite_sequence` from 1 in rowid order, as a `VACUUM` does. Commands can read those
+   * rowids, so they must not depend on whether a command's `VACUUM` succeeds on this member.
+   *
+   * Call it last in the transaction that precedes the `VACUUM`. A later transaction could be lost to a crash or
+   * a full disk, and the command would not be applied again.
+   */
+  renumberSequence(): void {
+    const writer = this.#writer;
+    if (prepare(writer, HAS_SEQUENCE).get() && prepare(writer, IS_SEQUENCE_MISNUMBERED).get()?.answer)
+      writer.exec(RENUMBER_SEQUENCE);
+  }
+
+  /**
    * Frees unused pages; the file shrinks at the next checkpoint. SQLite would renumber the rows of a table that has no
    * index, and drop `sqlite_sequence` if no table uses it, so placeholders prevent both meanwhile. No replicated state
    * changes, so a failure is only reported.
    *
    * @param sequenceRowids - SQLite renumbers the rows of `sqlite_sequence` regardless, and commands can read their rowids. A
-   *   `VACUUM` that only this member runs must therefore restore them. That of a command has always renumbered them.
+   *   `VACUUM` that only this member runs must therefore restore them. That of a command follows `renumberSequence`.
    */
   async vacuum(sequenceRowids: 'kept' | 'renumbered'): Promise<void> {
     const [writer, size] = [this.#writer, this.#size];
@@ -234,7 +247,7 @@ export class WalDatabase {
       const placeholders = tables.map(
         ({ name }, at) => `CREATE INDEX main.kontiki_vacuum_${at} ON ${quoteName(name)} (0 + 0) WHERE 0;`,
       );
-      if (prepare(writer, `SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence'`).get())
+      if (prepare(writer, HAS_SEQUENCE).get())
         placeholders.push(
           'CREATE TABLE main.kontiki_vacuum_sequence (id INTEGER PRIMARY KEY AUTOINCREMENT);',
           sequenceRowids === 'kept' ? SAVE_SEQUENCE : '',
@@ -543,11 +556,18 @@ function attempt(connection: DriverConnection, sql: string): void {
 const UNINDEXED_TABLES = `SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND NOT wr
   AND name NOT GLOB 'sqlite_*' AND name NOT IN (SELECT tbl_name FROM main.sqlite_schema WHERE type = 'index')`;
 
+const HAS_SEQUENCE = `SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence'`;
+const IS_SEQUENCE_MISNUMBERED =
+  'SELECT min(rowid) <> 1 OR max(rowid) <> count(*) AS answer FROM main.sqlite_sequence';
 const SAVED_SEQUENCE = 'kontiki_vacuum_rowids';
 const SAVE_SEQUENCE = `CREATE TABLE main.${SAVED_SEQUENCE} (id INTEGER PRIMARY KEY, name, seq);
   INSERT INTO main.${SAVED_SEQUENCE} SELECT rowid, name, seq FROM main.sqlite_sequence;`;
 const RESTORE_SEQUENCE = `DELETE FROM main.sqlite_sequence;
   INSERT INTO main.sqlite_sequence (rowid, name, seq) SELECT id, name, seq FROM main.${SAVED_SEQUENCE};`;
+const RENUMBER_SEQUENCE = `${SAVE_SEQUENCE}
+  DELETE FROM main.sqlite_sequence;
+  INSERT INTO main.sqlite_sequence (name, seq) SELECT name, seq FROM main.${SAVED_SEQUENCE} ORDER BY id;
+  DROP TABLE main.${SAVED_SEQUENCE};`;
 
 const BEGIN_READ = 'BEGIN; PRAGMA user_version';
 const WRITE_ONE_FRAME = `PRAGMA application_id = ${APPLICATION_ID}`;

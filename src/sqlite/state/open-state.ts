@@ -332,6 +332,7 @@ export class OpenState {
     this.#speculation?.end();
     return this.#own(() => {
       if (state !== null) this.stage(state);
+      if (this.#wantsVacuum) this.database.renumberSequence();
       this.#commitStaged();
       if (!this.#wantsVacuum) return this.database.checkpointIfDue();
       this.#wantsVacuum = false;

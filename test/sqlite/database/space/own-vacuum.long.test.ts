@@ -78,3 +78,18 @@ it('an explicit VACUUM is not logged, and renumbers sqlite_sequence as in earlie
     await cluster.client().execute(COPY_SEQUENCE);
     expect([await cluster.runs(), lines]).toEqual([['1 kept 7'], []]);
   }));
+
+it('a member that has no room for an explicit VACUUM renumbers sqlite_sequence as the others do', () =>
+  afterDelete({ sizesMiB: [AMPLE_MIB, AMPLE_MIB, AMPLE_MIB] }, async (cluster, n1, _n2, n3) => {
+    await cluster.client().execute(insertPages((3 * MIB) / PAGE));
+    await cluster.client().execute('DELETE FROM bulk WHERE id <= 50');
+    await cluster.sleep(1000);
+    n3.device.resize(8 * MIB);
+    await cluster.client().execute('VACUUM');
+    await cluster.sleep(1000);
+    expect(n3.files.sizeOf('state.db')).toBeGreaterThan(n1.files.sizeOf('state.db'));
+    n3.device.resize(AMPLE_MIB * MIB);
+    await cluster.sleep(3000);
+    await cluster.client().execute(COPY_SEQUENCE);
+    expect(await cluster.runs()).toEqual(['1 kept 7']);
+  }));
