@@ -16,15 +16,9 @@ export interface NamedToxic extends Toxic {
 export class Connection {
   readonly #sockets: readonly [Socket, Socket];
   readonly #links: Readonly<Record<Direction, Link>>;
-  /**
-   * Whether a `reset_peer` fault (toxic) was configured when the connection opened. Such a connection always
-   * ends with a TCP reset instead of a normal close.
-   */
-  readonly #resets: boolean;
 
   constructor(client: Socket, server: Socket, toxics: readonly NamedToxic[], random: () => number) {
     this.#sockets = [client, server];
-    this.#resets = toxics.some(({ kind }) => kind.resets === true);
     const link = (direction: Direction, from: Socket, to: Socket): Link =>
       new Link(
         { from, to },
@@ -61,7 +55,7 @@ export class Connection {
 
   /** Closes a socket. Data already written is still delivered, unless the connection ends with a reset. */
   #close(socket: Socket): void {
-    if (this.#resets) socket.resetAndDestroy();
+    if (this.#links.upstream.resets || this.#links.downstream.resets) socket.resetAndDestroy();
     else socket.destroySoon();
   }
 }

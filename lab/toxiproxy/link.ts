@@ -21,6 +21,8 @@ export class Link {
   readonly #stages: Stage[] = [];
   /** The stage that applies each injected network fault (toxic), by the toxic's name. */
   readonly #byName = new Map<string, Stage>();
+  /** The stages that the connection opened with, including those that were removed since. */
+  readonly #initialStages: readonly Stage[];
 
   constructor(
     { from, to }: { readonly from: Socket; readonly to: Socket },
@@ -38,6 +40,7 @@ export class Link {
     }
     const first = new Stage(passThrough, output, random);
     this.#stages.unshift(first);
+    this.#initialStages = [...this.#stages];
     for (const stage of this.#stages) stage.start();
     this.#read(from, first.input);
     // When this direction of the connection ends, close only its destination socket. The opposite
@@ -45,6 +48,14 @@ export class Link {
     // injected faults (toxics).
     const end = (): void => close(to);
     this.#write(to).then(end, end);
+  }
+
+  /**
+   * Whether the connection must end with a TCP reset. As in the real Toxiproxy, a `reset_peer` fault (toxic)
+   * that is added to an open connection closes it normally.
+   */
+  get resets(): boolean {
+    return this.#initialStages.some((stage) => stage.resets);
   }
 
   /** Adds an injected network fault (toxic) at the end of the chain that the data passes through. */

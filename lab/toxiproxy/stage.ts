@@ -29,6 +29,8 @@ export class Stage implements Stream {
   #running: Promise<void> = Promise.resolve();
   #isInterrupted = false;
   #isActive = false;
+  /** Whether this stage has closed its output for a reset, which a later draw must not take back. */
+  #hasReset = false;
 
   constructor(toxic: Toxic, output: Channel, random: () => number) {
     this.#toxic = toxic;
@@ -45,6 +47,11 @@ export class Stage implements Stream {
    */
   get closesWhenRemoved(): boolean {
     return this.#isActive && this.#toxic.kind.closesWhenRemoved === true;
+  }
+
+  /** Whether this stage asks for a TCP reset. A fault (toxic) that was not drawn does not. */
+  get resets(): boolean {
+    return this.#hasReset || (this.#isActive && this.#toxic.kind.resets === true);
   }
 
   start(toxic: Toxic = this.#toxic): void {
@@ -107,6 +114,7 @@ export class Stage implements Stream {
   }
 
   close(): void {
+    this.#hasReset = this.resets;
     this.output.close();
   }
 }

@@ -49,7 +49,7 @@ export interface ToxicKind {
   readonly closesWhenRemoved?: boolean;
   /**
    * Whether connections that open while this kind of network fault (toxic) is configured end with a TCP
-   * reset.
+   * reset, if it is drawn for them.
    */
   readonly resets?: boolean;
   /**

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { gate } from '../../support/waiting.ts';
 import { createProxy, echo, startToxiproxy, TestClient, upstream } from './fixtures.ts';
@@ -9,6 +10,17 @@ async function withToxic(type: string, attributes: object, more: object = {}, ra
   const toxic = { type, attributes, stream: 'upstream', name: 't', ...more };
   expect((await request('POST', '/proxies/p/toxics', toxic)).status).toBe(200);
   return { ask: request, listen, toxiproxy };
+}
+
+/** Opens a connection under an upstream `reset_peer` toxic, and awaits the server's greeting. Every draw is 0.5. */
+async function greetedUnderReset(toxicity: number) {
+  const { ask: request } = await startToxiproxy(() => 0.5);
+  const listen = await createProxy(request, (socket) => void socket.resume().write('hello'));
+  const toxic = { type: 'reset_peer', attributes: { timeout: 100 }, stream: 'upstream', name: 't', toxicity };
+  await request('POST', '/proxies/p/toxics', toxic);
+  const client = new TestClient(listen);
+  await once(client.socket, 'data');
+  return { ask: request, client };
 }
 
 describe('injected network faults (toxics)', () => {
@@ -118,6 +130,35 @@ describe('injected network faults (toxics)', () => {
     expect(atMs - sentAt).toBeGreaterThanOrEqual(49);
     expect(silent.socket.destroyed).toBe(false);
   });
+
+  it.each([
+    ['has a toxicity of 0', 0, null],
+    ['was not drawn', 0.4, null],
+    ['was drawn, and then set to a toxicity of 0', 1, 0],
+  ])('a connection closes normally if its `reset_peer` toxic %s', async (_, toxicity, later) => {
+    const { ask: request, client } = await greetedUnderReset(toxicity);
+    if (later !== null) await request('PATCH', '/proxies/p/toxics/t', { toxicity: later });
+    await request('DELETE', '/proxies/p');
+    expect((await client.ended).how).toBe('end');
+  });
+
+  it('the `reset_peer` toxic resets an open connection once its toxicity is raised from 0', async () => {
+    const { ask: request, client } = await greetedUnderReset(0);
+    await request('PATCH', '/proxies/p/toxics/t', { toxicity: 1 });
+    client.socket.write('x');
+    expect((await client.ended).how).toBe('ECONNRESET');
+  });
+
+  it.each(['PATCH', 'DELETE'])(
+    'a reset that is under way is completed despite a %s of its toxic',
+    async (method) => {
+      const { ask: request, client } = await greetedUnderReset(1);
+      client.socket.write('x');
+      await new Promise((resolve) => setTimeout(resolve, 20));
+      await request(method, '/proxies/p/toxics/t', method === 'PATCH' ? { toxicity: 0 } : undefined);
+      expect((await client.ended).how).toBe('ECONNRESET');
+    },
+  );
 
   it.each([
     ['latency', 'latency'],
