@@ -20,6 +20,21 @@ afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
 });
 
+// Linux's procfs refuses to sync a directory with the same error as some network shares.
+describe.runIf(process.platform === 'linux')('a failed sync of a directory', () => {
+  it('names the directory and its file system if that has no such operation, and keeps the code', async () => {
+    await expect(disk.syncDirectory('/proc')).rejects.toMatchObject({
+      code: 'EINVAL',
+      syscall: 'fsync',
+      message: expect.stringMatching(/^the file system of \/proc cannot sync a directory \(EINVAL/),
+    });
+  });
+
+  it('does not blame the file system for another error', async () => {
+    await expect(disk.syncDirectory(at('missing'))).rejects.toThrow(/^ENOENT/);
+  });
+});
+
 describe('nodeDisk', () => {
   it('splits a large write only at sector boundaries, because a kill can fall between the parts', async () => {
     const file = await nodeDisk().open(join(directory, 'large'), { create: true });

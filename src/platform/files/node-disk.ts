@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { dirname, resolve, toNamespacedPath } from 'node:path';
 import { promisify } from 'node:util';
 import type { Disk, DiskFile } from '../disk.ts';
+import { codeOf, messageOf } from '../thrown-value.ts';
 import { spaceOf } from './free-space.ts';
 import { lock } from './node-lock.ts';
 import { pinnedPath } from './pinned-directories.ts';
@@ -89,7 +90,7 @@ function systemDisk(): Disk {
       // On Windows, some Node versions return the path with the prefix `\\?\`.
       const lengthOf = (path: string): number => toNamespacedPath(resolve(path)).length;
       for (let made = resolve(directory); lengthOf(made) >= lengthOf(first); made = dirname(made)) {
-        await syncDirectory(dirname(made));
+        await syncDirectory(dirname(made), directory);
       }
     },
     rename: (from, to) => fs.promises.rename(from, to),
@@ -109,14 +110,27 @@ function systemDisk(): Disk {
   };
 }
 
-async function syncDirectory(directory: string): Promise<void> {
+/** @param subject - The directory that an error names, which must be on the same file system. */
+async function syncDirectory(directory: string, subject = directory): Promise<void> {
   try {
     // Windows flushes only a handle with write access, which POSIX does not allow for a directory.
     const fd = await open(directory, isWindows ? O_RDWR : O_RDONLY);
     await fsync(fd).finally(() => close(fd));
   } catch (error) {
-    if (!isWindows || !isUnflushableDirectory(error)) throw error;
+    if (isWindows && isUnflushableDirectory(error)) return;
+    throw UNSUPPORTED.has(codeOf(error)) ? unsupportedSync(subject, error) : error;
   }
+}
+
+/** The codes with which a file system reports that it lacks an operation. */
+const UNSUPPORTED: ReadonlySet<unknown> = new Set(['EINVAL', 'ENOTSUP', 'ENOSYS']);
+
+/** Adds the directory and the cause, which Node's error lacks. It keeps the fields that callers test, such as `code`. */
+function unsupportedSync(directory: string, cause: unknown): Error {
+  const message =
+    `the file system of ${directory} cannot sync a directory (${messageOf(cause)}), so a power cut could lose new files. ` +
+    'Some network shares have this limit. Use a local disk or a block volume';
+  return Object.assign(new Error(message, { cause }), cause);
 }
 
 class NodeFile implements DiskFile {
