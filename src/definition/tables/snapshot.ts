@@ -60,7 +60,7 @@ function bytesOf(frame: string): Uint8Array {
  */
 export async function restore(database: Database, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   for (const store of database.filled()) store.clear(null);
-  let table: RestoredTable | null = null;
+  let table = null as RestoredTable | null;
   let isEmpty = true;
   await forEachItem(chunks, (item) => {
     if (isEmpty) checkFormat(item);
@@ -70,6 +70,7 @@ export async function restore(database: Database, chunks: AsyncIterable<Uint8Arr
     return database.pause();
   });
   if (isEmpty) checkFormat(null);
+  table?.checkComplete();
 }
 
 function checkFormat(item: unknown): void {
@@ -100,6 +101,12 @@ class RestoredTable {
 
   get isComplete(): boolean {
     return this.#left === 0;
+  }
+
+  /** Call it at the end of the snapshot. `add` compares the hash only at the last row, so it cannot notice missing rows. */
+  checkComplete(): void {
+    if (!this.isComplete)
+      throw new Error(`the snapshot ends before the table ${this.#store.name} is complete`);
   }
 
   add(row: unknown): void {
