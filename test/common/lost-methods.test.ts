@@ -68,3 +68,20 @@ it('values that lose no method, refused commands and other uses of the codec cau
   msgpackCodec().encode(new Unsent());
   expect(warnings()).toEqual([]);
 });
+
+it('a URL arrives as its text without a warning, unlike a class of the application that resembles it', () => {
+  const codec = logCodec();
+  expect(codec.decode(codec.encode(new URL('https://example.com/a')))).toBe('https://example.com/a');
+  expect(warnings()).toEqual([]);
+  class Link extends URL {
+    follow() {}
+  }
+  const Namesake = class URL {
+    shorten() {}
+  };
+  codec.encode([new Link('https://example.com'), new Namesake()]);
+  expect(warnings()).toEqual([
+    expect.stringMatching(/instance of Link.*without follow/),
+    expect.stringMatching(/instance of URL.*without shorten/),
+  ]);
+});

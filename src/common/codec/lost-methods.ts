@@ -24,12 +24,17 @@ export function warnOfLostMethods(prototype: object): void {
 
 /** A getter counts as a method. `toJSON` does not, because it is there for the encoder. */
 function firstMethodOf(prototype: object | null): string | undefined {
-  if (prototype === null || isBuiltIn(prototype, nameOf(prototype))) return undefined;
+  if (prototype === null || isBuiltIn(prototype, nameOf(prototype)) || isUrl(prototype)) return undefined;
   const own = Object.entries(Object.getOwnPropertyDescriptors(prototype)).find(
     ([name, { value, get }]) =>
       name !== 'constructor' && name !== 'toJSON' && typeof (get ?? value) === 'function',
   );
   return own?.[0] ?? firstMethodOf(Object.getPrototypeOf(prototype));
+}
+
+/** A `URL` arrives as its text, which is its usual form as data. The tag identifies the class in any realm. */
+function isUrl(prototype: object): boolean {
+  return Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value === 'URL';
 }
 
 function nameOf(prototype: object): string {
