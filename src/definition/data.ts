@@ -2,6 +2,7 @@
 // commands. It accepts only what the default codec carries unchanged, so a node and a client in another
 // process get equal results.
 import { types } from 'node:util';
+import { isFakeDatePrototype } from '../common/codec/fake-date.ts';
 import { losesMark } from '../common/codec/value-packer.ts';
 import { fieldOf, invalidValue } from './refusals.ts';
 
@@ -104,7 +105,9 @@ function copyObject(value: object, depth: number): unknown {
 
 /** The fake timers of a test runner replace `Date` with a subclass. */
 function isDatePrototype(prototype: object): boolean {
-  return prototype === Date.prototype || isRoot(Object.getPrototypeOf(prototype));
+  return (
+    prototype === Date.prototype || isRoot(Object.getPrototypeOf(prototype)) || isFakeDatePrototype(prototype)
+  );
 }
 
 function isRoot(prototype: object): boolean {

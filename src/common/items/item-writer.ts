@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { hasCircularReference } from '../codec/circular-reference.ts';
+import { isFakeDatePrototype } from '../codec/fake-date.ts';
 import { formatPath } from '../codec/value-packer.ts';
 import { ValueRefused } from '../errors.ts';
 import { BINARY_TYPES, COUNT_MAX, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
@@ -194,6 +195,7 @@ function typeOf(value: object): string | null {
   const prototype: object | null = Object.getPrototypeOf(value);
   if (prototype === null) return null;
   if (prototype === Object.prototype) return 'Object';
+  if (isFakeDatePrototype(prototype)) return 'Date';
   const name = Object.hasOwn(prototype, 'constructor') ? String(prototype.constructor?.name) : '';
   return name === 'Object' && Object.getPrototypeOf(prototype) !== null ? '' : name;
 }
