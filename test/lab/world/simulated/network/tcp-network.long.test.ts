@@ -21,6 +21,19 @@ describe('a scenario with `network.tcp`', () => {
     expect(second?.digest).toBe(first?.digest);
   });
 
+  it('lets a replica replace a forgotten idle connection within its election timeout', async () => {
+    const scenario = parse(`
+      duration: 22s
+      cluster: {election-timeout: 2500ms..3s}
+      network: {tcp: {forgets-idle: 5s}}
+      workload: {clients: 1, operations-per-second: 2}
+      timeline: [{at: 14s, for: 6s, crash: leader}]
+      expect: {recovery-within: 30s}`);
+    const { violation, checkers } = await runScenario(scenario, { seed: 1 });
+    expect(violation).toBeNull();
+    expect(checkers).toContainEqual(expect.objectContaining({ name: 'connections-kept' }));
+  });
+
   it.each([
     ['0%', 1],
     ['100%', 2],
