@@ -10,7 +10,7 @@ import { temporaryFolder } from '../support/folders.ts';
 const CURRENT = join(DIST, '..');
 const GROUPS = ['default', 'sql'];
 
-it.each(['0.4.0', '0.5.0', '0.6.0'] as const)(
+it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const)(
   'a service with SQL upgrades from %s under load, one member at a time, goes back, and loses no write',
   async (name) => {
     const release = (await builtRelease(name)) ?? expect.fail(noHistory);

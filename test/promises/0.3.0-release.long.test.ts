@@ -12,6 +12,7 @@ import {
   release0_4_0,
   release0_5_0,
   release0_6_0,
+  release0_7_0,
   type ServiceLibrary,
   startService,
   writeService,
@@ -79,6 +80,7 @@ const releases = (
     ['0.4.0', release0_4_0],
     ['0.5.0', release0_5_0],
     ['0.6.0', release0_6_0],
+    ['0.7.0', release0_7_0],
   ] as const
 ).filter(([name]) => isMixedInThisRun(name));
 
