@@ -1,8 +1,7 @@
 import { type Difference, isClearlyFewer, tallyOf } from './differences.ts';
-import type { Outcome, Tally } from './run.ts';
+import { NEAR_LIMIT, type Outcome, type Tally } from './run.ts';
 import {
   busiestSecond,
-  busyShareOf,
   bytesOf,
   callersOf,
   handOversMax,
@@ -12,9 +11,9 @@ import {
   hasSlowFollower,
   hasUnequalMembers,
   isHighPriority,
-  isLesser,
   isSaturating,
   mayLeadSlowly,
+  slowdownOf,
 } from './traits.ts';
 import type { CallerGroup, Workload } from './workload.ts';
 
@@ -167,11 +166,7 @@ export const acceptedKinds: readonly AcceptedKind[] = [
     reason:
       "A follower's backlog does not count while its leader has one too, so a slow follower can succeed it, and then hands over.",
     since: '0.7.0',
-    includes: ({ workload, difference, ours, theirs }) =>
-      difference.measure === 'calls' &&
-      hasSlowFollower(workload) &&
-      ours.failoversMs.length > 0 &&
-      ours.leaderChanges > theirs.leaderChanges,
+    includes: hasSlowSuccessor,
   },
   {
     name: 'long commits',
@@ -244,11 +239,7 @@ export const acceptedKinds: readonly AcceptedKind[] = [
       "The leader's callers wait longer, but none comes near its timeout.",
     since: '0.7.0',
     mayStarveGroup: true,
-    includes: (one) => {
-      const { failed, slowest } = tallyOf(one.ours, one.difference.group);
-      const waitsForAnswers = 'callers' in (groupOf(one)?.load ?? {});
-      return waitsForAnswers && hasReads(one.workload) && failed === 0 && slowest < 0.8;
-    },
+    includes: losesToFasterFollower,
   },
   {
     name: 'hand-back',
@@ -296,16 +287,54 @@ function keepsTheFloors({ difference, ours, outcomes }: Case, kind: AcceptedKind
   );
 }
 
+/** Returns whether more calls fail beside another member's, and the loss is within those that were near their timeout. */
 function isAtTheLimit(one: Case): boolean {
   const { workload, difference, ours, theirs } = one;
-  const { slowest, failed } = tallyOf(theirs, difference.group);
-  // Commands of high priority lose no turns, so they are excused only if the release fails them too.
-  if (difference.measure !== 'calls' || (isHighPriority(groupOf(one)) && failed <= 3)) return false;
-  const lesserShare = busyShareOf(workload, workload.groups.filter(isLesser));
+  const { nearLimit, failed } = tallyOf(theirs, difference.group);
+  // Commands of high priority are never held, so they lose no turns.
+  if (difference.measure !== 'calls' || isHighPriority(groupOf(one))) return false;
+  const writers = workload.groups.filter(({ call }) => call.kind === 'write');
   return (
-    slowest > 0.8 * (1 - lesserShare) &&
+    workload.forwards &&
+    new Set(writers.flatMap((group) => membersOf(group, ours))).size > 1 &&
+    tallyOf(ours, difference.group).failed > failed &&
+    difference.theirs - difference.ours <= nearLimit &&
     tallyOf(ours, null).completed >= 0.85 * tallyOf(theirs, null).completed
   );
+}
+
+/** Returns whether a saturated leader has dropped out, and a later one has made way for a faster member. */
+function hasSlowSuccessor({ workload, difference, ours, theirs }: Case): boolean {
+  const slowdowns = ours.leaderIds.slice(1).map((id) => slowdownOf(workload, id));
+  return (
+    difference.measure === 'calls' &&
+    hasSlowFollower(workload) &&
+    isSaturating(workload) &&
+    ours.failoversMs.length > 0 &&
+    ours.leaderChanges > theirs.leaderChanges &&
+    slowdowns.some((slowdown, at) => slowdown > (slowdowns[at + 1] ?? slowdown))
+  );
+}
+
+/** Returns whether callers on a leader that serves reads have lost turns, and writers on another member have gained. */
+function losesToFasterFollower(one: Case): boolean {
+  const { workload, difference, ours, theirs } = one;
+  const group = groupOf(one);
+  const { failed, slowest } = tallyOf(ours, difference.group);
+  if (group === undefined || !('callers' in group.load) || failed > 0 || slowest >= NEAR_LIMIT) return false;
+  const leaders = membersOf(group, ours).filter((id) => ours.leaderIds.includes(id));
+  const isOnLeader = (other: CallerGroup): boolean =>
+    membersOf(other, ours).some((id) => leaders.includes(id));
+  const hasGained = (at: number): boolean => tallyOf(ours, at).completed > tallyOf(theirs, at).completed;
+  return (
+    workload.groups.some((other) => other.call.kind === 'read' && isOnLeader(other)) &&
+    workload.groups.some((other, at) => other.call.kind === 'write' && !isOnLeader(other) && hasGained(at))
+  );
+}
+
+/** Returns the members on which a group has made its calls. A client's calls count as the leader's. */
+function membersOf({ place }: CallerGroup, { leaderIds }: Outcome): readonly string[] {
+  return place === 'leader' || place === 'client' ? leaderIds : [place];
 }
 
 function failsMany({ completed, failed }: Tally): boolean {

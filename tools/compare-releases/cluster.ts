@@ -3,7 +3,7 @@ import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 import type { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
 import type { Client } from '../../src/client/index.ts';
-import type { RaftNode, StateMachine } from '../../src/index.ts';
+import type { RaftNode, StateMachine, StateMachineHooks } from '../../src/index.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import type { Random } from '../../src/platform/random.ts';
 import type { Storage } from '../../src/storage/index.ts';
@@ -17,8 +17,8 @@ export type Node = RaftNode<Command, void, number, void>;
 
 /** The members of a workload, in virtual time. Each runs the build that `buildOf` gives it. */
 export class Cluster {
-  /** The number of leaders that have followed the first. */
-  leaderChanges = 0;
+  /** The members that have led since the start, in order. */
+  leaderIds: string[] = [];
   readonly clock: Clock;
   readonly #simulation: Simulation;
   readonly #workload: Workload;
@@ -46,6 +46,11 @@ export class Cluster {
     return this.#leader.id;
   }
 
+  /** The number of commands that the most advanced member has applied. */
+  get appliedCommands(): number {
+    return Math.max(...[...this.#applied.values()].map(({ size }) => size));
+  }
+
   /** Returns the member's latest node, which is closed during a restart. */
   node(id: string): Node {
     return this.#nodes.get(id) as Node;
@@ -59,7 +64,7 @@ export class Cluster {
     if (this.leaderId !== id) await this.node(this.leaderId).transferLeadership(id);
     // Every build starts its calls at the same time, and so draws the same election timeouts.
     await this.sleep(5000 - this.#simulation.nowUs / 1000);
-    this.leaderChanges = 0;
+    this.leaderIds = [this.leaderId];
     this.#isStarted = true;
   }
 
@@ -114,7 +119,7 @@ export class Cluster {
     node.on('role-changed', ({ role, term }) => {
       if (role !== 'leader' || term <= this.#leader.term) return;
       this.#leader = { id, term };
-      this.leaderChanges += 1;
+      this.leaderIds.push(id);
     });
     node.on('stopped', ({ error }) => error === null || this.#simulation.fail(error, `the run of ${id}`));
     this.#nodes.set(id, node);
@@ -122,7 +127,7 @@ export class Cluster {
   }
 
   #stateMachineOf({ id, slowdown }: Member, { hooks }: Build): StateMachine<Command, void, number, void> {
-    const { commitMs, paysInCommit } = this.#workload;
+    const { commitMs, paysInCommit, hasTimers, hasStamps } = this.#workload;
     const applied = this.#applied.get(id) ?? new Set();
     this.#applied.set(id, applied);
     let busyUntil = 0;
@@ -139,14 +144,18 @@ export class Cluster {
       if (paysInCommit) unpaidMs += costMs;
       return paysInCommit ? undefined : work(costMs);
     };
-    if (commitMs === 0 && !paysInCommit) return { apply, query: work };
+    const recordHooks: StateMachineHooks = {
+      ...(hasTimers && { timers: { fire() {} } }),
+      ...(hasStamps && { stamps: { mode: 'required' } }),
+    };
+    if (commitMs === 0 && !paysInCommit) return { apply, query: work, [hooks]: recordHooks };
     const commit = (): Promise<void> | undefined => {
       const costMs = unpaidMs + (this.#isStarted ? commitMs : 0);
       unpaidMs = 0;
       return work(costMs);
     };
     const persistence = { open: () => null, commit, sync() {}, discard() {}, close() {} };
-    return { apply, query: work, snapshot: () => [], restore() {}, [hooks]: { persistence } };
+    return { apply, query: work, snapshot: () => [], restore() {}, [hooks]: { ...recordHooks, persistence } };
   }
 
   /**

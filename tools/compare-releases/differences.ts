@@ -42,10 +42,12 @@ export function isClearlyFewer(ours: Tally, { completed, failed }: Tally): boole
 
 /** Returns the tally of one group, or of all. */
 export function tallyOf({ groups }: Outcome, group: number | null): Tally {
-  const sum = { completed: 0, failed: 0, slowest: 0 };
-  for (const { completed, failed, slowest } of group === null ? groups : groups.slice(group, group + 1)) {
+  const counted = group === null ? groups : groups.slice(group, group + 1);
+  const sum = { completed: 0, failed: 0, slowest: 0, nearLimit: 0 };
+  for (const { completed, failed, slowest, nearLimit } of counted) {
     sum.completed += completed;
     sum.failed += failed;
+    sum.nearLimit += nearLimit;
     sum.slowest = Math.max(sum.slowest, slowest);
   }
   return sum;

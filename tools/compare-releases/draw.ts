@@ -2,18 +2,35 @@ import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 import type { CallerGroup, Member, Outage, Workload, Write } from './workload.ts';
 
 const DURATION_MS = 30_000;
-const DEFAULT_TIMEOUT_MS = 10_000;
+export const DEFAULT_TIMEOUT_MS = 10_000;
+/** The time after which a web server aborts a request that has set no timeout of its own. */
+export const WEB_REQUEST_MS = 3000;
 /** The bytes that a workload may propose in one group. Every member keeps them in memory. */
 const GROUP_BYTES_MAX = 200_000_000;
 
 /** A commit takes up to 1,024 commands, so even the slowest sustains twice this rate. Higher rates make runs slow. */
 const COMMITTED_PER_SECOND = 250;
 
-const ordinaryWrite: Write = { kind: 'write', priority: 'normal', bytes: 20, weight: 1 };
+export const ordinaryWrite: Write = { kind: 'write', priority: 'normal', bytes: 20, weight: 1 };
 
 /** Returns the workload of a seed: one main load, up to two lesser ones, and sometimes outages. */
 export function drawWorkload(seed: number): Workload {
-  return new WorkloadDraw(seed).workload();
+  const workload = new WorkloadDraw(seed).workload();
+  // These settings have a stream of their own, so that they do not shift the other draws of a seed.
+  const random = SimulatedRandom.fromSeed(seed).stream('signals and records');
+  return {
+    ...workload,
+    hasTimers: random.chance(350),
+    hasStamps: random.chance(350),
+    groups: workload.groups.map((group) => (random.chance(250) ? withSignal(group) : group)),
+  };
+}
+
+/** Replaces a group's timeout with a signal. An import keeps its timeout, which a signal could only shorten. */
+function withSignal(group: CallerGroup): CallerGroup {
+  const { timeoutMs } = group;
+  if (timeoutMs > DEFAULT_TIMEOUT_MS) return group;
+  return { ...group, signalMs: timeoutMs < DEFAULT_TIMEOUT_MS ? timeoutMs : WEB_REQUEST_MS };
 }
 
 /**

@@ -9,9 +9,11 @@ import { builtRelease, noHistory, type ReleaseName, releaseNames } from '../rele
 import { refuseInput, runTool } from '../tool.ts';
 import { type AcceptedKind, acceptedKinds } from './accepted.ts';
 import { type Build, loadBuild } from './build.ts';
-import { compare } from './compare.ts';
+import { type Comparison, compare } from './compare.ts';
 import { drawWorkload } from './draw.ts';
-import { describeWorkload } from './workload.ts';
+import { describeFigures, describeSlowerGroups } from './figures.ts';
+import { fixedWorkloads, gateSeeds } from './gate.ts';
+import { describeWorkload, type Workload } from './workload.ts';
 
 const definition = {
   name: 'campaign comparison',
@@ -23,6 +25,7 @@ const definition = {
       default: process.env.KONTIKI_SEED ?? '1',
     },
     '--runs <n>': { help: 'the number of workloads, at about 2 s each', default: '1000' },
+    '--gate': "run the gate's fixed workloads and seeds, instead of those of --seed and --runs",
     '--release <version>': 'judge this release by the two before it, instead of this build',
   },
   help: `
@@ -32,6 +35,14 @@ Exit codes:
   2  invalid input, or the repository lacks the releases
   3  the lab itself failed`,
 } as const satisfies CommandDefinition;
+
+/** A workload that is to be compared, with the heading of its report. */
+interface Trial {
+  readonly heading: string;
+  /** Whether the figures are printed even if the workload does no worse. */
+  readonly showsFigures: boolean;
+  workload(): Workload;
+}
 
 const RUNS_PER_PROGRESS_LINE = 50;
 /** Earlier releases lack parts of the API that the workloads use. */
@@ -58,26 +69,42 @@ async function main(args: ArgumentsOf<typeof definition>, env: CliEnvironment): 
   tuneV8ForShortRuns();
   // Most of a surge's cost would be the stacks of its errors.
   Error.stackTraceLimit = 0;
-  return compareAll({ firstSeed, runs }, build, releases, env);
+  const trials = args.gate
+    ? gateTrials()
+    : Array.from({ length: runs }, (_, at) => drawnTrial(firstSeed + at, runs === 1));
+  return compareAll(trials, build, releases, env);
+}
+
+function gateTrials(): Trial[] {
+  const fixed = Object.entries(fixedWorkloads).map(([heading, workload]) => ({
+    heading,
+    showsFigures: true,
+    workload: () => workload,
+  }));
+  return [...fixed, ...gateSeeds.map((seed) => drawnTrial(seed, false))];
+}
+
+function drawnTrial(seed: number, showsFigures: boolean): Trial {
+  return { heading: `--seed ${seed} --runs 1`, showsFigures, workload: () => drawWorkload(seed) };
 }
 
 async function compareAll(
-  { firstSeed, runs }: { readonly firstSeed: number; readonly runs: number },
+  trials: readonly Trial[],
   build: Build,
   releases: ReadonlyMap<string, Build>,
   env: CliEnvironment,
 ): Promise<ExitCode> {
   const counts = new Map<AcceptedKind, number>();
   let worse = 0;
-  for (let done = 1; done <= runs; done += 1) {
-    const workload = drawWorkload(firstSeed + done - 1);
-    const { regressions, accepted } = await compare(workload, build, releases);
-    for (const kind of accepted) counts.set(kind, (counts.get(kind) ?? 0) + 1);
-    if (regressions.length > 0) {
-      worse += 1;
-      const lines = [...describeWorkload(workload), ...regressions.map((line) => `WORSE ${line}`)];
-      env.print(`--seed ${workload.seed} --runs 1\n  ${lines.join('\n  ')}\n`);
-    }
+  const runs = trials.length;
+  for (const [at, trial] of trials.entries()) {
+    const workload = trial.workload();
+    const comparison = await compare(workload, build, releases);
+    for (const kind of comparison.accepted) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    if (comparison.regressions.length > 0) worse += 1;
+    const lines = reportOf(workload, comparison, trial.showsFigures);
+    if (lines.length > 0) env.print(`${trial.heading}\n  ${lines.join('\n  ')}\n`);
+    const done = at + 1;
     if (done % RUNS_PER_PROGRESS_LINE === 0 && done < runs) env.printError(`${done} of ${runs} workloads\n`);
   }
   for (const kind of acceptedKinds)
@@ -85,4 +112,11 @@ async function compareAll(
       env.print(`accepted in ${counts.get(kind)} workloads, ${kind.name}: ${kind.reason}\n`);
   env.print(`${worse} of ${runs} workloads did worse than under ${[...releases.keys()].join(' or ')}\n`);
   return worse === 0 ? exitCode.ok : exitCode.violation;
+}
+
+function reportOf(workload: Workload, { regressions, runs }: Comparison, showsFigures: boolean): string[] {
+  const slower = describeSlowerGroups(runs).map((line) => `slower ${line}`);
+  if (regressions.length === 0 && !showsFigures) return slower;
+  const worse = regressions.map((line) => `WORSE ${line}`);
+  return [...describeWorkload(workload), ...describeFigures(workload, runs), ...slower, ...worse];
 }

@@ -2,12 +2,17 @@ import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts
 import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
 import type { Build } from './build.ts';
 import { Cluster, type Node } from './cluster.ts';
+import { type Latency, latencyOf } from './latency.ts';
 import type { CallerGroup, Outage, Workload } from './workload.ts';
 
 /** What the users of one run have seen. */
 export interface Outcome {
-  readonly groups: readonly Tally[];
+  readonly groups: readonly GroupOutcome[];
+  /** The number of commands that were applied, whether or not their callers were still waiting. */
+  readonly appliedCommands: number;
   readonly leaderChanges: number;
+  /** The members that have led, in order. */
+  readonly leaderIds: readonly string[];
   /** For each outage that hit the leader, the time until another member was elected, or until the outage ended. */
   readonly failoversMs: readonly number[];
 }
@@ -15,10 +20,21 @@ export interface Outcome {
 export interface Tally {
   completed: number;
   failed: number;
-  /** The longest time that a call has taken, as a share of its timeout. */
+  /** The longest time that a call has taken, as a share of its timeout or of the time of its signal. */
   slowest: number;
+  /** The completed calls that have taken more than `NEAR_LIMIT` of that time. */
+  nearLimit: number;
 }
 
+export interface GroupOutcome extends Tally {
+  /** The latency of the completed calls, or null if there is none. */
+  readonly latency: Latency | null;
+}
+
+type CallLimit = { readonly timeoutMs: number } | { readonly signal: AbortSignal };
+
+/** The share of its timeout beyond which a call counts as near it. */
+export const NEAR_LIMIT = 0.8;
 /** How often calls at a fixed rate are made. */
 const TICK_MS = 20;
 /** How long a caller waits after a failure. */
@@ -68,24 +84,35 @@ class Run {
       Promise.all(this.#workload.groups.map((group, at) => this.#runGroup(group, `group ${at}`))),
       this.#runOutages(),
     ]);
-    return { groups, leaderChanges: this.#cluster.leaderChanges, failoversMs: this.#failoversMs };
+    const { appliedCommands, leaderIds } = this.#cluster;
+    return {
+      groups,
+      appliedCommands,
+      leaderChanges: leaderIds.length - 1,
+      leaderIds,
+      failoversMs: this.#failoversMs,
+    };
   }
 
   get #nowMs(): number {
     return this.#cluster.clock.now() - this.#startedAt;
   }
 
-  async #runGroup(group: CallerGroup, name: string): Promise<Tally> {
+  async #runGroup(group: CallerGroup, name: string): Promise<GroupOutcome> {
     const { load, fromMs, toMs } = group;
     const cluster = this.#cluster;
-    const tally: Tally = { completed: 0, failed: 0, slowest: 0 };
+    const tally: Tally = { completed: 0, failed: 0, slowest: 0, nearLimit: 0 };
+    const limitMs = group.signalMs ?? group.timeoutMs;
+    const latenciesMs: number[] = [];
     const makeCall = this.#callerOf(group, name);
     const call = async (): Promise<void> => {
       const begunAt = this.#nowMs;
-      const [{ status }] = await Promise.allSettled([makeCall()]);
+      const [{ status }] = await Promise.allSettled([makeCall(this.#limitOf(group))]);
+      const tookMs = this.#nowMs - begunAt;
       tally[status === 'fulfilled' ? 'completed' : 'failed'] += 1;
-      tally.slowest = Math.max(tally.slowest, (this.#nowMs - begunAt) / group.timeoutMs);
+      tally.slowest = Math.max(tally.slowest, tookMs / limitMs);
       if (status === 'rejected') await cluster.sleep(PAUSE_MS);
+      else latenciesMs.push(tookMs);
     };
     const callUntilTheEnd = async (): Promise<void> => {
       while (this.#nowMs < toMs) await call();
@@ -98,21 +125,29 @@ class Run {
       await cluster.sleep(TICK_MS);
     }
     await Promise.all(running);
-    return tally;
+    tally.nearLimit = latenciesMs.filter((ms) => ms > NEAR_LIMIT * limitMs).length;
+    return { ...tally, latency: latencyOf(latenciesMs) };
   }
 
-  #callerOf({ place, call, timeoutMs }: CallerGroup, name: string): () => Promise<unknown> {
+  #limitOf({ timeoutMs, signalMs }: CallerGroup): CallLimit {
+    if (signalMs === undefined) return { timeoutMs };
+    const controller = new AbortController();
+    this.#cluster.clock.setTimer(signalMs, () => controller.abort());
+    return { signal: controller.signal };
+  }
+
+  #callerOf({ place, call }: CallerGroup, name: string): (limit: CallLimit) => Promise<unknown> {
     const cluster = this.#cluster;
     const client = place === 'client' ? cluster.connect(name) : null;
     const target = (): Pick<Node, 'propose' | 'read'> =>
       client ?? cluster.node(place === 'leader' ? cluster.leaderId : place);
     if (call.kind === 'read')
-      return () => target().read(call.costMs, { consistency: call.consistency, timeoutMs });
+      return (limit) => target().read(call.costMs, { consistency: call.consistency, ...limit });
     const padding = new Uint8Array(call.bytes);
-    return () => {
+    return (limit) => {
       const costMs = (this.#workload.applyMs * call.weight * this.#costs.integer(50, 151)) / 100;
       this.#serial += 1;
-      return target().propose([this.#serial, costMs, padding], { priority: call.priority, timeoutMs });
+      return target().propose([this.#serial, costMs, padding], { priority: call.priority, ...limit });
     };
   }
 

@@ -58,7 +58,7 @@ export function isSaturating(workload: Workload): boolean {
 }
 
 /** Returns the share of a processor that those of these groups take that call at a fixed rate. */
-export function busyShareOf({ applyMs }: Workload, groups: readonly CallerGroup[]): number {
+function busyShareOf({ applyMs }: Workload, groups: readonly CallerGroup[]): number {
   let busyMs = 0;
   for (const { load, call } of groups)
     if ('perSecond' in load)
@@ -66,9 +66,8 @@ export function busyShareOf({ applyMs }: Workload, groups: readonly CallerGroup[
   return busyMs / 1000;
 }
 
-/** The lesser loads begin after the main one, so in order of arrival they would wait behind it. */
-export function isLesser({ call, fromMs }: CallerGroup): boolean {
-  return call.kind === 'write' && fromMs > 0;
+export function slowdownOf({ members }: Workload, id: string): number {
+  return members.find((member) => member.id === id)?.slowdown ?? 1;
 }
 
 export function isHighPriority(group: CallerGroup | undefined): boolean {

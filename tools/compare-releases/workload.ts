@@ -9,6 +9,10 @@ export interface Workload {
   readonly commitMs: number;
   /** Whether the state machine is persistent, and pays for its commands only in their commit. */
   readonly paysInCommit: boolean;
+  /** Whether the state machine declares timers, so that the leader puts a time record before its batches. */
+  readonly hasTimers?: boolean;
+  /** Whether the state machine requires stamps, so that the leader puts a stamp record before its batches. */
+  readonly hasStamps?: boolean;
   /** The delay of each link, in one direction. */
   readonly latencyMs: number;
   /** Whether the members have `forwardProposals`. */
@@ -34,6 +38,11 @@ export interface CallerGroup {
   readonly fromMs: number;
   readonly toMs: number;
   readonly timeoutMs: number;
+  /**
+   * If this is set, a call passes a signal that aborts after this time, instead of `timeoutMs`. Its member then
+   * assumes the default timeout, and cannot tell when the caller will leave.
+   */
+  readonly signalMs?: number;
 }
 
 export interface Write {
@@ -62,8 +71,9 @@ export interface Outage {
 export function describeWorkload(workload: Workload): string[] {
   const { members, applyMs, commitMs, latencyMs, forwards, groups, outages } = workload;
   const costs = `${workload.paysInCommit ? 'each committed command' : 'apply'} ${applyMs} ms${commitMs > 0 ? `, commit ${commitMs} ms` : ''}, links ${latencyMs} ms`;
+  const records = `${workload.hasTimers ? ', timers' : ''}${workload.hasStamps ? ', stamps' : ''}`;
   return [
-    `${members.map(describeMember).join(', ')}; ${costs}, ${forwards ? 'with' : 'without'} forwarding`,
+    `${members.map(describeMember).join(', ')}; ${costs}${records}, ${forwards ? 'with' : 'without'} forwarding`,
     ...groups.map((group, at) => `group ${at + 1}: ${describeGroup(group)}`),
     ...describeOutages(outages),
   ];
@@ -73,13 +83,14 @@ function describeMember({ id, slowdown, priority }: Member): string {
   return `${id}${slowdown === 1 ? '' : ` (cost x${slowdown})`}${priority === 100 ? '' : ` (priority ${priority})`}`;
 }
 
-function describeGroup({ place, call, load, fromMs, toMs, timeoutMs }: CallerGroup): string {
+function describeGroup({ place, call, load, fromMs, toMs, timeoutMs, signalMs }: CallerGroup): string {
   const amount = 'callers' in load ? `${load.callers} callers of` : `${load.perSecond}/s`;
   const calls =
     call.kind === 'read'
       ? `${call.consistency} reads of ${call.costMs} ms`
       : `${call.priority} writes of ${call.bytes} bytes${call.weight === 1 ? '' : ` (cost x${call.weight})`}`;
-  return `${amount} ${calls} on ${place}, from ${fromMs / 1000} to ${toMs / 1000} s, timeout ${timeoutMs / 1000} s`;
+  const limit = signalMs === undefined ? `timeout ${timeoutMs / 1000} s` : `signal ${signalMs / 1000} s`;
+  return `${amount} ${calls} on ${place}, from ${fromMs / 1000} to ${toMs / 1000} s, ${limit}`;
 }
 
 function describeOutages(outages: readonly Outage[]): string[] {

@@ -1,0 +1,40 @@
+// The figures that a report prints for its reader. None of them fails a run.
+import { isClearlySlower } from './latency.ts';
+import type { GroupOutcome, Outcome } from './run.ts';
+import type { Workload } from './workload.ts';
+
+/** The outcomes of one workload on the judged build, and on each release. */
+export interface Runs {
+  readonly ours: Outcome;
+  readonly outcomes: Readonly<Record<string, Outcome>>;
+}
+
+/** Returns, for each build, how much of its work has reached a caller, and the calls and latency of each group. */
+export function describeFigures(workload: Workload, { ours, outcomes }: Runs): string[] {
+  return Object.entries({ 'judged build': ours, ...outcomes }).flatMap(
+    ([name, { groups, appliedCommands }]) => {
+      const writers = groups.filter((_, at) => workload.groups[at]?.call.kind === 'write');
+      const answered = writers.reduce((sum, { completed }) => sum + completed, 0);
+      return [
+        `${name}: ${answered} of ${appliedCommands} applied commands reached their callers`,
+        ...groups.map((group, at) => `  group ${at + 1}: ${describeCalls(group)}`),
+      ];
+    },
+  );
+}
+
+/** Returns a line for each group whose median latency is clearly higher than under a release. */
+export function describeSlowerGroups({ ours, outcomes }: Runs): string[] {
+  return Object.entries(outcomes).flatMap(([release, theirs]) =>
+    ours.groups.flatMap(({ latency }, at) => {
+      const other = theirs.groups[at]?.latency;
+      if (!latency || !other || !isClearlySlower(latency, other)) return [];
+      return `median of group ${at + 1}: ${latency.medianMs} ms, against ${other.medianMs} ms in ${release}`;
+    }),
+  );
+}
+
+function describeCalls({ completed, failed, latency }: GroupOutcome): string {
+  const counts = `${completed} completed, ${failed} failed`;
+  return latency === null ? counts : `${counts}, median ${latency.medianMs} ms, p99 ${latency.p99Ms} ms`;
+}
