@@ -48,7 +48,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   'power-cut-after-a-killed-writer': ['lab/world/simulated/service/sql-files.js', 'if (power || ', 'if ('],
   'moved-group-meets-old-rot': ['lab/checkers/durability/persisted-survives.js', ' && !world.keepsDisk', ''],
   'late-commands-fill-the-log': [
-    'src/node/requests/proposals/proposal-gate.js',
+    'src/node/requests/proposals/gate-rules.js',
     '? urgency : 0',
     '? urgency : urgency',
   ],
