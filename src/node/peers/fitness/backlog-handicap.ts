@@ -4,6 +4,13 @@ import type { FitnessReport } from '../../../raft/election/state.ts';
 import type { Index, Term } from '../../../raft/log/entry.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { ApplyPace } from '../../state/apply-pace.ts';
+import {
+  type HeldCall,
+  isSlowedByRole,
+  isWorthFinishing,
+  msPerEntry,
+  type Reading,
+} from './backlog-rules.ts';
 
 /** The part of a `ProposalGate` that fitness depends on. */
 export interface BacklogGate {
@@ -15,40 +22,43 @@ export interface BacklogGate {
 
 /** The commands that wait at that gate, in order. */
 export interface HeldCommands {
-  readonly all: readonly (TimedCall & { readonly forwards: boolean })[];
+  readonly all: readonly HeldCall[];
 }
 
-/** Two readings give the time that the state machine has taken for each entry between them. */
-interface Reading {
-  readonly busyMs: number;
-  readonly appliedIndex: Index;
-}
-
-/**
- * What a follower has seen of a handicapped leader, and of its own state machine at that leader's first and
- * latest report.
- */
+/** What a follower has seen of a handicapped leader, during one unbroken series of its reports. */
 interface HandicappedLeader {
   readonly term: Term;
   readonly reportedAt: number;
   readonly hasLongLog: boolean;
+  /** Whether this member had time to spare at the latest report, and so could be chosen for its speed. */
   readonly wasOwnIdle: boolean;
+  /** This member's own readings at the first and the latest report, which give its pace as a follower. */
   readonly first: Reading;
   readonly latest: Reading;
 }
 
-/** For how long a successor stays, as a multiple of `electionTimeoutMaxMs`. */
-const STAYS_FOR = 60;
-/**
- * For how long a successor compares its pace with the one that it had as a follower, as a multiple of
- * `electionTimeoutMaxMs`.
- */
-const COMPARES_FOR = 5;
-/**
- * A successor was at least twice as fast as its leader, so a role that explains the difference slows it by
- * more than this.
- */
-const SLOWED_FACTOR = 1.5;
+/** The backlog that a successor has taken over. */
+interface InheritedBacklog {
+  readonly lastIndex: Index;
+  /** The last time at which some of it was still waiting, and the reading at that time. */
+  readonly at: number;
+  readonly reading: Reading;
+}
+
+// These factors are multiples of `electionTimeoutMaxMs`. backlog-rules.ts defines "derived" and "fitted".
+
+/** The backlog that handicaps a follower. Derived: the same backlog closes a leader's gate. */
+const FAR_BEHIND_TIMEOUTS = 1;
+/** The backlog that a leader reports as long. It is less, to allow for the error of the estimates. Fitted. */
+const LONG_LOG_TIMEOUTS = 0.75;
+/** For how long a leader's report is current. Derived: it closes a follower's gate for the same time. */
+const CURRENT_REPORT_TIMEOUTS = 1;
+/** The silence that ends a series of reports. Fitted. */
+const REPORT_GAP_TIMEOUTS = 2;
+/** For how long a successor stays. Fitted. */
+const STAY_TIMEOUTS = 60;
+/** For how long a successor compares its pace with the one that it had as a follower. Fitted. */
+const COMPARISON_TIMEOUTS = 5;
 
 /**
  * Decides when a state machine's backlog makes its member less fit to lead. Only a backlog that another
@@ -69,8 +79,11 @@ export class BacklogHandicap {
   readonly #gate: BacklogGate;
   readonly #held: HeldCommands;
   #leader: HandicappedLeader | null = null;
-  /** The end of the backlog that a successor has taken over, and the last reading before it was applied. */
-  #inherited = { lastIndex: 0, at: Number.NEGATIVE_INFINITY, reading: { busyMs: 0, appliedIndex: 0 } };
+  #inherited: InheritedBacklog = {
+    lastIndex: 0,
+    at: Number.NEGATIVE_INFINITY,
+    reading: { busyMs: 0, appliedIndex: 0 },
+  };
   #isSlowedByRole = false;
   #staysUntil = 0;
   /**
@@ -88,49 +101,29 @@ export class BacklogHandicap {
     this.#held = held;
   }
 
-  /**
-   * Whether an equally fast follower may count as far behind. The margin allows for the error of its
-   * estimate.
-   */
+  /** Whether this leader's log is so long that an equally fast follower may count as far behind. */
   get isLong(): boolean {
-    return this.#gate.pace.isBehindBy(0.75);
+    return this.#gate.pace.isBehindBy(LONG_LOG_TIMEOUTS);
   }
 
   /** Whether this leader must not hand over for its backlog or its priority. */
   get mustStay(): boolean {
     if (this.#state.fitness.handicaps.includes('state-space')) return false;
-    if (this.#held.all.length > 0) this.#holdsBurst = this.#isWorthFinishing;
-    return this.#holdsBurst || (this.#isRecentSuccessor && (this.#isSlowedByRole || !this.#gate.isClosed));
+    if (this.#held.all.length > 0) this.#judgeBurst();
+    if (this.#holdsBurst) return true;
+    // A recent successor gives way only if it is behind, and its role is not the cause.
+    return this.#isRecentSuccessor && (this.#isSlowedByRole || !this.#gate.isClosed);
   }
 
-  /**
-   * A hand-over rejects the held commands that may not be forwarded, which is worse than a slow answer to
-   * most of them. But a load that has outlasted its own timeouts is no burst, and would go on failing the
-   * others.
-   */
-  get #isWorthFinishing(): boolean {
-    const { all } = this.#held;
-    const closedForMs = this.#clock.now() - (this.#closedAt ?? this.#clock.now());
-    const isLasting = all.every(({ timeoutMs }) => timeoutMs < closedForMs);
-    let balance = 0;
-    for (const [ahead, call] of all.entries()) {
-      const canFinish = this.#gate.canFinish(call, ahead);
-      if (isLasting && !canFinish) return false;
-      if (!call.forwards) balance += canFinish ? 1 : -1;
-    }
-    return balance > 0;
-  }
-
+  /** Records a report in which the leader says that it is handicapped, and closes this follower's gate. */
   onLeaderHandicapped({ isBusy: hasLongLog }: FitnessReport, isOwnBusy: boolean): void {
-    const {
-      hardState: { term },
-      options,
-    } = this.#state;
+    const { term } = this.#state.hardState;
     const [reportedAt, latest] = [this.#clock.now(), this.#reading];
-    const isUnbroken = this.#leader?.term === term && this.#wasReportedWithin(2);
-    const first = (isUnbroken ? this.#leader?.first : undefined) ?? latest;
+    const earlier = this.#leader;
+    const isUnbroken = earlier?.term === term && this.#wasReportedWithin(REPORT_GAP_TIMEOUTS);
+    const first = isUnbroken ? earlier.first : latest;
     this.#leader = { term, reportedAt, hasLongLog, wasOwnIdle: !isOwnBusy, first, latest };
-    this.#staysUntil = reportedAt + STAYS_FOR * options.electionTimeoutMaxMs;
+    this.#staysUntil = reportedAt + this.#msOf(STAY_TIMEOUTS);
     this.#gate.onLeaderBehind();
   }
 
@@ -139,31 +132,52 @@ export class BacklogHandicap {
     const { isClosed, pace } = this.#gate;
     this.#holdsBurst &&= isClosed;
     this.#closedAt = isClosed ? (this.#closedAt ?? this.#clock.now()) : null;
-    if (this.#state.role !== 'leader')
-      return pace.isBehindBy(1) && !(this.#leader?.hasLongLog === true && this.#wasReportedWithin(1));
-    if (this.#leader === null || !this.#isRecentSuccessor) return isClosed;
-    this.#comparePace(this.#leader);
-    if (isClosed && this.#isSlowedByRole)
-      this.#staysUntil = this.#clock.now() + STAYS_FOR * this.#state.options.electionTimeoutMaxMs;
+    if (this.#state.role !== 'leader') return pace.isBehindBy(FAR_BEHIND_TIMEOUTS) && !this.#hasLeaderLongLog;
+    if (this.#leader !== null && this.#isRecentSuccessor) {
+      this.#followInheritedBacklog();
+      this.#comparePace(this.#leader);
+      if (isClosed && this.#isSlowedByRole) this.#staysUntil = this.#clock.now() + this.#msOf(STAY_TIMEOUTS);
+    }
     return isClosed;
   }
 
+  #judgeBurst(): void {
+    const closedForMs = this.#closedAt === null ? 0 : this.#clock.now() - this.#closedAt;
+    this.#holdsBurst = isWorthFinishing(this.#held.all, closedForMs, (call, ahead) =>
+      this.#gate.canFinish(call, ahead),
+    );
+  }
+
   /**
-   * The commands that the predecessor held arrive at once, and linearizable reads wait behind them. The role
-   * may therefore cost nothing until they are applied, so the comparison lasts beyond that.
+   * Notes how far the inherited backlog reaches, and when it was last waiting. The commands that the
+   * predecessor held arrive just after the hand-over, so all entries count while its last report is current.
+   */
+  #followInheritedBacklog(): void {
+    const reading = this.#reading;
+    const isArriving = this.#wasReportedWithin(CURRENT_REPORT_TIMEOUTS);
+    const { lastIndex } = isArriving ? this.#state.log : this.#inherited;
+    if (isArriving || reading.appliedIndex < lastIndex)
+      this.#inherited = { lastIndex, at: this.#clock.now(), reading };
+  }
+
+  /**
+   * Decides whether leading has slowed this successor. Linearizable reads wait behind the inherited backlog,
+   * so the role may cost nothing until that is applied. The pace is therefore measured both since the
+   * hand-over and since that backlog, and the slower counts. Once both are long ago, the verdict stays.
    */
   #comparePace({ first, latest }: HandicappedLeader): void {
-    const { log, options } = this.#state;
-    const [at, reading, isNew] = [this.#clock.now(), this.#reading, this.#wasReportedWithin(1)];
-    const { lastIndex } = isNew ? log : this.#inherited;
-    if (isNew || reading.appliedIndex < lastIndex) this.#inherited = { lastIndex, at, reading };
-    const isRecent = Math.abs(at - this.#inherited.at) < COMPARES_FOR * options.electionTimeoutMaxMs;
-    if (!isRecent && !this.#wasReportedWithin(COMPARES_FOR)) return;
-    const leadingMs = Math.max(
-      msPerEntry(latest, reading),
-      isRecent ? msPerEntry(this.#inherited.reading, reading) : 0,
-    );
-    this.#isSlowedByRole = leadingMs > SLOWED_FACTOR * msPerEntry(first, latest);
+    const isBacklogRecent = this.#isWithin(this.#inherited.at, COMPARISON_TIMEOUTS);
+    if (!isBacklogRecent && !this.#wasReportedWithin(COMPARISON_TIMEOUTS)) return;
+    const sinceHandOverMs = msPerEntry(latest, this.#reading);
+    const sinceBacklogMs = isBacklogRecent ? msPerEntry(this.#inherited.reading, this.#reading) : 0;
+    this.#isSlowedByRole = isSlowedByRole({
+      followingMs: msPerEntry(first, latest),
+      leadingMs: Math.max(sinceHandOverMs, sinceBacklogMs),
+    });
+  }
+
+  get #hasLeaderLongLog(): boolean {
+    return this.#leader?.hasLongLog === true && this.#wasReportedWithin(CURRENT_REPORT_TIMEOUTS);
   }
 
   get #reading(): Reading {
@@ -171,6 +185,7 @@ export class BacklogHandicap {
     return { busyMs, appliedIndex };
   }
 
+  /** Whether a handicapped leader has handed over to this member for its speed, and its stay has not ended. */
   get #isRecentSuccessor(): boolean {
     const { hardState, fitness } = this.#state;
     const wasChosen = this.#leader?.wasOwnIdle === true && this.#leader.term === hardState.term - 1;
@@ -178,11 +193,15 @@ export class BacklogHandicap {
   }
 
   #wasReportedWithin(timeouts: number): boolean {
-    const sinceMs = Math.abs(this.#clock.now() - (this.#leader?.reportedAt ?? Number.NEGATIVE_INFINITY));
-    return sinceMs < timeouts * this.#state.options.electionTimeoutMaxMs;
+    return this.#leader !== null && this.#isWithin(this.#leader.reportedAt, timeouts);
   }
-}
 
-function msPerEntry(from: Reading, to: Reading): number {
-  return (to.busyMs - from.busyMs) / Math.max(1, to.appliedIndex - from.appliedIndex);
+  /** Returns whether a time is that near, in either direction, because the clock may have jumped back. */
+  #isWithin(at: number, timeouts: number): boolean {
+    return Math.abs(this.#clock.now() - at) < this.#msOf(timeouts);
+  }
+
+  #msOf(timeouts: number): number {
+    return timeouts * this.#state.options.electionTimeoutMaxMs;
+  }
 }
