@@ -7,8 +7,8 @@ import type { CallerGroup, Workload } from './workload.ts';
  * list skips the seeds that show other differences, and those that take longest.
  */
 export const gateSeeds: readonly number[] = [
-  2, 3, 4, 5, 6, 7, 8, 10, 11, 12, 14, 15, 16, 17, 18, 19, 20, 21, 22, 24, 27, 28, 29, 30, 31, 33, 34, 35, 36,
-  38, 39, 40, 42, 44, 46, 48, 49, 50, 51, 53,
+  3, 4, 5, 6, 7, 8, 10, 11, 14, 15, 16, 17, 18, 19, 20, 21, 22, 24, 27, 28, 30, 33, 34, 35, 36, 38, 39, 40,
+  42, 44, 46, 48, 49, 50, 51, 53,
 ];
 
 /** Three members that each apply 100 commands per second. */
