@@ -445,6 +445,7 @@ export class Replica implements ReplicaHandle {
       return;
     }
     if (forwarding.holdsProposals) return;
+    running.gate.beforeAppend();
     if (stages.offer(core.state.self.id, this.#parts.queue.queued.all, this.#ownBatch(running)) !== 'passed')
       return;
     this.#parts.queue.flush(

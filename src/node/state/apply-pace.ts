@@ -31,6 +31,8 @@ interface Sample {
 export class ApplyPace {
   /** The estimated time for one entry. It is 0 until there are two samples. */
   msPerEntry = 0;
+  /** The estimate at the last sample. Unlike `msPerEntry`, it does not fall while the state machine is idle. */
+  measuredMsPerEntry = 0;
   /**
    * Whether the state machine has needed more than an election timeout to catch up, and has not nearly done
    * so since.
@@ -169,6 +171,7 @@ export class ApplyPace {
         (earlier * this.msPerEntry + ms) / this.#averagedEntries,
       );
     }
+    this.measuredMsPerEntry = this.msPerEntry;
     this.isBehind = this.msUntil(commitIndex) > timeoutMs / (this.isBehind ? 4 : 1);
     if (this.isBehind) this.#averagedEntries ??= entries;
   }

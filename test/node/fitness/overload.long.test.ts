@@ -4,6 +4,10 @@ import { Coordinator, coordination } from '../../../src/coordination/index.ts';
 import { defineStateMachine } from '../../../src/index.ts';
 import { SqlClient } from '../../../src/sqlite/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
+import { loadBuild } from '../../../tools/compare-releases/build.ts';
+import { drawWorkload } from '../../../tools/compare-releases/draw.ts';
+import { runWorkload } from '../../../tools/compare-releases/run.ts';
 import { Deployments, FIRST } from '../../sqlite/migrations/deployments.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { countOf, equals, SlowCluster } from './slow-cluster.ts';
@@ -105,3 +109,15 @@ it.each([
     expect(countOf(await rows.outcomes, 'ok')).toBe(1200);
   }),
 );
+
+it('a follower that takes over during its own surge does not fill the log with its oldest commands', async () => {
+  // This workload has a surge on n2, links of 75 ms, and reads that slow down whichever member leads.
+  const { groups, appliedCommands, leaderIds } = await runWorkload(
+    drawWorkload(810_032),
+    [await loadBuild(packageFolder)],
+    2,
+  );
+  expect(leaderIds).toEqual(['n1', 'n2']);
+  const answered = groups.slice(0, 3).reduce((sum, { completed }) => sum + completed, 0);
+  expect(answered / appliedCommands).toBeGreaterThan(0.6);
+});
