@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { acceptedKindOf, acceptedKinds } from '../../tools/compare-releases/accepted.ts';
 import { differencesOf } from '../../tools/compare-releases/differences.ts';
 import { drawWorkload } from '../../tools/compare-releases/draw.ts';
-import { describeSlowerGroups } from '../../tools/compare-releases/figures.ts';
+import { describeSlowerGroups, isNewCollapse } from '../../tools/compare-releases/figures.ts';
 import { fixedWorkloads } from '../../tools/compare-releases/gate.ts';
 import { latencyOf } from '../../tools/compare-releases/latency.ts';
 
@@ -116,3 +116,18 @@ describe('an accepted kind includes only what its reason says', () => {
     expect(includes('slow successor', one)).toBe(isIncluded);
   });
 });
+
+it.each([
+  [49, 50, true],
+  [50, 90, false],
+  [20, 49, false],
+])(
+  '%i answers for 100 applied commands, against %i under a release, is a new collapse: %s',
+  (ours, theirs, is) => {
+    const workload = { groups: [{ call: { kind: 'write' } }, { call: { kind: 'read' } }] };
+    const answering = (completed) => ({ appliedCommands: 100, groups: [{ completed }, { completed: 500 }] });
+    expect(
+      isNewCollapse(workload, { ours: answering(ours), outcomes: { a: answering(0), b: answering(theirs) } }),
+    ).toBe(is);
+  },
+);

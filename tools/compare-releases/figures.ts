@@ -1,4 +1,4 @@
-// The figures that a report prints for its reader. None of them fails a run.
+// The figures that a report prints for its reader. Of these, only a collapse fails a run.
 import { isClearlySlower } from './latency.ts';
 import type { GroupOutcome, Outcome } from './run.ts';
 import type { Workload } from './workload.ts';
@@ -11,16 +11,14 @@ export interface Runs {
 
 /** Returns, for each build, how much of its work has reached a caller, and the calls and latency of each group. */
 export function describeFigures(workload: Workload, { ours, outcomes }: Runs): string[] {
-  return Object.entries({ 'judged build': ours, ...outcomes }).flatMap(
-    ([name, { groups, appliedCommands }]) => {
-      const writers = groups.filter((_, at) => workload.groups[at]?.call.kind === 'write');
-      const answered = writers.reduce((sum, { completed }) => sum + completed, 0);
-      return [
-        `${name}: ${answered} of ${appliedCommands} applied commands reached their callers`,
-        ...groups.map((group, at) => `  group ${at + 1}: ${describeCalls(group)}`),
-      ];
-    },
-  );
+  return Object.entries({ 'judged build': ours, ...outcomes }).flatMap(([name, outcome]) => {
+    const { groups, appliedCommands } = outcome;
+    const answered = answeredIn(workload, outcome);
+    return [
+      `${name}: ${answered} of ${appliedCommands} applied commands reached their callers`,
+      ...groups.map((group, at) => `  group ${at + 1}: ${describeCalls(group)}`),
+    ];
+  });
 }
 
 /** Returns a line for each group whose median latency is clearly higher than under a release. */
@@ -32,6 +30,18 @@ export function describeSlowerGroups({ ours, outcomes }: Runs): string[] {
       return `median of group ${at + 1}: ${latency.medianMs} ms, against ${other.medianMs} ms in ${release}`;
     }),
   );
+}
+
+/** Whether most applied commands have reached no caller, although most did under a release. */
+export function isNewCollapse(workload: Workload, { ours, outcomes }: Runs): boolean {
+  const collapses = (outcome: Outcome): boolean =>
+    2 * answeredIn(workload, outcome) < outcome.appliedCommands;
+  return collapses(ours) && !Object.values(outcomes).every(collapses);
+}
+
+function answeredIn(workload: Workload, { groups }: Outcome): number {
+  const writers = groups.filter((_, at) => workload.groups[at]?.call.kind === 'write');
+  return writers.reduce((sum, { completed }) => sum + completed, 0);
 }
 
 function describeCalls({ completed, failed, latency }: GroupOutcome): string {

@@ -11,7 +11,7 @@ import { type AcceptedKind, acceptedKinds } from './accepted.ts';
 import { type Build, loadBuild } from './build.ts';
 import { type Comparison, compare } from './compare.ts';
 import { drawWorkload } from './draw.ts';
-import { describeFigures, describeSlowerGroups } from './figures.ts';
+import { describeFigures, describeSlowerGroups, isNewCollapse } from './figures.ts';
 import { fixedWorkloads, gateSeeds } from './gate.ts';
 import { describeWorkload, type Workload } from './workload.ts';
 
@@ -24,14 +24,14 @@ const definition = {
       help: 'the seed of the first workload; the others follow it',
       default: process.env.KONTIKI_SEED ?? '1',
     },
-    '--runs <n>': { help: 'the number of workloads, at about 2 s each', default: '1000' },
+    '--runs <n>': { help: 'the number of workloads, at a few seconds each', default: '1000' },
     '--gate': "run the gate's fixed workloads and seeds, instead of those of --seed and --runs",
     '--release <version>': 'judge this release by the two before it, instead of this build',
   },
   help: `
 Exit codes:
-  0  every difference is of an accepted kind
-  1  a workload does worse than under a release
+  0  no difference blocks a release
+  1  a workload collapses, and does not under a release; with --gate, it does worse in any way
   2  invalid input, or the repository lacks the releases
   3  the lab itself failed`,
 } as const satisfies CommandDefinition;
@@ -72,7 +72,8 @@ async function main(args: ArgumentsOf<typeof definition>, env: CliEnvironment): 
   const trials = args.gate
     ? gateTrials()
     : Array.from({ length: runs }, (_, at) => drawnTrial(firstSeed + at, runs === 1));
-  return compareAll(trials, build, releases, env);
+  const { worse, collapsed } = await compareAll(trials, build, releases, env);
+  return (args.gate ? worse : collapsed) === 0 ? exitCode.ok : exitCode.violation;
 }
 
 function gateTrials(): Trial[] {
@@ -93,15 +94,16 @@ async function compareAll(
   build: Build,
   releases: ReadonlyMap<string, Build>,
   env: CliEnvironment,
-): Promise<ExitCode> {
+): Promise<{ readonly worse: number; readonly collapsed: number }> {
   const counts = new Map<AcceptedKind, number>();
-  let worse = 0;
+  let [worse, collapsed] = [0, 0];
   const runs = trials.length;
   for (const [at, trial] of trials.entries()) {
     const workload = trial.workload();
     const comparison = await compare(workload, build, releases);
     for (const kind of comparison.accepted) counts.set(kind, (counts.get(kind) ?? 0) + 1);
-    if (comparison.regressions.length > 0) worse += 1;
+    worse += Number(comparison.regressions.length > 0);
+    collapsed += Number(hasCollapsed(workload, comparison));
     const lines = reportOf(workload, comparison, trial.showsFigures);
     if (lines.length > 0) env.print(`${trial.heading}\n  ${lines.join('\n  ')}\n`);
     const done = at + 1;
@@ -110,13 +112,22 @@ async function compareAll(
   for (const kind of acceptedKinds)
     if (counts.has(kind))
       env.print(`accepted in ${counts.get(kind)} workloads, ${kind.name}: ${kind.reason}\n`);
-  env.print(`${worse} of ${runs} workloads did worse than under ${[...releases.keys()].join(' or ')}\n`);
-  return worse === 0 ? exitCode.ok : exitCode.violation;
+  env.print(
+    `${worse} of ${runs} workloads did worse than under ${[...releases.keys()].join(' or ')}, and ${collapsed} collapsed\n`,
+  );
+  return { worse, collapsed };
 }
 
-function reportOf(workload: Workload, { regressions, runs }: Comparison, showsFigures: boolean): string[] {
+/** Only a difference is repeated, and so known to be no accident. */
+function hasCollapsed(workload: Workload, { regressions, runs }: Comparison): boolean {
+  return regressions.length > 0 && isNewCollapse(workload, runs);
+}
+
+function reportOf(workload: Workload, comparison: Comparison, showsFigures: boolean): string[] {
+  const { regressions, runs } = comparison;
   const slower = describeSlowerGroups(runs).map((line) => `slower ${line}`);
   if (regressions.length === 0 && !showsFigures) return slower;
   const worse = regressions.map((line) => `WORSE ${line}`);
+  if (hasCollapsed(workload, comparison)) worse.push('COLLAPSE: most applied commands reached no caller');
   return [...describeWorkload(workload), ...describeFigures(workload, runs), ...slower, ...worse];
 }
