@@ -4,8 +4,7 @@
 
 scratch=$(mktemp -d)
 trap 'wait; rm -rf "$scratch"' EXIT
-trap 'interrupted 130' INT
-trap 'interrupted 143' TERM
+trap interrupted INT
 
 stage=
 # These three arrays have one element for each step. The step's output and result are files in $scratch.
@@ -113,7 +112,8 @@ describe_failure() {
 
 interrupted() {
   join
+  skipped+=('all later stages, because the run was interrupted.')
+  register 'the rest of this stage' ".ci/run ${stage/#build/install}"
   report
-  echo 'The gate was interrupted, so its later steps have not run.'
-  exit "$1"
+  exit 130
 }

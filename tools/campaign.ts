@@ -29,7 +29,9 @@ const randomized =
   'recover-exhaustive removal-crash storm no-planted-bug run-scenario random-cluster lockstep durable-counter';
 /** The test files whose default seed comes from test/seed.mjs. */
 const properties = globSync('test/**/*.test.ts').filter((file) =>
-  /\b(fc\.assert|underFaults|serviceUnderFaults|simulate|runPrograms)\(/.test(readFileSync(file, 'utf8')),
+  /\b(fc\.assert|fc\.sample|underFaults|serviceUnderFaults|simulate|runPrograms)\(/.test(
+    readFileSync(file, 'utf8'),
+  ),
 );
 
 const campaigns = new Map<string, Campaign>(

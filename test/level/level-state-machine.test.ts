@@ -96,7 +96,7 @@ describe('commands', () => {
       commits: fc.boolean(),
     });
     const order = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
-    for (const { writes, ranges, commits } of fc.sample(command, { seed: 1, numRuns: 200 })) {
+    for (const { writes, ranges, commits } of fc.sample(command, { numRuns: 200 })) {
       await apply(async (db) => {
         for (const [name, value] of writes) {
           expect(await db.get(name)).toBe(model.get(name));

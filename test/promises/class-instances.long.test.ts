@@ -126,7 +126,7 @@ describe('the default codec writes the bytes of 0.1.0-1', () => {
       ),
     }));
     const isSame = (one: unknown): boolean => Buffer.from(codec.encode(one)).equals(earlier.encode(one));
-    fc.assert(fc.property(value, isSame), { seed: 1, numRuns: 1_000 });
+    fc.assert(fc.property(value, isSame), { numRuns: 1_000 });
   });
 });
 
