@@ -10,6 +10,7 @@ export {
   ActivationRefused,
   BackupFailed,
   Closed,
+  CommandFailed,
   CommandRefused,
   InvalidOptions,
   KontikiError,

@@ -12,6 +12,7 @@ export {
   ActivationRefused,
   BackupFailed,
   Closed,
+  CommandFailed,
   CommandRefused,
   InvalidOptions,
   KontikiError,

@@ -114,6 +114,15 @@ export class CommandRefused extends KontikiError {
 }
 
 /**
+ * This attempt at a command of a definition with `replicate: 'writes'` did nothing. Unlike a refusal, it is not final: it
+ * leaves no idempotency record, so a later attempt with the same key can succeed. Only the methods of `bind` throw it.
+ */
+export class CommandFailed extends ErrorWithReason<'handler-failed' | 'unknown-command' | 'short-of-memory'> {
+  readonly code = 'KONTIKI_COMMAND_FAILED';
+  readonly outcomeKnown = true;
+}
+
+/**
  * The operation may or may not have taken effect, and may still take effect later. Retrying a command outside
  * a session can apply it twice.
  */

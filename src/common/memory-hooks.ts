@@ -1,5 +1,5 @@
 // The contract between the node and a state machine that keeps its state in memory. It is not public: only
-// `coordination()` has it.
+// `coordination()` and definitions have it.
 
 /** The key of the `MemoryHooks` among a state machine's hooks. */
 export const memoryHooks: unique symbol = Symbol.for('kontiki.memory');
@@ -13,5 +13,25 @@ export interface MemoryHooks {
   /** The largest `size` that this member can hold at present. */
   capacity(): number;
   /** Whether a command, which may be malformed, must be refused while a member is short of memory. */
-  grows(command: unknown): boolean;
+  grows?(command: unknown): boolean;
+  /** Says what happens during a shortage, and what to delete. */
+  remedy(): string;
+}
+
+/** The memory that a member needs with an empty state. */
+const BASE_BYTES = 24 * 2 ** 20;
+/** A member holds two states while it restores a snapshot or migrates, and the garbage collector needs room as well. */
+const STATE_SHARE = 0.4;
+/** V8 collects before garbage takes more than half of the free heap, so beyond this share most of the heap is in use. */
+const FULL_SHARE = 0.92;
+
+/** Returns the `capacity` of a state that takes `size` bytes now, and needs `reservedBytes` beside it. */
+export function capacityOf(
+  { limit, used }: { readonly limit: number; readonly used: number },
+  size: number,
+  reservedBytes: number,
+): number {
+  const share = Math.max(0, STATE_SHARE * (limit - BASE_BYTES - Math.min(reservedBytes, limit / 4)));
+  // Something else on this thread may have filled the heap.
+  return used > FULL_SHARE * limit ? Math.min(share, size) : share;
 }

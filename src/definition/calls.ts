@@ -1,7 +1,9 @@
 // The caller's side of a definition. It needs no replica, so it also runs in a client's process.
+
 import { CommandRefused } from '../common/errors.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
+import { isInstance } from '../platform/thrown-value.ts';
 import { asData, copyData } from './data.ts';
 import {
   checkIdempotencyKey,
@@ -12,9 +14,10 @@ import {
   settle,
 } from './envelope.ts';
 import type { Plan } from './plan.ts';
-import { invalidValue } from './refusals.ts';
+import { inactiveCommand, invalidValue, unknownCommand } from './refusals.ts';
 import { validated } from './standard-schema.ts';
 import { hashData } from './tables/row-writer.ts';
+import { failureIn } from './writes/entry.ts';
 
 /** A node, a client, or the `machine()` of a service. */
 export interface CallTarget {
@@ -86,17 +89,31 @@ function keyOf(input: unknown, options: IdempotencyOptions | undefined): string 
   return undefined;
 }
 
+/** A replica's refusal may not depend on its code, so only the caller can know that a later version lists the command. */
+function withAdvice(plan: Plan, name: string, refusal: CommandRefused): CommandRefused {
+  const since = plan.commands.get(name)?.since ?? 0;
+  const active = Number(/^version (\d+)/.exec(refusal.message)?.[1]);
+  if (!(active < since) || refusal.message !== unknownCommand(name, active).message) return refusal;
+  return new CommandRefused(inactiveCommand(name, since), refusal.details);
+}
+
 /** Returns an object with a property for each command, query and stream. */
 export function bind(plan: Plan, target: CallTarget): object {
   if (typeof target?.propose !== 'function' || typeof target.read !== 'function')
     throw new TypeError('bind: expected a node, a client, or the machine() of a service');
   // This function is not `async`, which would allocate two more promises for each command.
-  const proposer = (name: string) => (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
-    try {
-      return target.propose(callOf(plan, name, input, keyOf(input, options)), options);
-    } catch (error) {
-      return Promise.reject(error);
-    }
+  const proposer = (name: string) => {
+    const onRejected = (error: unknown): never => {
+      throw isInstance(error, CommandRefused) ? (failureIn(error) ?? withAdvice(plan, name, error)) : error;
+    };
+    return (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
+      try {
+        const result = target.propose(callOf(plan, name, input, keyOf(input, options)), options);
+        return Promise.resolve(result).catch(onRejected);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    };
   };
   const reader = (name: string) => async (input: unknown, options?: RequestOptions) =>
     settle((await target.read(callOf(plan, name, input), options)) as Outcome);

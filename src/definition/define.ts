@@ -97,11 +97,16 @@ export function defineStateMachine<
   Streams extends Record<string, StreamDeclaration<unknown>> = Record<never, never>,
   TimerName extends string = never,
 >(options: {
+  /**
+   * What the log holds. With `'writes'`, only the leader runs handlers, so a deploy cannot change what they did. With
+   * `'commands'`, every replica runs them, also after a restart. Default: `'commands'`, with a warning.
+   */
+  readonly replicate?: 'writes' | 'commands';
   /** All of the state, from `table` and `cell`. */
   readonly tables: Declared;
   /**
-   * The handlers that change the state. They must be deterministic and synchronous. `CommandRefused` undoes
-   * one.
+   * The handlers that change the state. They must be synchronous, and with `replicate: 'commands'` also
+   * deterministic. `CommandRefused` undoes one.
    */
   readonly commands: Commands;
   /** The handlers that read the state. Their `version` shows which migrations it has had. */

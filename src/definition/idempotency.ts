@@ -7,7 +7,7 @@ import { CELL, type Database } from './tables/database.ts';
 import { decodeRow } from './tables/row-reader.ts';
 import { ROW_BYTES_MAX } from './tables/row-writer.ts';
 import { PREFIX_END } from './tables/sort-key.ts';
-import type { Store, Undo } from './tables/store.ts';
+import type { Store } from './tables/store.ts';
 
 /** The name of the timer that deletes expired records. */
 export const EXPIRY_TIMER = '#expiry';
@@ -44,6 +44,10 @@ export class IdempotentCalls {
     this.#timer = database.add(EXPIRY_TIMER, CELL);
   }
 
+  get memoryBytes(): number {
+    return this.#records.memoryBytes;
+  }
+
   /**
    * Runs `command` atomically, unless the key has a record. @throws CommandRefused, or what `command` throws.
    */
@@ -61,15 +65,14 @@ export class IdempotentCalls {
     // The difference of two times in the log can exceed the true interval by one step.
     const head = [key.toWellFormed(), hash, time + keepMs + TIME_STEP_MS] as const;
     try {
-      return this.#database.atomically((undo) => {
+      return this.#database.atomically(() => {
         const result = command();
-        if (this.#record([...head, [1, result]], undo)) return result;
+        if (this.#record([...head, [1, result]])) return result;
         throw tooLarge();
       });
     } catch (error) {
-      if (!(error instanceof CommandRefused) || this.#record([...head, refusalOutcome(error)], null))
-        throw error;
-      this.#record([...head, refusalOutcome(tooLarge())], null);
+      if (!(error instanceof CommandRefused) || this.#record([...head, refusalOutcome(error)])) throw error;
+      this.#record([...head, refusalOutcome(tooLarge())]);
       throw tooLarge();
     }
   }
@@ -84,19 +87,19 @@ export class IdempotentCalls {
     const untilMs = (decodeRow(first as string) as CallRecord)[2] - time;
     const delayMs = Math.min(Math.max(untilMs, EXPIRY_DELAY_MS_MIN), EXPIRY_DELAY_MS_MAX);
     timers.set(EXPIRY_TIMER, untilMs <= 0 ? 0 : delayMs);
-    this.#timer.put([true], null);
+    this.#timer.put([true], this.#database.undo);
   }
 
   onTimer(meta: TimedMeta): void {
-    this.#timer.clear(null);
+    this.#timer.clear(this.#database.undo);
     this.#expire(meta.time, EXPIRED_PER_TIMER);
     this.startTimer(meta);
   }
 
   /** Returns false if the record is too large. */
-  #record(record: CallRecord, undo: Undo | null): boolean {
+  #record(record: CallRecord): boolean {
     try {
-      this.#records.put(record, undo);
+      this.#records.put(record, this.#database.undo);
       return true;
     } catch (error) {
       if (error instanceof CommandRefused) return false;
@@ -113,7 +116,7 @@ export class IdempotentCalls {
       bytes += row.length;
       if (keys.length === countMax || bytes >= ROW_BYTES_MAX) break;
     }
-    for (const key of keys) this.#records.delete(key, null);
+    for (const key of keys) this.#records.delete(key, this.#database.undo);
   }
 }
 

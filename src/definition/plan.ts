@@ -34,6 +34,7 @@ interface Version {
 
 /** The options of `defineStateMachine`, without their types. */
 export interface Options {
+  readonly replicate?: 'writes' | 'commands';
   readonly tables: Section<Declaration>;
   readonly commands: Section<Handler>;
   readonly queries: Section<Handler>;
@@ -166,6 +167,7 @@ const aDeclaration: Check = (path, value) => {
 const aListOfNames = expecting('a list of names of commands', Array.isArray);
 
 const optionTable: OptionTable<Options> = {
+  replicate: expecting("'writes' or 'commands'", (value) => value === 'writes' || value === 'commands'),
   tables: required(sectionOf(aDeclaration)),
   commands: required(sectionOf(aHandler)),
   queries: required(sectionOf(aHandler)),

@@ -22,6 +22,11 @@ export function unknownCommand(name: string, version: number): CommandRefused {
   );
 }
 
+/** Only the leader's failures and a caller use this text, so it is not part of the format. */
+export function inactiveCommand(name: string, version: number): string {
+  return `the command ${name} needs version ${version}, which is not active yet. Deploy it to every member, and run \`kontiki upgrade ${version}\``;
+}
+
 export function unknownQuery(name: string): CommandRefused {
   return new CommandRefused(`this replica has no query ${name}. If it is new, deploy it to every member`, {
     reason: 'unknown-query',

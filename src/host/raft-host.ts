@@ -70,7 +70,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   readonly #options: RaftHostOptions;
   /** The clock and source of randomness that all nodes share. */
   readonly #platform: Required<NonNullable<RaftHostOptions['platform']>>;
-  readonly #hasCustomPlatform: boolean;
+  readonly #customPlatform: RaftHostOptions['platform'];
   readonly #reporter: EventReporter;
   #hasWarnedOfLoneVoter = false;
   readonly #turns: SharedTurns;
@@ -128,11 +128,11 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     this.#options = options;
     const platform = options[platformKey(options)];
     const { clock, random } = platform ?? { clock: nodeClock(), random: nodeRandom() };
-    this.#hasCustomPlatform = platform !== undefined;
+    this.#customPlatform = platform;
     this.#reporter = new EventReporter(this, {
       subject: `host ${options.id}`,
       logger: options.logger?.child({ replica: options.id }) as Logger | undefined,
-      hasCustomPlatform: this.#hasCustomPlatform,
+      hasCustomPlatform: this.#customPlatform !== undefined,
       sharesTransport: false,
     });
     this.#turns = new SharedTurns(clock);
@@ -267,7 +267,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     new EventReporter(new EventEmitter(), {
       subject: `replica ${this.id} of group ${group}`,
       logger: this.#options.logger?.child({ replica: this.id, group }) as Logger | undefined,
-      hasCustomPlatform: this.#hasCustomPlatform,
+      hasCustomPlatform: this.#customPlatform !== undefined,
       sharesTransport: true,
     }).report('stopped', event);
   }
@@ -288,7 +288,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     // A node that stops by itself closes its transport first.
     const transport = this.#endpoint.forGroup(group, onClosing);
     const hosting: Hosting = {
-      hasCustomPlatform: this.#hasCustomPlatform,
+      customPlatform: this.#customPlatform,
       zone: this.#options.zone,
       backlog: this.#turns,
       admin: this.#admin,

@@ -189,7 +189,13 @@ export const metricCatalogue = {
   raft_short_of_memory: {
     kind: 'gauge',
     unit: 'count',
-    help: 'Whether this replica refuses puts because the store of keys is as large as some member can hold.',
+    help: 'Whether the store of keys, or the tables of a definition, are as large as some member can hold.',
+  },
+  raft_handler_failures_total: {
+    kind: 'counter',
+    unit: 'count',
+    labels: ['handler'],
+    help: "Calls and timers whose handler failed while this replica led a definition with replicate: 'writes'.",
   },
   raft_sql_writes_refused_total: {
     kind: 'counter',

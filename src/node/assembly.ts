@@ -13,7 +13,7 @@ import { Instruments } from './base/instruments.ts';
 import { Change } from './base/service.ts';
 import { hooks, type StateMachine } from './base/state-machine.ts';
 import { OwnAddress } from './cluster/own-address.ts';
-import { hostingOf } from './hosting.ts';
+import { customPlatformOf, hostingOf } from './hosting.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
 import { Consistency } from './peers/consistency/consistency.ts';
 import { LeadershipRequests } from './requests/leadership-requests.ts';
@@ -31,6 +31,7 @@ import { LeaderTasks } from './serving/leader-tasks.ts';
 import { SubscriptionHub } from './serving/subscriptions/subscription-hub.ts';
 import { AppliedVersions } from './state/applied-versions.ts';
 import { Applier } from './state/applier.ts';
+import { definedMemory } from './state/defined-memory.ts';
 import { PendingRequests } from './state/pending-requests.ts';
 import { PersistentState } from './state/persistence/persistent-state.ts';
 import { BlockingWatch } from './state/snapshots/blocking-watch.ts';
@@ -81,6 +82,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {
     const { id, group = 'default', transport, stateMachine, observer = null } = options;
     const platform = options[platformKey(options)];
+    const hosting = hostingOf(options);
     const clock = bindClockToAsyncContext(platform?.clock);
     const codec =
       options.codec === undefined
@@ -99,7 +101,6 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.clock = clock;
     this.codec = codec;
     this.plugin = pluginOf(stateMachine[hooks]);
-    this.memory = Reflect.get(stateMachine[hooks] ?? {}, memoryHooks);
     this.instruments = new Instruments({ id, group }, clock);
     this.storage = new ObservedStorage(options.storage, this.instruments);
     this.settings = {
@@ -114,9 +115,9 @@ export class NodeParts<Command, Result, Query, Answer> {
       random: platform?.random ?? nodeRandom(),
       releasedBy: new Map(),
       observer,
-      isHosted: hostingOf(options) !== undefined,
+      isHosted: hosting !== undefined,
       forwardsProposals: options.forwardProposals === true,
-      backlog: hostingOf(options)?.backlog ?? null,
+      backlog: hosting?.backlog ?? null,
       storageStallMs: options.storageStallMs ?? 2 * raft.electionTimeoutMaxMs,
       applyStallMs: options.applyStallMs ?? 10 * raft.electionTimeoutMaxMs,
       versionActivation: options.versionActivation ?? 'explicit',
@@ -131,9 +132,14 @@ export class NodeParts<Command, Result, Query, Answer> {
     );
     this.leadership = new LeadershipRequests(clock, this.replica);
     this.queue = new ProposalQueue(this, limits, codec);
-    this.sessions = new NodeSessions(this, options, codec);
     this.versions = new AppliedVersions(stateMachine[hooks], this.plugin?.migrations);
     this.timed = new TimedState(stateMachine[hooks], this.versions);
+    this.sessions = new NodeSessions(this, options, codec);
+    const { defined } = this.versions;
+    this.memory =
+      defined === undefined
+        ? Reflect.get(stateMachine[hooks] ?? {}, memoryHooks)
+        : definedMemory(defined, this.timed, customPlatformOf(options));
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(
       observed,
@@ -168,7 +174,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       },
       blocked: (forMs) => emit('snapshot-blocked', { forMs }),
     });
-    const canGrowLarge = persistence !== undefined || this.versions.defined !== undefined;
+    const canGrowLarge = persistence !== undefined || defined !== undefined;
     this.taker = new SnapshotTaker(
       stateMachine.snapshot === undefined ? null : () => this.#snapshotToStore(stateMachine),
       options.snapshots ?? (canGrowLarge ? scalingSnapshotPolicy() : snapshotPolicy()),
@@ -178,7 +184,7 @@ export class NodeParts<Command, Result, Query, Answer> {
         midCommand: this.applier.midCommand || !this.versions.isSupported,
       }),
       (index, error) => emit('snapshot-failed', { index, origin: 'taken', error }),
-      () => this.versions.migrations?.view().snapshotIndex ?? 0,
+      () => this.versions.migrations?.view().snapshotIndex ?? defined?.evaluation?.changeoverIndex() ?? 0,
     );
     this.taker.guard = this.plugin?.snapshots;
     this.reads = new ReadQueue(this, limits, stateMachine);

@@ -1,3 +1,4 @@
+import { platformKey } from '../raft/option-validation.ts';
 import type { RaftNodeEvents } from './base/events.ts';
 import type { TurnBacklog } from './base/turn-backlog.ts';
 import type { AdminService } from './serving/admin/admin-service.ts';
@@ -8,10 +9,10 @@ export const HOSTING = Symbol('hosting');
 /** The link from a node to the `RaftHost` that runs it. */
 export interface Hosting {
   /**
-   * True if the program gave the host a `platform` option. The node's own options do not show this, because
+   * The `platform` option that the program gave the host, if any. The node's own options do not show this, because
    * the host always supplies a platform.
    */
-  readonly hasCustomPlatform: boolean;
+  readonly customPlatform: object | undefined;
   readonly zone: string | undefined;
   readonly backlog: TurnBacklog;
   /** The host's admin API, or null if it serves none. */
@@ -27,4 +28,13 @@ export interface Hosting {
 /** Returns the link to the node's host, or undefined for a standalone node. */
 export function hostingOf(options: object): Hosting | undefined {
   return (options as { readonly [HOSTING]?: Hosting })[HOSTING];
+}
+
+/** Returns the `platform` option that the program gave the node or its host, if any. */
+export function customPlatformOf(options: {
+  readonly platform?: object | undefined;
+  readonly doors?: object | undefined;
+}): object | undefined {
+  const hosting = hostingOf(options);
+  return hosting === undefined ? options[platformKey(options)] : hosting.customPlatform;
 }

@@ -14,7 +14,7 @@ import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 import { currentConfiguration } from '../raft/membership/membership.ts';
-import { formatValue, isOptions, platformKey } from '../raft/option-validation.ts';
+import { formatValue, isOptions } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { channels } from './base/channels.ts';
@@ -23,7 +23,7 @@ import type { EventName, RaftNodeEvents } from './base/events.ts';
 import { hooks } from './base/state-machine.ts';
 import { changedAddressCheck } from './cluster/address-checks.ts';
 import { describeLoneVoter, LONE_VOTER } from './cluster/lone-voter.ts';
-import { hostingOf } from './hosting.ts';
+import { customPlatformOf, hostingOf } from './hosting.ts';
 import { type RaftNodeOptions, resolveRaftOptions } from './options.ts';
 import type { ActivationOptions } from './peers/versions/activation-request.ts';
 import { LeaderWait } from './requests/leader-wait.ts';
@@ -112,7 +112,7 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#reporter = new EventReporter(this, {
       subject: hosting === undefined ? `replica ${this.id}` : `replica ${this.id} of group ${this.group}`,
       logger: options.logger?.child({ replica: this.id }) as Logger | undefined,
-      hasCustomPlatform: hosting?.hasCustomPlatform ?? options[platformKey(options)] !== undefined,
+      hasCustomPlatform: customPlatformOf(options) !== undefined,
       sharesTransport: hosting !== undefined,
     });
     if (hosting !== undefined) this.#reporter.internal.on('stopped', hosting.onStopped);

@@ -27,7 +27,7 @@ import type { Entry, Index } from '../raft/log/entry.ts';
  * and 0 for the others, then the bytes of the part.
  *
  * The activation of a state machine from `defineStateMachine` has its manifest after the stamp, as ASCII text. Releases
- * before 0.7.0 stop at such a record.
+ * before 0.7.0 stop at such a record. With `replicate: 'writes'`, it can have content too.
  *
  * Neither is written before the first activation, so until then the cluster can return to an earlier release.
  */
@@ -79,6 +79,8 @@ export const VERSION_MAX = 0xffff;
 export const VERSIONS_TABLE = 0;
 export const STAMP_TABLE = 3;
 export const CONTENT_TABLE = 4;
+/** The size of the parts of an activation's content. */
+export const CONTENT_PART_BYTES = 32 * 1024;
 export const SEED_BYTES = 32;
 
 export const SNAPSHOT_MAGIC = 'KTKS';
@@ -134,11 +136,13 @@ export interface ContentPart {
 /** Divides the content of an activation into records, so that no size limit of a message applies to it. */
 export function encodeContentRecords(content: Uint8Array, partBytes: number): Uint8Array[] {
   const records: Uint8Array[] = [];
-  for (let at = 0; at < content.length; at += partBytes) {
-    const head = Uint8Array.of(RECORD_VERSION, CONTENT_TABLE, Number(at === 0));
-    records.push(Buffer.concat([head, content.subarray(at, at + partBytes)]));
-  }
+  for (let at = 0; at < content.length; at += partBytes)
+    records.push(encodeContentRecord({ isFirst: at === 0, bytes: content.subarray(at, at + partBytes) }));
   return records;
+}
+
+export function encodeContentRecord({ isFirst, bytes }: ContentPart): Uint8Array {
+  return Buffer.concat([Uint8Array.of(RECORD_VERSION, CONTENT_TABLE, Number(isFirst)), bytes]);
 }
 
 export function parseContentRecord(payload: Uint8Array): ContentPart | null {

@@ -82,7 +82,7 @@ describe('versions', () => {
   it('an activation needs a manifest of a known format', () => {
     const { internals } = new LoneReplica(define());
     expect(() => internals.prepare(1, undefined)).toThrow('the log was not written for');
-    expect(() => internals.prepare(1, '2')).toThrow('version 1 has format 2');
+    expect(() => internals.prepare(1, '3')).toThrow('version 1 has format 3');
   });
 
   it('an activation runs the migrations up to its version, in order', async () => {

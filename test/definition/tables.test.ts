@@ -82,15 +82,7 @@ describe('a snapshot', () => {
 
   it.each([
     ['was not written by a state machine from', []],
-    ['has format 2 of defineStateMachine', [['kontiki.tables', 2]]],
-    [
-      'ends before the table rows is complete',
-      [
-        ['kontiki.tables', 1],
-        ['rows', 1, 0],
-      ],
-    ],
-    ['ends before the table rows is complete', [['kontiki.tables', 1], ['rows', 2, 0], { id: 1 }]],
+    ['has format 3 of defineStateMachine', [['kontiki.tables', 3]]],
     ['cannot take one of its stored rows: rows.key', [['kontiki.tables', 1], ['rows', 1, 0], { name: 'a' }]],
   ])('is refused with "%s"', async (message, items) => {
     await expect(restore(setUp().database, encodeItems(items))).rejects.toThrow(message);

@@ -43,7 +43,7 @@ describe('a new command', () => {
         await deploy(cluster, next, [id]);
         for (const node of cluster.nodes)
           await expect(next.bind(node).double()).rejects.toMatchObject({
-            message: expect.stringContaining("`versions: { 2: { commands: ['double'] } }`"),
+            message: expect.stringContaining('`kontiki upgrade 2`'),
             details: { reason: 'unknown-command' },
           });
         expect(await verdictOf(cluster)).toBe('agreed');

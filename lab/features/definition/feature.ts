@@ -31,12 +31,18 @@ export const definitionFeature: Feature = {
   focusPerMille: 30,
   situations: {
     'src/definition/tables/database.js': {
-      'a refusal undoes several writes': ['for (const step of undo.reverse())', 'undo.length > 1'],
+      'a refusal undoes several writes': [
+        'for (const step of undo.splice(kept).reverse())',
+        'undo.length > kept + 1',
+      ],
       'a migration converts a row': 'yield decodeRow(row);',
     },
     'src/definition/idempotency.js': {
       'a retry gets a recorded refusal': ['return settle(earlier[3]);', 'earlier[3][0] === 0'],
-      'a timer deletes expired records': ['this.#timer.clear(null);', 'this.#records.size > 0'],
+      'a timer deletes expired records': [
+        'this.#timer.clear(this.#database.undo);',
+        'this.#records.size > 0',
+      ],
     },
     'src/definition/tables/snapshot.js': {
       'idempotency records are restored': ['this.#left = size;', "name === '#calls'"],

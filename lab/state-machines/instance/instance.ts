@@ -278,7 +278,7 @@ export class Instance {
     manifest?: string,
   ): Promise<void> {
     const given = this.machine[hooks];
-    const storeManifest = internalsOf(this.machine)?.prepare(version, manifest);
+    const storeManifest = internalsOf(this.machine)?.prepare(version, manifest, position.index);
     const from = this.#activeVersion;
     this.#activeVersion = version;
     if (stamp !== undefined)

@@ -46,6 +46,8 @@ export interface NodeStatus {
   readonly environment?: string;
   /** The log's time and the pending timers. Present only if the state machine has timers or events. */
   readonly timers?: TimerStatus;
+  /** Present if the state machine comes from `defineStateMachine`. */
+  readonly definition?: DefinitionStatus;
   readonly configuration: Configuration;
   /**
    * An upper bound, in milliseconds, on how stale this replica's state machine is: it reflects every command
@@ -94,6 +96,25 @@ export interface NodeStatus {
   readonly certificates?: readonly CertificateStatus[];
   /** Present if the transport listens on all interfaces, and advertises no other address. */
   readonly listensEverywhere?: true;
+}
+
+export interface DefinitionStatus {
+  /** The mode that is active at `appliedIndex`. */
+  readonly replicate: 'writes' | 'commands';
+  /** Present if this replica's code has `replicate: 'writes'`, and the next activation will change the mode. */
+  readonly awaitsActivation?: true;
+  /** Whether a restart of this replica would run no old command. Handlers may change once that holds for every member. */
+  readonly handlersMayChange: boolean;
+  /** Where this replica's code and its state disagree, and what to do. */
+  readonly warnings: readonly string[];
+  /** Present while the handlers of some timers fail, and are retried. */
+  readonly failingTimers?: FailingTimers;
+}
+
+export interface FailingTimers {
+  readonly count: number;
+  /** One of the timers, as `handler:id`, with the number of its attempts and the message of its latest error. */
+  readonly example: { readonly name: string; readonly attempts: number; readonly message: string };
 }
 
 export interface FailedSnapshots {

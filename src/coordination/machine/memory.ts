@@ -1,16 +1,10 @@
-import type { MemoryHooks } from '../../common/memory-hooks.ts';
+import { capacityOf, type MemoryHooks } from '../../common/memory-hooks.ts';
 import { oldGeneration } from '../../platform/system/node-heap.ts';
 import { JOB_KEY_PREFIX, JOB_REQUEST_PREFIX } from '../protocol.ts';
 import type { State } from './state.ts';
 
 /** The memory that a key, a lease or a lock request takes besides its text. */
 const ROW_BYTES = 200;
-/** The memory that a member needs with an empty store. */
-const BASE_BYTES = 24 * 2 ** 20;
-/** A member holds two states while it restores a snapshot, and the garbage collector needs room as well. */
-const STORE_SHARE = 0.4;
-/** V8 collects before garbage takes more than half of the free heap, so beyond this share most of the heap is in use. */
-const FULL_SHARE = 0.92;
 
 /** @param historyBytes - The most that the history of changes keeps alive. */
 export function memoryOf(
@@ -25,14 +19,12 @@ export function memoryOf(
   return {
     size,
     capacity() {
-      const { limit, used } = heap();
       // The history is limited in bytes of UTF-8, and is taken to hold text like that of the store.
       const { bytes, memoryBytes } = state().keys;
       const history = bytes === 0 ? historyBytes : (historyBytes * memoryBytes) / bytes;
-      const share = Math.max(0, STORE_SHARE * (limit - BASE_BYTES - Math.min(history, limit / 4)));
-      // Something else on this thread may have filled the heap.
-      return used > FULL_SHARE * limit ? Math.min(share, size()) : share;
+      return capacityOf(heap(), size(), history);
     },
+    remedy: () => 'Puts are refused until you delete keys',
     grows(command) {
       if (!Array.isArray(command)) return false;
       if (command[0] === 'transaction') return command.slice(2).flat().some(isUsersPut);

@@ -3,7 +3,7 @@ import { fieldOf, invalidValue } from '../refusals.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration, TableRange } from './declarations.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
-import { type Keys, Store, type Undo } from './store.ts';
+import { type Keys, type Shared, Store, type Undo } from './store.ts';
 
 export type Declaration =
   | TableDeclaration<never, unknown, Record<string, unknown>>
@@ -24,10 +24,10 @@ export class Database {
   /** The first argument of every handler. */
   readonly tables: object;
   pause: Pause = () => undefined;
+  readonly shared: Shared = { trustsLog: false, journal: null, rowsRead: 0, indexFailure: null };
   readonly #stores = new Map<string, Store>();
   #mode: 'reading' | 'command' | 'migration' = 'reading';
   #undo: Undo | null = null;
-  #indexFailure: unknown = null;
 
   constructor(declared: ReadonlyMap<string, Declaration>) {
     const handles = [...declared].map(([name, one]) => [
@@ -39,15 +39,34 @@ export class Database {
 
   /** Adds a table. The names of Kontiki's own begin with `#`, and handlers do not see them. */
   add(name: string, keys: Keys): Store {
-    const store = new Store(name, keys, (error) => {
-      this.#indexFailure ??= error;
-    });
+    const store = new Store(name, keys, this.shared);
     this.#stores.set(name, store);
     return store;
   }
 
   store(name: string): Store | undefined {
     return this.#stores.get(name);
+  }
+
+  /** Adds the table if only other code declares it. */
+  storeOrUndeclared(name: string): Store {
+    return this.#stores.get(name) ?? this.add(name, CELL);
+  }
+
+  /** Takes the rows of another database of the same definition, in a time that does not depend on their number. */
+  copyFrom(other: Database): void {
+    for (const [name, store] of other.#stores) this.storeOrUndeclared(name).content = store.freeze();
+  }
+
+  memoryBytes(): number {
+    let bytes = 0;
+    for (const store of this.#stores.values()) bytes += store.memoryBytes;
+    return bytes;
+  }
+
+  /** The steps that take back the work in progress, or null outside `atomically`. */
+  get undo(): Undo | null {
+    return this.#undo;
   }
 
   /**
@@ -59,19 +78,21 @@ export class Database {
     return stores.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Runs `work`, which may write. If it throws, its writes are undone. */
-  atomically<Result>(work: (undo: Undo) => Result): Result {
-    const undo: Undo = [];
+  /** Runs `work`, which may write. If it throws, its writes are undone, also those of nested calls that have succeeded. */
+  atomically<Result>(work: () => Result): Result {
+    const outer = this.#undo;
+    const undo = outer ?? [];
+    const kept = undo.length;
     this.#undo = undo;
     this.#mode = 'command';
     try {
-      return work(undo);
+      return work();
     } catch (error) {
-      for (const step of undo.reverse()) step();
+      for (const step of undo.splice(kept).reverse()) step();
       throw error;
     } finally {
-      this.#undo = null;
-      this.#mode = 'reading';
+      this.#undo = outer;
+      if (outer === null) this.#mode = 'reading';
     }
   }
 
@@ -80,8 +101,8 @@ export class Database {
    * without that index got no error, so the handler may neither succeed nor refuse.
    */
   throwIfIndexFailed(): void {
-    const failure = this.#indexFailure;
-    this.#indexFailure = null;
+    const failure = this.shared.indexFailure;
+    this.shared.indexFailure = null;
     if (failure !== null) throw failure;
   }
 
@@ -113,7 +134,11 @@ export class Database {
         return store.size;
       },
       get: (key: unknown) => store.get(key),
-      list: (range?: AnyRange) => list(store, range ?? {}),
+      list: (range?: AnyRange) => {
+        const rows = list(store, range ?? {});
+        this.shared.rowsRead += rows.length;
+        return rows;
+      },
       put: (row: unknown) => {
         const undo = this.#undoFor(store);
         if (typeof row !== 'object' || row === null)

@@ -6,6 +6,9 @@
 //
 // A cell's row is a list of its value. Keys and indexes are not stored: a restore computes them, and so
 // builds a new index. The hash covers the keys, and shows if the code would give a row another one.
+//
+// With `replicate: 'writes'` the format is 2, and each row follows its sort key, as a string with one character for each
+// byte. A restore trusts those keys, so it needs neither the declaration of a table nor the key function that wrote it.
 import { FRAME_BYTES, forEachItem, ItemChunks, itemsHeader } from '../../common/items/items.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Database } from './database.ts';
@@ -15,13 +18,15 @@ import type { Content, Store } from './store.ts';
 
 const NAME = 'kontiki.tables';
 const FORMAT = 1;
+const KEYED_FORMAT = 2;
 
 /** Takes a time that does not depend on the number of rows. The chunks are made as they are read. */
 export function snapshotOf(database: Database): Iterable<Uint8Array> {
   const tables = database
     .filled()
     .map(({ name, content }) => ({ name, rows: content.rows.clone(), hash: content.hash }));
-  return new ItemChunks(() => chunksOf(tables));
+  const { trustsLog } = database.shared;
+  return new ItemChunks(() => chunksOf(tables, trustsLog));
 }
 
 /** Returns text that is equal for equal states, in a time that does not depend on the number of rows. */
@@ -32,16 +37,18 @@ export function digestOf(database: Database): string {
 
 type FrozenTable = Pick<Content, 'rows' | 'hash'> & { readonly name: string };
 
-function* chunksOf(tables: readonly FrozenTable[]): Generator<Uint8Array> {
-  yield itemsHeader(tables.reduce((count, { rows }) => count + 1 + rows.size, 1));
-  let frame = itemOf(encodeRow([NAME, FORMAT]) as Encoded);
+function* chunksOf(tables: readonly FrozenTable[], isKeyed: boolean): Generator<Uint8Array> {
+  yield itemsHeader(tables.reduce((count, { rows }) => count + 1 + rows.size * (isKeyed ? 2 : 1), 1));
+  let frame = itemOf(encodeRow([NAME, isKeyed ? KEYED_FORMAT : FORMAT]) as Encoded);
   for (const { name, rows, hash } of tables) {
     frame += itemOf(encodeRow([name, rows.size, hash]) as Encoded);
+    const keys = rows.keys();
     for (const row of rows.values('', PREFIX_END)) {
       if (frame.length >= FRAME_BYTES) {
         yield bytesOf(frame);
         frame = '';
       }
+      if (isKeyed) frame += itemOf(encodeRow(keys.next().value) as Encoded);
       frame += itemOf(row);
     }
   }
@@ -63,7 +70,7 @@ export async function restore(database: Database, chunks: AsyncIterable<Uint8Arr
   let table = null as RestoredTable | null;
   let isEmpty = true;
   await forEachItem(chunks, (item) => {
-    if (isEmpty) checkFormat(item);
+    if (isEmpty) database.shared.trustsLog = checkFormat(item) === KEYED_FORMAT;
     else if (table === null || table.isComplete) table = new RestoredTable(database, item);
     else table.add(item);
     isEmpty = false;
@@ -73,23 +80,28 @@ export async function restore(database: Database, chunks: AsyncIterable<Uint8Arr
   table?.checkComplete();
 }
 
-function checkFormat(item: unknown): void {
+function checkFormat(item: unknown): number {
   if (!Array.isArray(item) || item[0] !== NAME)
     throw new Error('the snapshot was not written by a state machine from defineStateMachine');
-  if (item[1] !== FORMAT)
+  if (item[1] !== FORMAT && item[1] !== KEYED_FORMAT)
     throw new Error(
-      `the snapshot has format ${item[1]} of defineStateMachine, and this Kontiki reads format ${FORMAT}`,
+      `the snapshot has format ${item[1]} of defineStateMachine, and this Kontiki reads formats up to ${KEYED_FORMAT}`,
     );
+  return item[1];
 }
 
 class RestoredTable {
   readonly #store: Store;
   readonly #hash: number;
+  readonly #isKeyed: boolean;
+  /** The sort key of the next row, if it has been read. */
+  #key: string | null = null;
   #left: number;
 
   constructor(database: Database, item: unknown) {
     const [name, size, hash] = item as [string, number, number];
-    const store = database.store(name);
+    this.#isKeyed = database.shared.trustsLog;
+    const store = this.#isKeyed ? database.storeOrUndeclared(name) : database.store(name);
     if (store === undefined)
       throw new Error(
         `the snapshot has rows of the table ${name}, which this code lacks. Declare the table until a version has cleared it`,
@@ -109,7 +121,23 @@ class RestoredTable {
       throw new Error(`the snapshot ends before the table ${this.#store.name} is complete`);
   }
 
-  add(row: unknown): void {
+  add(item: unknown): void {
+    if (!this.#isKeyed) this.#addComputingKey(item);
+    else if (this.#key === null) this.#key = item as string;
+    else this.#addUnder(this.#key, item);
+  }
+
+  #addUnder(key: string, row: unknown): void {
+    const store = this.#store;
+    store.write(key, encodeRow(row) as Encoded, null);
+    store.keyCheck.check(key, row);
+    this.#key = null;
+    this.#left -= 1;
+    if (this.isComplete && store.content.hash !== this.#hash)
+      throw new Error(`the rows of the table ${store.name} do not have their stored hash`);
+  }
+
+  #addComputingKey(row: unknown): void {
     const store = this.#store;
     try {
       store.put(row, null);

@@ -22,6 +22,9 @@ interface TreeNode {
 
 export class Tree {
   size = 0;
+  /** The total lengths of the keys and of the values. */
+  keyBytes = 0;
+  valueBytes = 0;
   #token: object = {};
   #root: TreeNode = { keys: [], items: [], owner: this.#token };
   /** The number of inner nodes above each leaf. */
@@ -31,6 +34,8 @@ export class Tree {
   clone(): Tree {
     const clone = new Tree();
     clone.size = this.size;
+    clone.keyBytes = this.keyBytes;
+    clone.valueBytes = this.valueBytes;
     clone.#root = this.#root;
     clone.#height = this.#height;
     this.#token = {};
@@ -67,6 +72,10 @@ export class Tree {
     return valuesIn(this.#root, this.#height, from, to, isReversed);
   }
 
+  keys(): Generator<string> {
+    return keysIn(this.#root, this.#height);
+  }
+
   #swapIn(node: TreeNode, level: number, key: string, value: string | undefined): string | undefined {
     const at = floorOf(node, key);
     if (level === 0) return this.#swapInLeaf(node, at, key, value);
@@ -85,11 +94,14 @@ export class Tree {
       keys.splice(at, 1);
       items.splice(at, 1);
       this.size -= 1;
+      this.keyBytes -= key.length;
     } else if (before === undefined) {
       keys.splice(at + 1, 0, key);
       items.splice(at + 1, 0, value);
       this.size += 1;
+      this.keyBytes += key.length;
     } else items[at] = value;
+    this.valueBytes += (value?.length ?? 0) - (before?.length ?? 0);
     return before;
   }
 
@@ -132,6 +144,11 @@ function floorOf({ keys }: TreeNode, key: string): number {
     else low = middle + 1;
   }
   return low - 1;
+}
+
+function* keysIn(node: TreeNode, level: number): Generator<string> {
+  if (level === 0) yield* node.keys;
+  else for (const child of node.items) yield* keysIn(child as TreeNode, level - 1);
 }
 
 function* valuesIn(

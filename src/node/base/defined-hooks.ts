@@ -1,5 +1,7 @@
 // These hooks connect a state machine from `defineStateMachine` to its node, and are not public. The keys are
 // registered symbols, because the definition and the node may come from two copies of Kontiki.
+import type { Index } from '../../raft/log/entry.ts';
+import type { EvaluationHooks } from './evaluation.ts';
 import type { StateMachineHooks } from './state-machine.ts';
 
 /** The key of the `DefinedHooks` among a state machine's hooks, and of the internals of a definition. */
@@ -26,7 +28,7 @@ export interface DefinedHooks {
    *
    * @throws Error if this code cannot run under the manifest, or the activation has none.
    */
-  prepare(version: number, manifest: string | undefined): () => void;
+  prepare(version: number, manifest: string | undefined, index: Index): () => void;
   /**
    * Called for each pending timer of a snapshot. @throws StateMachineFailed if this code lacks its handler.
    */
@@ -36,6 +38,9 @@ export interface DefinedHooks {
    *   over.
    */
   attach(pause: () => Promise<void> | undefined): void;
+  /** Estimates the memory of the rows and the idempotency records. */
+  memoryBytes(): number;
+  readonly evaluation: EvaluationHooks | undefined;
 }
 
 export function definedHooksOf(hooks: StateMachineHooks | undefined): DefinedHooks | undefined {

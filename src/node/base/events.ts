@@ -78,13 +78,30 @@ export interface RaftNodeEvents {
   'log-compacted': [CoreEventPayload<'log-compacted'>];
   /** This replica applied an activation or restored a snapshot with other versions, also after a restart. */
   'version-activated': [{ readonly before: ActiveVersions; readonly active: ActiveVersions }];
-  /** `timers.fire` refused a timer, which is gone. Every replica emits it, also when it replays the entry. */
+  /**
+   * `timers.fire` refused a timer, which is gone. Every replica emits it, also when it replays the entry. With
+   * `replicate: 'writes'`, only the leader does.
+   */
   'timer-refused': [TimerRefused];
+  /** A handler with `replicate: 'writes'` has failed on this leader. `error.cause` is what it threw. At most once a second for each handler. */
+  'handler-failed': [{ readonly handler: string; readonly error: Error }];
+  /** Such a handler has blocked this leader for over a quarter of `electionTimeoutMinMs`. At most once a second for each handler. */
+  'handler-slow': [
+    {
+      readonly handler: string;
+      readonly forMs: number;
+      readonly rowsRead: number;
+      readonly rowsWritten: number;
+      readonly message: string;
+    },
+  ];
+  /** `status().definition.warnings` has gained this message. */
+  'definition-warning': [{ readonly message: string }];
   /** The migration of an automatic activation failed its trial, so the active version stays as it is. */
   'activation-failed': [{ readonly version: number; readonly error: Error }];
   /** This member's migrations do not match those that its database has had, or their folder has a file that is left out. */
   'migration-warning': [{ readonly message: string }];
-  /** The store of `coordination()` has become as large as `member` can hold, so puts are refused. */
+  /** The store of `coordination()`, or a definition's tables, have become as large as `member` can hold. */
   'short-of-memory': [{ readonly member: string; readonly message: string }];
   /** The leader of a `sqlDatabase` has refused a write in its trial, or a member has stopped a statement of a transaction. */
   'write-refused': [{ readonly message: string }];

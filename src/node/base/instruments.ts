@@ -52,6 +52,7 @@ export class Instruments {
   };
   /** The number of entries that peers supplied to replace those lost on disk. */
   repairedEntries = 0;
+  readonly handlerFailures = new Map<string, number>();
   readonly #appending = new EntryTimes(this.latencies.append);
   readonly #committing = new EntryTimes(this.latencies.commit);
   readonly #applying = new EntryTimes(this.latencies.apply);

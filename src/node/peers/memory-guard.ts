@@ -69,8 +69,13 @@ export class MemoryGuard implements BootService {
     return size >= this.#smallest.capacity;
   }
 
+  /** Describes the shortage, or returns null if there is none. */
+  shortage(): string | null {
+    return this.isShort() ? this.#description() : null;
+  }
+
   refusalOf(command: unknown): ProposalDropped | null {
-    if (!this.isShort() || !this.#memory.grows(command)) return null;
+    if (this.#memory.grows === undefined || !this.isShort() || !this.#memory.grows(command)) return null;
     return new ProposalDropped(this.#description(), { reason: 'short-of-memory' });
   }
 
@@ -96,7 +101,7 @@ export class MemoryGuard implements BootService {
     const { id, capacity } = this.#smallest;
     return (
       `member ${id} is short of memory: the store takes about ${Math.ceil(this.#memory.size() / MIB)} MiB, and there is room for ` +
-      `${Math.floor(capacity / MIB)} MiB. Puts are refused until you delete keys, or restart it with a larger heap (--max-old-space-size)`
+      `${Math.floor(capacity / MIB)} MiB. ${this.#memory.remedy()}, or restart it with a larger heap (--max-old-space-size)`
     );
   }
 }

@@ -13,6 +13,7 @@ import { ReadWindow } from '../peers/read-window.ts';
 import { SharedBoots } from '../peers/shared-boots.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
+import { startEvaluation } from '../requests/evaluation/start-evaluation.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
 import { LeaderStages } from '../requests/proposals/leader-stages.ts';
 import { LogReserves } from '../requests/proposals/log-reserves.ts';
@@ -20,6 +21,7 @@ import { ProposalGate } from '../requests/proposals/proposal-gate.ts';
 import type { ProposalQueue } from '../requests/proposals/proposal-queue.ts';
 import { StampKeeper } from '../requests/proposals/stamp-keeper.ts';
 import { TimeKeeper } from '../requests/proposals/time-keeper.ts';
+import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
 import type { TimedState } from '../state/time/timed-state.ts';
 import { LogRepair } from '../storage/log-repair.ts';
@@ -44,7 +46,7 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly instruments: Instruments;
   readonly consistency: Consistency;
   readonly timed: TimedState;
-  readonly sessions: { readonly stamps: SessionStamps };
+  readonly sessions: { readonly stamps: SessionStamps; readonly applied: AppliedSessions };
   readonly memory?: MemoryHooks | undefined;
 }
 
@@ -85,7 +87,6 @@ export class RunningBoot {
     const stampKeeper = parts.versions.support.stamps
       ? new StampKeeper(boot.core, settings, agreement)
       : null;
-    this.time = new TimeKeeper(state, clock, timed, agreement, actions, stampKeeper);
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.quarantines = new QuarantineList(boot, persistent, clock);
@@ -101,10 +102,24 @@ export class RunningBoot {
       stamps: stampKeeper,
     });
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
+    const hooks = parts.versions.defined?.evaluation;
+    const { core } = boot;
+    const evaluation =
+      hooks &&
+      startEvaluation(hooks, parts, {
+        core,
+        clock,
+        actions,
+        negotiation,
+        agreement,
+        memory: this.memory,
+        replayed: stampKeeper ?? core,
+      });
+    this.time = new TimeKeeper(state, clock, timed, agreement, actions, evaluation?.turns ?? stampKeeper);
     const reserves = new LogReserves(this.time);
     this.stages = new LeaderStages({
       agreement,
-      admission: this.plugin?.admission,
+      admission: evaluation?.turns ?? this.plugin?.admission,
       stamps,
       reserves,
       received: new ReceivedEntries(),
@@ -139,6 +154,7 @@ export class RunningBoot {
       agreement,
       this.memory,
       this.plugin?.services,
+      evaluation?.services,
       timed.isDeclared ? this.time : null,
       parts.disk,
       this.quarantines,

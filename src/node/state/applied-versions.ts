@@ -4,7 +4,9 @@ import type { Index, Position } from '../../raft/log/entry.ts';
 import {
   type Activation,
   type ActiveVersions,
+  CONTENT_PART_BYTES,
   type ContentPart,
+  encodeContentRecords,
   initialVersions,
   type Stamp,
   storedFormatOf,
@@ -176,15 +178,18 @@ export class AppliedVersions {
 
   /**
    * @param position - Where the activation entry would be.
-   * @returns The content of the activation, if it has any.
+   * @returns The records that hold the content of the activation, if it has any.
    */
   async tryMigration(
     to: number,
     position: Position,
     stamp?: Stamp,
     plan?: MigrationPlan,
-  ): Promise<Uint8Array | undefined> {
-    if (stamp && plan !== undefined && plan.commandFormat > 1) return this.migrations?.prepare(to, stamp);
+  ): Promise<readonly Uint8Array[] | undefined> {
+    if (stamp && plan !== undefined && plan.commandFormat > 1) {
+      const content = await this.migrations?.prepare(to, stamp);
+      return content && encodeContentRecords(content, CONTENT_PART_BYTES);
+    }
     await this.#hooks.tryMigrate?.({
       from: this.#stateVersion,
       to,
@@ -192,6 +197,7 @@ export class AppliedVersions {
       isTrial: true,
       ...(stamp && { stamp }),
     });
+    return this.defined?.evaluation?.takeMigration();
   }
 
   /** A fresh state machine has the state of its lowest version, and has applied no command below that version. */
@@ -239,7 +245,7 @@ export class AppliedVersions {
   /** Returns the function that gives a defined state machine its new manifest. @throws StateMachineFailed */
   #recorderOf(index: Index, version: number, manifest: string | undefined): (() => void) | undefined {
     try {
-      if (this.defined !== undefined) return this.defined.prepare(version, manifest);
+      if (this.defined !== undefined) return this.defined.prepare(version, manifest, index);
       if (manifest === undefined) return undefined;
       throw new Error('it was written for a state machine from defineStateMachine');
     } catch (cause) {
@@ -249,7 +255,9 @@ export class AppliedVersions {
 
   /** Stores a part of the next activation's content. @throws StateMachineFailed, as a rejection. */
   async store({ index }: Position, part: ContentPart): Promise<undefined> {
-    if (this.migrations === undefined) throw unsupported(`entry ${index} holds a migration of sqlDatabase`);
+    if (this.defined?.evaluation !== undefined) return void this.defined.evaluation.storePart(part);
+    const owner = this.defined === undefined ? 'sqlDatabase' : "a definition with `replicate: 'writes'`";
+    if (this.migrations === undefined) throw unsupported(`entry ${index} holds a migration of ${owner}`);
     try {
       await this.migrations.store(part);
     } catch (cause) {

@@ -98,6 +98,11 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     logger[phase === 'begun' ? 'warn' : 'info']({ phase }, message),
   );
   node.on('migration-warning', ({ message }) => logger.warn({}, message));
+  node.on('definition-warning', ({ message }) => logger.warn({}, message));
+  node.on('handler-slow', ({ message, ...event }) => logger.warn(event, message));
+  node.on('handler-failed', ({ handler, error }) =>
+    logError(logger, 'error', { err: error.cause ?? error, handler }, error.message),
+  );
   node.on('timer-refused', ({ error, name, ...event }) =>
     logError(
       logger,

@@ -133,6 +133,10 @@ export function metricsOf(
     raft_subscription_events_total: parts.subscriptions.delivered,
 
     raft_short_of_memory: Number(running && replica.running?.memory?.isShort() === true),
+    raft_handler_failures_total: [...instruments.handlerFailures].map(([handler, value]) => ({
+      labels: { handler },
+      value,
+    })),
     ...(parts.plugin?.metrics?.(running) ?? pluginMetricDefaults),
     raft_state_machine_version: parts.versions.active.stateMachine,
     raft_state_machine_version_max: parts.versions.support.stateMachine.max,

@@ -1,4 +1,9 @@
-import type { NewcomerStatus, NodeStatus, PeerStatus } from '../../common/status/node-status.ts';
+import type {
+  DefinitionStatus,
+  NewcomerStatus,
+  NodeStatus,
+  PeerStatus,
+} from '../../common/status/node-status.ts';
 import { sameMember } from '../../raft/identity.ts';
 import { progressOfChange } from '../../raft/membership/active-change.ts';
 import { emptyConfiguration, isMember, members } from '../../raft/membership/configuration.ts';
@@ -6,6 +11,7 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isFreshnessSuspended } from '../../raft/quiescence.ts';
 import { currentWithinMs, isKeepingUp } from '../../raft/reads/keeping-up.ts';
 import type { RaftState } from '../../raft/state.ts';
+import type { DefinedHooks } from '../base/defined-hooks.ts';
 import { latestConfiguration, leaderOf } from '../base/leader.ts';
 import { noQuorum, quorumOf } from '../requests/quorum-status.ts';
 import { whyNoLeader } from '../requests/why-no-leader.ts';
@@ -76,10 +82,21 @@ export function statusOf({
     ...(quarantined.length > 0 && { quarantined }),
     ...(environment === undefined ? {} : { environment }),
     ...(timed.isDeclared ? { timers: timed.status } : {}),
+    ...(versions.defined && { definition: definitionOf(versions.defined, last) }),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
     ...(settings.transport.listensEverywhere === true && { listensEverywhere: true }),
   };
+}
+
+function definitionOf({ evaluation }: DefinedHooks, state: RaftState | null): DefinitionStatus {
+  const replayed = { replicate: 'commands', handlersMayChange: false, warnings: [] } as const;
+  if (evaluation === undefined) return replayed;
+  const warnings = evaluation.warnings();
+  if (!evaluation.isActive()) return { ...replayed, awaitsActivation: true, warnings };
+  const handlersMayChange = (state?.snapshot?.index ?? 0) >= evaluation.changeoverIndex();
+  const failingTimers = evaluation.failingTimers();
+  return { replicate: 'writes', handlersMayChange, warnings, ...(failingTimers && { failingTimers }) };
 }
 
 function peersOf(state: RaftState, now: number): PeerStatus[] {

@@ -1,5 +1,5 @@
 import { Removed } from '../../common/errors.ts';
-import { codeOf, messageOf } from '../../platform/thrown-value.ts';
+import { codeOf, isInstance, messageOf } from '../../platform/thrown-value.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
 import { describeRebuild } from '../state/persistence/stored-state.ts';
@@ -48,6 +48,14 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
       `refused the timer ${formatValue(event.name)} (listen to 'timer-refused' to see later ones)`,
       event.error,
     );
+  } else if (name === 'handler-failed') {
+    const { error } = event;
+    warn(
+      'undid a handler',
+      isInstance(error.cause, Error) ? `${error.message}\n${error.cause.stack}` : error,
+    );
+  } else if (name === 'handler-slow' || name === 'definition-warning' || name === 'short-of-memory') {
+    warn('needs attention', event.message);
   } else if (name === 'migration-warning') {
     warn('has a problem with its migrations', event.message);
   } else if (name === 'activation-failed') {

@@ -11,7 +11,7 @@ export const definitionMutants: readonly Mutant[] = [
     description: 'A refused handler that has written one row twice keeps its first write.',
     source: SOURCE,
     file: 'src/definition/tables/database.js',
-    edits: [{ find: 'of undo.reverse())', plant: 'of undo)' }],
+    edits: [{ find: 'of undo.splice(kept).reverse())', plant: 'of undo.splice(kept))' }],
   },
   {
     name: 'undo-forgets-the-index',
@@ -38,7 +38,7 @@ export const definitionMutants: readonly Mutant[] = [
     description: 'A retry runs a command again that was refused under its idempotency key.',
     source: SOURCE,
     file: IDEMPOTENCY,
-    edits: [{ find: 'this.#record([...head, refusalOutcome(error)], null)', plant: 'true' }],
+    edits: [{ find: 'this.#record([...head, refusalOutcome(error)])', plant: 'true' }],
   },
   {
     name: 'record-expires-early',

@@ -5,7 +5,7 @@ import type { AppliedVersions } from '../../state/applied-versions.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Features } from '../negotiation/feature-report.ts';
 import type { ActivationOptions, ActivationRequest } from './activation-request.ts';
-import { lacksStep, manifestFeature, supportIn, supportInFormat } from './reported-support.ts';
+import { LACKS_WRITES, lacksStep, manifestFeature, supportIn, supportInFormat } from './reported-support.ts';
 
 /** An activation that a leader works toward. */
 export interface Target {
@@ -39,8 +39,15 @@ export class ActivationTargets {
   readonly #versions: AppliedVersions;
   readonly #activatesByItself: boolean;
   readonly #reports: () => readonly Features[];
+  readonly #isRestored: () => boolean;
 
-  constructor(versions: AppliedVersions, activatesByItself: boolean, reports: () => readonly Features[]) {
+  constructor(
+    versions: AppliedVersions,
+    activatesByItself: boolean,
+    reports: () => readonly Features[],
+    isRestored: () => boolean,
+  ) {
+    this.#isRestored = isRestored;
     this.#versions = versions;
     this.#activatesByItself = activatesByItself;
     this.#reports = reports;
@@ -59,6 +66,21 @@ export class ActivationTargets {
     return plan === undefined || plan.commandFormat === 1
       ? versions
       : { ...versions, commandFormat: plan.commandFormat };
+  }
+
+  /**
+   * Whether code with `replicate: 'writes'` has restored a backup from before that mode. Its handlers may long have stopped
+   * being deterministic, so the leader activates the next version by itself.
+   */
+  get needsChangeover(): boolean {
+    const versions = this.#versions;
+    if (versions.defined?.evaluation?.isActive() !== false || !this.#isRestored()) return false;
+    return versions.support.stateMachine.max > versions.active.stateMachine;
+  }
+
+  /** Whether commands and timers wait for that. They do not while a member runs code without the option. */
+  get awaitsChangeover(): boolean {
+    return this.needsChangeover && (this.#versions.hasFailedTrial || this.unasked() !== null);
   }
 
   /** A cheap test of whether `unasked` can return a target. */
@@ -100,6 +122,7 @@ export class ActivationTargets {
     const why = whyUnsupported(support, this.versionsOf(target), plan !== undefined);
     const { defined } = this.#versions;
     if (why !== null || defined === undefined || features.has(manifestFeature(defined, version))) return why;
+    if (defined.evaluation !== undefined) return LACKS_WRITES;
     return `has other commands in version ${version} than the leader, so deploy the same code to every member`;
   }
 
@@ -190,6 +213,7 @@ export class ActivationTargets {
     const available =
       plan === undefined ? max : plan.applied + (plan.obstacle === null ? plan.pending.length : 0);
     if (hasFailedTrial) return Math.min(available, min, failedTrial.version - 1);
+    if (this.needsChangeover) return this.#versions.active.stateMachine + 1;
     return this.#activatesByItself || wantsHighest ? available : Math.min(available, min);
   }
 }

@@ -32,8 +32,8 @@ export interface TrialOutcome {
   /** What the migration threw, or null if it succeeded. */
   readonly failure: { readonly error: unknown } | null;
   readonly tookMs: number;
-  /** The content that the activation needs, if any. */
-  readonly content: Uint8Array | undefined;
+  /** The records with the content that the activation needs, if any. */
+  readonly content: readonly Uint8Array[] | undefined;
 }
 
 /**
@@ -119,7 +119,7 @@ export class MigrationTrial {
     const { versions, applier, reads } = this.#parts;
     const { log, hardState } = this.#state;
     const beganAt = this.#clock.now();
-    const finish = (failure: TrialOutcome['failure'], content?: Uint8Array): void => {
+    const finish = (failure: TrialOutcome['failure'], content?: TrialOutcome['content']): void => {
       if (!this.#hasEnded) this.#settings.onEnded({ failure, content, tookMs: this.#clock.now() - beganAt });
       reads.answerReady();
     };

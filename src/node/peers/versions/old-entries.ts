@@ -32,8 +32,10 @@ export class OldEntries {
 
   /** Starts to remove the commands of versions below `min`, if the log may have any, and returns how far that is. */
   dropBelow(min: number): 'done' | 'pending' | 'impossible' {
-    const { active, isNew, firstCommandVersion } = this.#parts.versions;
-    if (isNew || min <= firstCommandVersion) return 'done';
+    const { active, isNew, firstCommandVersion, defined } = this.#parts.versions;
+    // The new server may have changed handlers, so it must not replay the commands from before `replicate: 'writes'`.
+    const hasReplayedCommands = this.#state.log.floorIndex < (defined?.evaluation?.changeoverIndex() ?? 0);
+    if (isNew || (min <= firstCommandVersion && !hasReplayedCommands)) return 'done';
     if (min <= active.stateMachine && this.#state.log.floorIndex >= active.index) return 'done';
     if (this.#lacksSnapshots) return 'impossible';
     if (!this.#isCompacting) void this.#compact();

@@ -15,6 +15,9 @@ const STAMPS = 'stamps';
 /** A member that has this feature also has one for each of its migrations, named by the fingerprint. */
 const FINGERPRINTS = 'fingerprints';
 
+/** Follows the name of a member whose manifest differs from that of a leader with this option. */
+export const LACKS_WRITES = "lacks `replicate: 'writes'`, so deploy the same code to every member";
+
 export function offerSupport(negotiation: Negotiation, support: Support, migrations?: MigrationView): void {
   negotiation.offer(FORMAT, support.format);
   const { min, max } = support.stateMachine;

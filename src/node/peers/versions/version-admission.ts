@@ -4,13 +4,13 @@ import { isMember } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import { initialVersions, TIME_FORMAT } from '../../../storage/library-format.ts';
+import { initialVersions, TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
 import { OldEntries, type OldEntriesParts } from './old-entries.ts';
-import { supportInFormat } from './reported-support.ts';
+import { LACKS_WRITES, manifestFeature, supportIn, supportInFormat } from './reported-support.ts';
 import type { VersionAgreement } from './version-agreement.ts';
 
 /** Why a server cannot be added now. */
@@ -145,7 +145,7 @@ export class VersionAdmission implements BootService {
     const report = this.#negotiation.reportOf(server);
     if (report === null || !isCurrent(report)) {
       if (isSilent && required.format === initialVersions.format) return null;
-      const why = `${server.id} did not report support for version ${required.stateMachine} of the state machine${required.format >= TIME_FORMAT ? ' with timers and events' : ''}${required.stamped ? ' and for stamps' : ''}`;
+      const why = `${server.id} did not report support for ${describe(required)}`;
       return { kind: 'unreported', why };
     }
     // A leader whose lowest version is not active yet has applied no command, and activates that version once every
@@ -153,18 +153,34 @@ export class VersionAdmission implements BootService {
     const next = { ...required, stateMachine: Math.max(required.stateMachine, stateMachine.min) };
     const support = supportInFormat(report.features, required.commandFormat);
     const countsMigrations = this.#parts.versions.migrations !== undefined;
-    const why = whyUnsupported(support, next) && whyUnsupported(support, required, countsMigrations);
+    const why =
+      this.#whyOtherMode(report, required.stateMachine) ??
+      (whyUnsupported(support, next) && whyUnsupported(support, required, countsMigrations));
     return why === null
       ? this.#obstacleInLog(server, support?.stateMachine.min)
       : { kind: 'unsupported', why: `${server.id} ${why}` };
   }
 
+  /** An activation that this leader has appended has its mode, even before it is applied. */
+  #whyOtherMode({ features }: PeerReport, version: number): string | null {
+    const { defined, active } = this.#parts.versions;
+    if (defined?.evaluation === undefined) return null;
+    const isRequired = defined.evaluation.isActive() || version > active.stateMachine;
+    // All versions of such code have the same manifest.
+    const hasMode = features.has(manifestFeature(defined, supportIn(features).stateMachine.max));
+    return isRequired && !hasMode ? LACKS_WRITES : null;
+  }
+
   #obstacleInLog({ id }: MemberId, min = 1): AdmissionObstacle | null {
     const progress = this.#oldEntries.dropBelow(min);
     if (progress === 'done') return null;
-    const why = `${id} cannot apply the log's commands from before version ${min}`;
+    const why = `${id} cannot apply the log's commands from before ${min > 1 ? `version ${min}` : "`replicate: 'writes'`"}`;
     return progress === 'pending'
       ? { kind: 'compacting', why: `${why}, and the snapshot that replaces them is not ready` }
       : { kind: 'unsupported', why: `${why}; lower its versions.min, or give the state machine snapshots` };
   }
+}
+
+function describe(required: Versions): string {
+  return `version ${required.stateMachine} of the state machine${required.format >= TIME_FORMAT ? ' with timers and events' : ''}${required.stamped ? ' and for stamps' : ''}`;
 }

@@ -9,18 +9,13 @@ import type { Index, Position } from '../../../raft/log/entry.ts';
 import { members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import {
-  encodeActivation,
-  encodeContentRecords,
-  type Stamp,
-  TIME_FORMAT,
-  type Versions,
-} from '../../../storage/library-format.ts';
+import { encodeActivation, type Stamp, TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { leaderOf } from '../../base/leader.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
 import { newStamp, type StampSource } from '../../state/time/stamp-table.ts';
+import type { TimedState } from '../../state/time/timed-state.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
 import { type ActivationOptions, ActivationRequest } from './activation-request.ts';
 import { ActivationTargets, notReached, sameTarget, type Target } from './activation-targets.ts';
@@ -33,6 +28,7 @@ const NO_FAILED_TRIAL = { version: 0, message: '' };
 
 export interface VersionAgreementParts extends TrialParts {
   readonly pending: PendingRequests;
+  readonly timed: Pick<TimedState, 'timers'>;
   readonly settings: StampSource & {
     readonly clock: Clock;
     readonly versionActivation: 'explicit' | 'automatic';
@@ -54,11 +50,9 @@ interface Poll extends Target {
 interface PassedTrial extends Target {
   readonly lastIndex: Index;
   readonly stamp: Stamp | undefined;
-  readonly content: Uint8Array | undefined;
+  readonly content: TrialOutcome['content'];
 }
 
-/** The size of the records that hold an activation's content. */
-const CONTENT_PART_BYTES = 32 * 1024;
 /** The longest pause between two queries of an automatic activation, in heartbeat intervals. */
 const BACKOFF_MAX = 32;
 /** The least time that followers wait for a leader that is trying a migration, in election timeouts. */
@@ -146,6 +140,7 @@ export class VersionAgreement implements BootService {
       parts.versions,
       parts.settings.versionActivation === 'automatic',
       () => this.#members().flatMap((member) => negotiation.reportOf(member)?.features ?? []),
+      () => this.#isRestored,
     );
     offerSupport(negotiation, parts.versions.support, parts.versions.migrations?.view());
     if (parts.versions.defined) offerManifests(negotiation, parts.versions.support, parts.versions.defined);
@@ -169,6 +164,7 @@ export class VersionAgreement implements BootService {
     const { versions } = this.#parts;
     if (this.#state.role !== 'leader') return false;
     if (!versions.isSupported || this.#trial !== null) return true;
+    if (this.#targets.awaitsChangeover) return true;
     if (versions.stampMode !== 'off' && this.#awaitsStamps) return true;
     if (versions.isNew && versions.wantsHighest && this.#isStarting) return true;
     if (versions.support.format.max < TIME_FORMAT || this.recordsTime) return false;
@@ -197,6 +193,16 @@ export class VersionAgreement implements BootService {
     return !this.#isStartOverdue && this.#appended === null && this.#targets.unasked() !== null;
   }
 
+  get #isNewOrRestored(): boolean {
+    return this.#parts.versions.isNew || this.#targets.needsChangeover;
+  }
+
+  /** Whether the state comes from the backup of another cluster, and no command or timer has run since. */
+  get #isRestored(): boolean {
+    const { cluster } = this.#parts.timed.timers;
+    return cluster !== null && cluster !== this.#state.clusterId;
+  }
+
   /** The last index of this leader's log that may hold an activation, or an entry of an earlier leader. */
   get foreignIndex(): Index {
     const { hardState, termStartIndex } = this.#state;
@@ -212,6 +218,7 @@ export class VersionAgreement implements BootService {
   get recordsTime(): boolean {
     const { support, active } = this.#parts.versions;
     if (support.format.max < TIME_FORMAT || this.#state.role !== 'leader') return false;
+    if (this.#targets.awaitsChangeover) return false;
     return active.format >= TIME_FORMAT || (this.required?.format ?? 0) >= TIME_FORMAT;
   }
 
@@ -219,6 +226,8 @@ export class VersionAgreement implements BootService {
   get whyProposalsAreHeld(): string | null {
     const { versions } = this.#parts;
     if (this.#trial !== null) return `the leader is trying the migration to version ${this.#trial.version}`;
+    if (this.#targets.awaitsChangeover)
+      return `a restored cluster takes commands once all members run, and \`replicate: 'writes'\` is active${versions.hasFailedTrial ? `, but ${versions.failedTrial.message}` : this.#absentMembers()}`;
     if (versions.wantsStamps && versions.defined !== undefined)
       return `a new cluster takes commands once all members run, and have the same commands${this.#absentMembers()}`;
     if (versions.wantsStamps && versions.stampMode === 'required')
@@ -292,8 +301,8 @@ export class VersionAgreement implements BootService {
     if (this.#trial?.isRunning === true) return;
     const [call] = this.#requests;
     const target = call === undefined ? this.#targets.unasked() : this.#targets.of(call);
-    // A report that rules out the first activation of a new cluster also releases its commands.
-    if (target === null && this.#poll !== null && this.#parts.versions.isNew) this.#actions.input(() => {});
+    // A report that rules out the first activation of a new or restored cluster also releases its commands.
+    if (target === null && this.#poll !== null && this.#isNewOrRestored) this.#actions.input(() => {});
     if (target === null) this.#endPoll();
     else this.#pollFor(target);
   }
@@ -460,10 +469,9 @@ export class VersionAgreement implements BootService {
     if (wasHolding) this.#actions.input(() => {});
   }
 
-  #append(poll: Poll, stamp: Stamp | undefined, content: Uint8Array = new Uint8Array()): void {
+  #append(poll: Poll, stamp: Stamp | undefined, parts: readonly Uint8Array[] = []): void {
     if (this.#isRefused) return;
     const versions = this.#targets.versionsOf(poll);
-    const parts = encodeContentRecords(content, CONTENT_PART_BYTES);
     const manifest = this.#parts.versions.defined?.manifestOf(versions.stateMachine);
     const payload = encodeActivation({ ...versions, ...(stamp && { stamp }), ...(manifest && { manifest }) });
     this.#actions.input((now, core) => {

@@ -3,10 +3,10 @@ import type { Term } from '../../../raft/log/entry.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import { isMember } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
-import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
-import type { ProposeResult } from '../../../raft/raft.ts';
+import type { ProposalsRefused, ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { keyOf, type MemberKey } from '../../peers/consistency/disputes.ts';
+import type { Appended } from '../proposals/appender.ts';
 import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
 import type { PartialAnswer } from './partial-answer.ts';
@@ -25,11 +25,11 @@ export interface ForwardedProposalsActions {
     proposals: readonly CommandProposal[],
     forwardedBy: ReplicaId,
     isHighPriority: boolean,
-  ): ProposeResult | null;
+  ): Appended | null;
   send(to: ReplicaId, answer: Answer): void;
   takesPartialAnswers(sender: ReplicaId): boolean;
   readonly gate: Pick<ProposalGate, 'admit'>;
-  readonly stages: Pick<LeaderStages, 'offer'>;
+  readonly stages: Pick<LeaderStages, 'offer' | 'extend'>;
 }
 
 /**
@@ -58,6 +58,8 @@ export class ForwardedProposals {
   readonly #lastAnswers = new Map<MemberKey, Answer>();
   /** The gate's latest verdict for each member, which repeats a request that waits in the admission stage. */
   readonly #admitted = new Map<MemberKey, { readonly requestId: RequestId; readonly count: number }>();
+  /** The member whose request is partly appended. Its messages are ignored until the answer is complete. */
+  #extended: MemberKey | null = null;
 
   constructor(state: RaftState, actions: ForwardedProposalsActions) {
     this.#state = state;
@@ -80,6 +82,7 @@ export class ForwardedProposals {
     this.hasReceived = true;
     this.trackTerm();
     if (request.leaderTerm !== this.#term || !isMember(currentConfiguration(this.#state), from)) return;
+    if (keyOf(from) === this.#extended) return;
     const last = this.#lastAnswers.get(keyOf(from));
     const age = last === undefined ? 1 : compare(request.requestId, last.requestId);
     if (age < 0) return;
@@ -115,12 +118,38 @@ export class ForwardedProposals {
     if (stage !== 'passed') return stage === 'paused' ? deferred : null;
     const result = this.#actions.propose(proposals, from, isHighPriority);
     if (result === null) return null;
-    if (!result.accepted) {
-      return { ...refused, reason: result.reason === 'overloaded' ? result.bound : result.reason };
-    }
+    if (!result.accepted) return { ...refused, reason: reasonOf(result) };
     const first = { index: result.from, term: result.term };
     const answer = { kind: 'ProposeAnswer', requestId, accepted: true, first } as const;
-    return count < offered.length || request.isCut ? { ...answer, count } : answer;
+    const isCut = count < offered.length || request.isCut;
+    if (!result.left) return isCut ? { ...answer, count } : answer;
+    this.#extend(from, { ...answer, count: count - result.left }, proposals, isHighPriority);
+    return null;
+  }
+
+  /** Only a leader with `replicate: 'writes'` does this, and every release with that mode takes partial answers. */
+  #extend(
+    from: ReplicaId,
+    begun: PartialAnswer,
+    proposals: readonly CommandProposal[],
+    isHighPriority: boolean,
+  ): void {
+    let { count } = begun;
+    this.#extended = keyOf(from);
+    this.#actions.stages.extend(from.id, {
+      append: () => {
+        const result = this.#actions.propose(proposals.slice(count), from, isHighPriority);
+        if (!result?.accepted) return false;
+        count = proposals.length - (result.left ?? 0);
+        return count < proposals.length;
+      },
+      end: () => {
+        const answer = { ...begun, count };
+        this.#extended = null;
+        if (begun.first.term === this.#term) this.#lastAnswers.set(keyOf(from), answer);
+        this.#actions.send(from, answer);
+      },
+    });
   }
 
   #admit(from: ReplicaId, { requestId, proposals }: Request, isDivisible: () => boolean): number {
@@ -138,6 +167,10 @@ export class ForwardedProposals {
  */
 function isProvisional(answer: ProposeAnswer): boolean {
   return !answer.accepted && answer.reason === 'not-received';
+}
+
+function reasonOf(refused: Extract<Appended, { readonly accepted: false }>): ProposalsRefused['reason'] {
+  return refused.reason === 'overloaded' ? refused.bound : refused.reason;
 }
 
 function compare(a: RequestId, b: RequestId): number {

@@ -1,6 +1,7 @@
 import type { TimedCall } from '../../../common/requests/backlog.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
+import type { Extension } from './appender.ts';
 
 /**
  * A stage in which a leader's proposals can wait before they are appended. A `NodePlugin` may bring one. The
@@ -12,6 +13,9 @@ export interface AdmissionStage {
   readonly isBusy: boolean;
   /** Returns false if the proposals may be appended at once. Otherwise `batch.release` is called later. */
   holds(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): boolean;
+  /** Present if an append can leave proposals over (`Appended.left`). It goes on with those of a follower. */
+  extend?(source: NodeId, extension: Extension): void;
+  readonly isExtending?: boolean;
 }
 
 /** A forwarded proposal has no times. */

@@ -9,6 +9,8 @@ const LENGTH_MIN = 16;
 export class Batcher {
   /** Returns how long an appended command would wait for this member's state machine. */
   applyLagMs = (): number => 0;
+  /** Returns the further time that a command needs if the leader runs handlers before it appends. */
+  marginMs = (): number => 0;
   /** How long the leader takes to admit a batch. The faster of the last two counts. */
   answerMs = 0;
   #latest = { takenAt: 0, answerMs: 0 };
@@ -28,7 +30,7 @@ export class Batcher {
   /** Rejects the proposals that can no longer finish in time, if a newer one here or at the gate can. */
   dropLate(waiting: readonly QueuedProposal[]): void {
     const [now, newest] = [this.#clock.now(), this.#held.all.at(-1) ?? (waiting.at(-1) as QueuedProposal)];
-    const lagMs = this.applyLagMs();
+    const lagMs = this.applyLagMs() + this.marginMs();
     let error: Error | undefined;
     for (const proposal of waiting) {
       if (proposal.isHighPriority || !this.#backlog.drops(proposal, newest, now, lagMs)) continue;
@@ -43,6 +45,11 @@ export class Batcher {
     for (const { request } of batch) request.inLog = true;
     this.#latest.takenAt = this.#clock.now();
     return batch;
+  }
+
+  /** Called when this member leads, and has run handlers for its own commands. */
+  onSliceEnded(hasLeftCalls: boolean): void {
+    this.#backlog.onTurnEnded(this.#clock.now(), hasLeftCalls);
   }
 
   onAdmitted(admitted: number, offered: number): void {

@@ -1,9 +1,10 @@
 import type { NodeId, ReplicaId } from '../../../raft/identity.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
-import type { ProposeResult, Raft } from '../../../raft/raft.ts';
+import type { Raft } from '../../../raft/raft.ts';
 import type { Instruments } from '../../base/instruments.ts';
 import type { SessionStamps } from '../../sessions/session-stamps.ts';
 import type { AdmissionStage, Proposed, WaitingBatch } from './admission-stage.ts';
+import type { Appended, Extension } from './appender.ts';
 import type { LogReserves } from './log-reserves.ts';
 
 interface StageParts {
@@ -38,11 +39,17 @@ export class LeaderStages {
     return admission?.holds(source, proposals, batch) ? 'held' : 'passed';
   }
 
+  /** See `AdmissionStage.extend`. */
+  extend(source: NodeId, extension: Extension): void {
+    this.#parts.admission?.extend?.(source, extension);
+  }
+
   /**
    * Brings the sessions' time in the log up to date, because forwarded session entries carry no time. Call it
    * before reading the clock for `append`, or the core sees its time go backwards.
    */
   stampBefore(forwarded: readonly CommandProposal[]): void {
+    if (this.#parts.admission?.isExtending) return;
     if (forwarded.some(({ kind }) => kind === 'session')) this.#parts.stamps.catchUp();
   }
 
@@ -53,11 +60,11 @@ export class LeaderStages {
     proposals: readonly CommandProposal[],
     isHighPriority: boolean,
     forwardedBy?: ReplicaId,
-  ): ProposeResult {
+  ): Appended {
     const { reserves, received, instruments } = this.#parts;
     const kept = forwardedBy === undefined ? proposals : received.detachForwarded(proposals);
     const result = reserves.propose(now, core, kept, isHighPriority, forwardedBy);
-    if (result.accepted) instruments.appended(proposals.length, result);
+    if (result.accepted) instruments.appended(proposals.length - (result.left ?? 0), result);
     return result;
   }
 }

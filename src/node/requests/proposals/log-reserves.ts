@@ -3,7 +3,8 @@ import type { Index, Term } from '../../../raft/log/entry.ts';
 import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
-import type { ProposeResult, Raft } from '../../../raft/raft.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { Appended } from './appender.ts';
 import type { TimeKeeper } from './time-keeper.ts';
 
 /** The batches of one source that are not both committed and durable yet, oldest first. */
@@ -50,7 +51,7 @@ export class LogReserves {
     proposals: readonly CommandProposal[],
     isHighPriority: boolean,
     forwardedBy?: ReplicaId,
-  ): ProposeResult {
+  ): Appended {
     const { self, hardState, options, commitIndex, durable } = core.state;
     // The entries of an earlier term may have been truncated, and do not count toward a leader's limits.
     if (hardState.term !== this.#term) this.#shares.clear();
@@ -71,7 +72,7 @@ export class LogReserves {
     const isReserved = share.bytes === 0 || share.bytes + bytes <= reserveBytes(options, isHighPriority);
     const result = this.#time.propose(now, core, proposals, forwardedBy, isReserved);
     if (!result.accepted) return result;
-    share.batches.push({ lastIndex: result.from + proposals.length - 1, bytes });
+    share.batches.push({ lastIndex: result.from + proposals.length - (result.left ?? 0) - 1, bytes });
     share.bytes += bytes;
     this.#shares.set(source, share);
     return result;

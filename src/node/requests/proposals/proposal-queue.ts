@@ -11,6 +11,7 @@ import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import { channels, type ProposeMessage } from '../../base/channels.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
+import type { Appended } from './appender.ts';
 import { Batcher } from './batcher.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import { ProposalList } from './proposal-list.ts';
@@ -37,7 +38,7 @@ export interface ProposalLimits {
 }
 
 type Refused = Extract<ProposeResult, { readonly accepted: false }>;
-type Propose = (proposals: readonly CommandProposal[], isHighPriority: boolean) => ProposeResult;
+type Propose = (proposals: readonly CommandProposal[], isHighPriority: boolean) => Appended;
 type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 
 interface ProposalQueueParts extends TallyParts {
@@ -213,13 +214,15 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
   flush(propose: Propose, refusal: (refused: Refused) => Error): void {
     // A leader that has just stepped down must forward its proposals in call order.
     this.putBack();
+    let left: readonly QueuedProposal[] = [];
     if (this.queued.hasHighPriority) {
       const queued = this.queued.takeAll();
       const high = queued.filter(({ isHighPriority }) => isHighPriority);
       this.queued.addFirst(queued.filter(({ isHighPriority }) => !isHighPriority));
-      this.#proposeAll(high, true, propose, refusal);
+      left = this.#proposeAll(high, true, propose, refusal);
     }
-    this.#proposeAll(this.queued.takeAll(), false, propose, refusal);
+    left = left.concat(this.#proposeAll(this.queued.takeAll(), false, propose, refusal));
+    if (left.length > 0) this.queued.addFirst(left);
   }
 
   /** Sets the first batch aside for the admission stage, unless one is aside already, and returns it. */
@@ -249,16 +252,17 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     this.#taken = [];
   }
 
+  /** Returns the proposals that did not fit into the slice (`Appended.left`). */
   #proposeAll(
     queued: readonly QueuedProposal[],
     isHighPriority: boolean,
     propose: Propose,
     refusal: (refused: Refused) => Error,
-  ): void {
+  ): readonly QueuedProposal[] {
     let proposals = queued;
     while (proposals.length > 0) {
       const batch = proposals.slice(0, batchLength(proposals, this.limits.batchBytesMax));
-      let result: ProposeResult;
+      let result: Appended;
       try {
         result = propose(
           batch.map(({ kind, payload }) => ({ kind, payload })),
@@ -280,11 +284,14 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
       if (!result.accepted) {
         if (result.reason === 'transferring-leadership') this.queued.addFirst(proposals);
         else this.#refuse(proposals, refusal(result));
-        return;
+        return [];
       }
-      this.#register(batch, result);
-      proposals = proposals.slice(batch.length);
+      const count = batch.length - (result.left ?? 0);
+      this.#register(batch.slice(0, count), result);
+      proposals = proposals.slice(count);
+      if (result.left) break;
     }
+    return proposals;
   }
 
   #register(

@@ -3,13 +3,14 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { ReplicaId } from '../../../raft/identity.ts';
 import type { Entry, Index, Term } from '../../../raft/log/entry.ts';
 import { cachedEntry, lastTerm, termAt } from '../../../raft/log/log.ts';
-import type { Proposal, ProposeResult, Raft } from '../../../raft/raft.ts';
+import type { Proposal, Raft } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { encodeTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import { WakeTimer } from '../../base/wake-timer.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
+import type { Appended, Appender } from './appender.ts';
 
 interface Agreement {
   readonly recordsTime: boolean;
@@ -38,6 +39,9 @@ const RETRY_MS = 50;
  * - A follower restarts its count whenever its log may have gained a command or a record. If it is elected, its
  *   first record covers only time after all of those entries were appended.
  *
+ * With `replicate: 'writes'`, the leader runs the timers after their record, and a handler can run long after the last
+ * record. The `Evaluator` adds that lag to the delays.
+ *
  * Because followers count too, elections lose no time. A restart loses the time since the last record, if the
  * restarted replica leads before it has received another. While timers are pending, the leader therefore appends
  * a record at intervals. Without pending timers it appends none, and the group can become quiescent.
@@ -50,7 +54,7 @@ export class TimeKeeper implements BootService {
   readonly #agreement: Agreement;
   readonly #actions: BootActions;
   readonly #timer: WakeTimer;
-  readonly #stamps: Pick<Raft, 'propose'> | null;
+  readonly #appender: Appender | null;
   /** The monotonic time from which the next record counts. */
   #countsFrom: number;
   /** The end of the log when `#countsFrom` was last brought up to date. */
@@ -64,7 +68,7 @@ export class TimeKeeper implements BootService {
 
   /**
    * @param clock - The clock of the boot.
-   * @param stamps - Receives the proposals instead of the core, if the state machine supports stamps.
+   * @param appender - Receives the proposals instead of the core, if the state machine supports stamps.
    */
   constructor(
     state: RaftState,
@@ -72,9 +76,9 @@ export class TimeKeeper implements BootService {
     timed: TimedState,
     agreement: Agreement,
     actions: BootActions,
-    stamps: Pick<Raft, 'propose'> | null = null,
+    appender: Appender | null = null,
   ) {
-    this.#stamps = stamps;
+    this.#appender = appender;
     this.#state = state;
     this.#clock = clock;
     this.#timed = timed;
@@ -93,16 +97,16 @@ export class TimeKeeper implements BootService {
     proposals: readonly Proposal[],
     forwardedBy?: ReplicaId,
     isReserved?: boolean,
-  ): ProposeResult {
-    const core = this.#stamps ?? raft;
+  ): Appended {
+    const core = this.#appender ?? raft;
     if (!this.#agreement.recordsTime) return core.propose(now, proposals, forwardedBy, isReserved);
     this.#followLog(now);
     const { clusterId, hardState, log } = this.#state;
     const isFirst = this.#recordTerm !== hardState.term;
     const elapsedMs = Math.floor(now - this.#countsFrom);
     const needsRecord = isFirst || elapsedMs >= TIME_STEP_MS || elapsedMs < 0 || proposals.length === 0;
-    let result: ProposeResult;
-    if (needsRecord) {
+    let result: Appended;
+    if (needsRecord && !this.#appender?.isExtending) {
       const settings = isFirst ? { cluster: clusterId ?? '', streams: this.#timed.events.declared } : null;
       const payload = encodeTimeRecord({ elapsedMs: Math.max(0, elapsedMs), settings });
       result = core.propose(now, [{ kind: 'session', payload }, ...proposals], forwardedBy, isReserved);
@@ -112,7 +116,7 @@ export class TimeKeeper implements BootService {
       this.#recordIndex = result.from;
       this.#recordTerm = result.term;
       if (isFirst || elapsedMs < 0) this.#firstRecordAt = now;
-      result = { accepted: true, term: result.term, from: result.from + 1 };
+      result = { ...result, from: result.from + 1 };
     } else result = core.propose(now, proposals, forwardedBy, isReserved);
     this.#seenIndex = log.lastIndex;
     this.#seenTerm = lastTerm(log);

@@ -22,14 +22,14 @@ export class FirstAttempts {
   readonly #clock: Clock;
   readonly #codec: CommandCodec<unknown>;
   readonly #replica: ReplicaHandle;
-  readonly #isSubstitute: (command: unknown) => boolean;
+  readonly #isSubstitute: (logged: unknown, command: unknown) => boolean;
 
-  /** @param isSubstitute - Whether a leader has appended a command in the place of one that it refused. */
+  /** @param isSubstitute - Whether a leader has appended `logged` in the place of `command`. */
   constructor(
     clock: Clock,
     codec: CommandCodec<unknown>,
     replica: ReplicaHandle,
-    isSubstitute = (_command: unknown) => false,
+    isSubstitute = (_logged: unknown, _command: unknown) => false,
   ) {
     this.#isSubstitute = isSubstitute;
     this.#clock = clock;
@@ -48,7 +48,8 @@ export class FirstAttempts {
       // Compare the decoded values, because another release of the program may encode the same command
       // differently.
       const first = this.#codec.decode(record.command);
-      return !this.#isSubstitute(first) && !isDeepStrictEqual(first, this.#codec.decode(command));
+      const retry = this.#codec.decode(command);
+      return !this.#isSubstitute(first, retry) && !isDeepStrictEqual(first, retry);
     } catch {
       return true;
     }

@@ -18,6 +18,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { Random } from '../../../platform/random.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Allocate } from '../../../transport/wire/byte-writer.ts';
+import type { DefinedHooks } from '../../base/defined-hooks.ts';
 import type { Emit } from '../../base/events.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
 import { AppliedSessions } from '../../sessions/applied-sessions.ts';
@@ -52,6 +53,7 @@ interface NodeSessionsParts<Command, Result> {
     } | null;
   };
   readonly plugin?: { readonly isSubstitute?: (command: unknown) => boolean } | undefined;
+  readonly versions?: { readonly defined: DefinedHooks | undefined };
   readonly emit: Emit;
 }
 
@@ -73,7 +75,7 @@ export class NodeSessions<Command, Result> {
   readonly #port: SessionPort<Command, Result>;
 
   constructor(
-    { clock, settings, queue, replica, emit, plugin }: NodeSessionsParts<Command, Result>,
+    { clock, settings, queue, replica, emit, plugin, versions }: NodeSessionsParts<Command, Result>,
     options: NodeSessionsOptions<Result>,
     codec: CommandCodec<Command>,
   ) {
@@ -88,7 +90,12 @@ export class NodeSessions<Command, Result> {
     // encoded bytes to user code, which could transfer the underlying ArrayBuffer and so detach the other
     // commands in it.
     this.#memory = options.codec === undefined ? logMemory(() => queue.dropped) : Buffer.alloc;
-    this.#firstAttempts = new FirstAttempts(clock, codec, replica, plugin?.isSubstitute);
+    this.#firstAttempts = new FirstAttempts(
+      clock,
+      codec,
+      replica,
+      plugin?.isSubstitute ?? versions?.defined?.evaluation?.isEntryOf,
+    );
     this.applied = new AppliedSessions(
       results,
       (index, error) => emit('result-not-kept', { index, error }),

@@ -45,6 +45,11 @@ export class EventTable implements LibraryTable {
     return this.#declared.get(stream) ?? null;
   }
 
+  /** Like `history`, for a stream that only the leader's code may declare. An event must follow. */
+  historyOrUndeclared(stream: string): EventHistory {
+    return this.#store(stream);
+  }
+
   /** The size of the retained events in all streams. */
   get bytes(): number {
     let total = 0;

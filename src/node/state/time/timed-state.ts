@@ -9,6 +9,7 @@ import { formatValue } from '../../../raft/option-validation.ts';
 import { TIME_FORMAT } from '../../../storage/library-format.ts';
 import { FIRINGS_MAX, type TimeRecord } from '../../../storage/time-record.ts';
 import { definedHooksOf, remedyOf } from '../../base/defined-hooks.ts';
+import type { EvaluationHooks } from '../../base/evaluation.ts';
 import type { ApplyMeta, StateMachine, StateMachineHooks, TimedMeta } from '../../base/state-machine.ts';
 import type { EmitOptions, TimerRefused, Timers } from '../../base/timed-hooks.ts';
 import type { AppliedVersions } from '../applied-versions.ts';
@@ -54,6 +55,7 @@ export class TimedState {
   /** The refusals that have not been reported yet. No event listener may run between two entries of a batch. */
   readonly refused: TimerRefused[] = [];
   readonly #hooks: StateMachineHooks;
+  readonly #evaluation: EvaluationHooks | undefined;
   readonly #versions: Pick<AppliedVersions, 'active' | 'metaOf'>;
   /** The history of the event that is being encoded. */
   #emitting: EventHistory | null = null;
@@ -66,6 +68,7 @@ export class TimedState {
   constructor(hooks: StateMachineHooks | undefined, versions: Pick<AppliedVersions, 'active' | 'metaOf'>) {
     this.#hooks = hooks ?? {};
     this.#versions = versions;
+    this.#evaluation = definedHooksOf(hooks)?.evaluation;
     this.isDeclared = hasTimedHooks(this.#hooks);
     this.timers = new TimerTable(definedHooksOf(hooks)?.checkTimer);
     this.events = new EventTable(this.#hooks.events ?? {});
@@ -136,6 +139,8 @@ export class TimedState {
     this.#advanced = TIME_ADVANCED;
     this.timers.advance(elapsedMs, settings?.cluster ?? before);
     if (settings !== null) this.events.setLimits(settings.streams);
+    // The leader has run the timers that are due, and their entries follow.
+    if (this.#evaluation?.isActive()) return TIME_ADVANCED;
     const changed =
       before === null || before === this.timers.cluster
         ? undefined
@@ -244,7 +249,9 @@ export class TimedState {
 
   readonly #emit = (stream: string, event: unknown, options?: EmitOptions): number => {
     const changes = this.#changesFor('meta.emit');
-    const history = this.events.history(stream);
+    const history = this.#evaluation?.isActive()
+      ? this.events.historyOrUndeclared(stream)
+      : this.events.history(stream);
     // The value is not blamed for this, because other replicas may run code that declares the stream.
     if (history === null)
       throw new TypeError(`meta.emit: stream ${formatValue(stream)} is not declared in the \`events\` hook`);

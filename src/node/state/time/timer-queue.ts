@@ -12,6 +12,8 @@ interface HeapNode extends PendingTimer {
 
 /** The pending timers, by name and in a binary heap by deadline. Every change takes logarithmic time. */
 export class TimerQueue {
+  /** The total length of the names. */
+  nameLength = 0;
   readonly #byName = new RenewedMap<string, HeapNode>();
   readonly #heap: HeapNode[] = [];
 
@@ -22,6 +24,10 @@ export class TimerQueue {
   /** The timer that fires next. */
   get first(): PendingTimer | undefined {
     return this.#heap[0];
+  }
+
+  has(name: string): boolean {
+    return this.#byName.get(name) !== undefined;
   }
 
   list(): PendingTimer[] {
@@ -35,6 +41,7 @@ export class TimerQueue {
   add({ name, dueAt, ordinal }: PendingTimer): PendingTimer | undefined {
     const replaced = this.#byName.get(name);
     const node = { name, dueAt, ordinal, position: replaced?.position ?? this.#heap.length };
+    if (replaced === undefined) this.nameLength += name.length;
     this.#byName.set(name, node);
     this.#heap[node.position] = node;
     this.#settle(node);
@@ -45,6 +52,7 @@ export class TimerQueue {
     const node = this.#byName.get(name);
     if (node === undefined) return undefined;
     this.#byName.delete(name);
+    this.nameLength -= name.length;
     const last = this.#heap.pop() as HeapNode;
     if (last !== node) {
       last.position = node.position;

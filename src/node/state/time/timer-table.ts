@@ -7,6 +7,8 @@ import type { LibraryTable, Row, RowListener } from '../tables/library-table.ts'
 import { type PendingTimer, TimerQueue } from './timer-queue.ts';
 
 const CLOCK_KEY = 'clock';
+/** The memory that a timer takes besides its name. */
+const TIMER_BYTES = 150;
 
 /**
  * The library table of the log's time and the pending timers. Numbers are little-endian doubles, and text is UTF-8.
@@ -39,6 +41,15 @@ export class TimerTable implements LibraryTable {
 
   get size(): number {
     return this.#queue.size;
+  }
+
+  get memoryBytes(): number {
+    return this.#queue.nameLength + TIMER_BYTES * this.size;
+  }
+
+  /** Returns by how much `memoryBytes` grows if this timer becomes pending, or stops being so. */
+  growthOf(name: string, isPending: boolean): number {
+    return (Number(isPending) - Number(this.#queue.has(name))) * (name.length + TIMER_BYTES);
   }
 
   get first(): PendingTimer | undefined {

@@ -1,8 +1,8 @@
 // A manifest lists the commands of one version. It is ASCII text: the format of the calls, and then the names
 // in ascending order, separated by spaces. The activation of the version carries it, and the state keeps the
 // latest one.
-import { FORMAT } from './envelope.ts';
-import type { Plan } from './plan.ts';
+import { FORMAT } from '../envelope.ts';
+import type { Plan } from '../plan.ts';
 
 export function manifestOf(plan: Plan, version: number): string {
   return [FORMAT, ...namesIn(plan, version).sort()].join(' ');
@@ -18,7 +18,7 @@ export function commandsIn(manifest: string, version: number, plan: Plan): Reado
   const [format, ...names] = manifest.split(' ');
   if (format !== String(FORMAT))
     throw new Error(
-      `version ${version} has format ${format} of defineStateMachine, and this Kontiki has format ${FORMAT}`,
+      `version ${version} has format ${format} of defineStateMachine, which needs a later release of Kontiki`,
     );
   const lacking = names.filter((name) => !plan.commands.has(name));
   if (lacking.length > 0)

@@ -1,0 +1,76 @@
+import type { DraftContext } from '../../node/base/evaluation.ts';
+import type { TimedMeta } from '../../node/base/state-machine.ts';
+import type { Index } from '../../raft/log/entry.ts';
+import type { Stamp } from '../../storage/library-format.ts';
+import { copyData } from '../data.ts';
+import type { Change } from './entry.ts';
+
+/** The `meta` of the handlers on a draft. It collects one handler's timers and events, until they are kept or dropped. */
+export class DraftMeta implements TimedMeta {
+  index: Index = 0;
+  /** Handlers do not see the term. */
+  readonly term = 0;
+  readonly version: number;
+  changes: Change[] = [];
+  readonly #context: DraftContext;
+  #stamp: Stamp | null = null;
+
+  constructor(context: DraftContext) {
+    this.#context = context;
+    this.version = context.version;
+  }
+
+  get time(): number {
+    return this.#context.timers.timeMs;
+  }
+
+  get stamp(): Stamp {
+    this.#stamp ??= this.#context.newStamp();
+    return this.#stamp;
+  }
+
+  readonly timers: TimedMeta['timers'] = {
+    set: (name, delayMs) =>
+      void this.changes.push([name, Math.max(0, Math.ceil(delayMs)) + this.#context.lagMs()]),
+    cancel: (name) => void this.changes.push([name]),
+  };
+
+  readonly emit: TimedMeta['emit'] = (stream, event, options) => {
+    if (!this.#context.sequences.has(stream))
+      throw new TypeError(`the stream ${String(stream)} is not declared in \`events\``);
+    this.changes.push([stream, event, copyData(options?.keys ?? [], `${stream}.keys`)]);
+    return this.#advance(stream, 1);
+  };
+
+  begin(index: Index): void {
+    this.index = index;
+    this.changes = [];
+    this.#stamp = null;
+  }
+
+  /** Returns by how many bytes the changes enlarge the timers. */
+  timerGrowth(): number {
+    const pending = new Map<string, boolean>();
+    for (const change of this.changes) if (change.length < 3) pending.set(change[0], change.length === 2);
+    let bytes = 0;
+    for (const [name, isPending] of pending) bytes += this.#context.timers.growthOf(name, isPending);
+    return bytes;
+  }
+
+  keep(): void {
+    for (const change of this.changes) {
+      if (change.length === 2) this.#context.timers.set(...change);
+      else if (change.length === 1) this.#context.timers.cancel(...change);
+    }
+  }
+
+  drop(): void {
+    for (const change of this.changes.splice(0)) if (change.length === 3) this.#advance(change[0], -1);
+  }
+
+  #advance(stream: string, by: number): number {
+    const sequence = (this.#context.sequences.get(stream) as number) + by;
+    this.#context.sequences.set(stream, sequence);
+    return sequence;
+  }
+}

@@ -1,0 +1,235 @@
+import { type CommandCodec, logCodec, untrustedMsgpackCodec } from '../../common/codec/command-codec.ts';
+import { CommandFailed, CommandRefused } from '../../common/errors.ts';
+import type { Draft, DraftContext, Evaluated } from '../../node/base/evaluation.ts';
+import { asError } from '../../platform/thrown-value.ts';
+import type { Index } from '../../raft/log/entry.ts';
+import { type Envelope, NAME_PATTERN, type Outcome, openEnvelope, refusalOutcome } from '../envelope.ts';
+import { parseTimerName } from '../handler-meta.ts';
+import { Handlers } from '../handlers.ts';
+import { EXPIRY_TIMER } from '../idempotency.ts';
+import type { Handler } from '../plan.ts';
+import { inactiveCommand, malformedCall } from '../refusals.ts';
+import type { Database } from '../tables/database.ts';
+import { hashData } from '../tables/row-writer.ts';
+import { digestOf } from '../tables/snapshot.ts';
+import type { Store, Write } from '../tables/store.ts';
+import { DraftMeta } from './draft-meta.ts';
+import { ENTRY_FORMAT, failureOutcome, type WritesEntry } from './entry.ts';
+import { PARTS_TABLE } from './logged-migrations.ts';
+import { encodeWrites } from './row-writes.ts';
+import { TimerRetries } from './timer-retries.ts';
+
+/** What an entry has besides the results of its handler. */
+interface Head {
+  readonly handler: string;
+  readonly hash: number;
+  readonly codec: CommandCodec<unknown>;
+}
+
+const DONE: Outcome = [1, undefined];
+/** The node copies an entry into its session record, so this codec uses short-lived memory. */
+const sessionCodec = untrustedMsgpackCodec();
+
+/**
+ * Runs handlers on the leader's copy of the tables, and returns their entries. A handler ends in one of three ways:
+ *
+ * - It **succeeds**, and its entry has its writes, timers and events.
+ * - It **refuses**. That is final, so its idempotency key gets a record, and a timer ends.
+ * - It **fails**. That says only that this attempt did nothing, so no record remains, and a timer is set again.
+ */
+export class TableDraft implements Draft {
+  readonly #applied: Database;
+  readonly #context: DraftContext;
+  readonly #handlers: Handlers;
+  readonly #database: Database;
+  readonly #retries: TimerRetries;
+  readonly #parts: Store;
+  readonly #meta: DraftMeta;
+  readonly #codec = logCodec();
+  #writes: Write[] = [];
+
+  constructor(applied: Handlers, context: DraftContext) {
+    this.#applied = applied.database;
+    this.#context = context;
+    this.#handlers = new Handlers(applied.plan);
+    this.#database = this.#handlers.database;
+    this.#retries = new TimerRetries(this.#database);
+    this.#parts = this.#database.storeOrUndeclared(PARTS_TABLE);
+    this.#meta = new DraftMeta(context);
+    this.#database.shared.trustsLog = true;
+    this.#database.shared.journal = { push: (write) => this.#record(write) };
+  }
+
+  reset(): void {
+    this.#database.copyFrom(this.#applied);
+  }
+
+  digest(): string {
+    return digestOf(this.#database);
+  }
+
+  run(bytes: Uint8Array, index: Index, isInSession: boolean): Evaluated {
+    this.#begin(index);
+    const { call, hash } = this.#open(bytes, isInSession);
+    const codec = isInSession ? sessionCodec : this.#codec;
+    if (call instanceof CommandRefused) {
+      const head = { handler: '', hash, codec };
+      return this.#end(head, this.#encode(head, refusalOutcome(call)));
+    }
+    const head = { handler: call[1], hash, codec };
+    try {
+      return this.#end(
+        head,
+        this.#attempt(head, () => this.#command(call)),
+      );
+    } catch (thrown) {
+      const error = asError(thrown);
+      const failure = error instanceof CommandFailed ? undefined : error;
+      return { ...this.#end(head, this.#encode(head, failureOutcome(error))), failure };
+    }
+  }
+
+  fire(name: string, index: Index): Evaluated {
+    this.#begin(index);
+    const head = {
+      handler: name === EXPIRY_TIMER ? name : parseTimerName(name)[0],
+      hash: 0,
+      codec: this.#codec,
+    };
+    try {
+      return this.#end(
+        head,
+        this.#attempt(head, () => this.#timer(head.handler, name)),
+      );
+    } catch (thrown) {
+      if (thrown instanceof CommandRefused) {
+        this.#meta.timers.cancel(name);
+        this.#retries.forget(name);
+        return { ...this.#end(head, this.#encode(head, DONE)), refusal: thrown };
+      }
+      const failure = asError(thrown);
+      this.#meta.timers.set(name, this.#retries.onFailed(name, failure));
+      return { ...this.#end(head, this.#encode(head, DONE)), failure };
+    }
+  }
+
+  #begin(index: Index): void {
+    this.#writes = [];
+    this.#meta.begin(index);
+    this.#database.shared.rowsRead = 0;
+    // The parts of a migration belong to the activation that directly follows them, so these are a deposed leader's.
+    if (this.#parts.size > 0) this.#parts.clear(null);
+  }
+
+  /** Any process may have sent the bytes. */
+  #open(
+    bytes: Uint8Array,
+    isInSession: boolean,
+  ): { readonly call: Envelope | CommandRefused; readonly hash: number } {
+    let hash = 0;
+    try {
+      const decoded = this.#codec.decode(bytes);
+      if (isInSession) hash = hashData(decoded);
+      const call = openEnvelope(decoded);
+      const isValid = this.#handlers.plan.commands.has(call[1]) || NAME_PATTERN.test(call[1]);
+      return { call: isValid ? call : malformedCall(), hash };
+    } catch (error) {
+      return { call: error instanceof CommandRefused ? error : malformedCall(), hash };
+    }
+  }
+
+  /** Returns the entry of `work`. If this throws, the draft is as it was before. */
+  #attempt(head: Head, work: () => Outcome): Uint8Array {
+    const { entryBytesMax } = this.#context;
+    try {
+      return this.#database.atomically(() => {
+        const outcome = work();
+        for (const change of this.#meta.changes) if (change.length < 3) this.#retries.forget(change[0]);
+        const entry = this.#encode(head, outcome);
+        // The expiry of records has a bound of its own, and must proceed under any limit.
+        if (entry.length <= entryBytesMax || head.handler === EXPIRY_TIMER) return entry;
+        throw new RangeError(
+          `the handler ${head.handler} wrote ${entry.length} bytes, more than commandBytesMax (${entryBytesMax}). ` +
+            'Divide the work between several calls or timers',
+        );
+      });
+    } catch (error) {
+      this.#meta.drop();
+      throw error;
+    }
+  }
+
+  #command(call: Envelope): Outcome {
+    const shortage = this.#context.shortage();
+    const outcome = shortage === null ? this.#outcomeOf(call) : this.#withoutGrowth(call, shortage);
+    if (outcome[0] === 1) this.#handlers.idempotent.startTimer(this.#meta);
+    return outcome;
+  }
+
+  #outcomeOf(call: Envelope): Outcome {
+    try {
+      return [1, this.#handlers.command(call, this.#meta, this.#find)];
+    } catch (error) {
+      if (!(error instanceof CommandRefused)) throw error;
+      this.#meta.drop();
+      return refusalOutcome(error);
+    }
+  }
+
+  /** A command that frees memory passes even if its idempotency record takes more, because that record will expire. */
+  #withoutGrowth(call: Envelope, shortage: string): Outcome {
+    const { idempotent } = this.#handlers;
+    const before = { all: this.#database.memoryBytes(), records: idempotent.memoryBytes };
+    const outcome = this.#outcomeOf(call);
+    const growth = this.#database.memoryBytes() - before.all + this.#meta.timerGrowth();
+    const recordGrowth = idempotent.memoryBytes - before.records;
+    if (growth <= 0 || growth < recordGrowth) return outcome;
+    throw new CommandFailed(shortage, { reason: 'short-of-memory' });
+  }
+
+  readonly #find = (name: string): Handler => {
+    const { version } = this.#context;
+    const command = this.#handlers.plan.commands.get(name);
+    if (command === undefined)
+      throw unknown(`the leader has no command ${name}. If it is new, deploy it to every member`);
+    if (version < command.since) throw unknown(inactiveCommand(name, command.since));
+    if (version >= command.until) throw unknown(`version ${command.until} has retired the command ${name}`);
+    return command.run;
+  };
+
+  #timer(handler: string, name: string): Outcome {
+    if (!this.#handlers.hasTimer(name))
+      throw new Error(`the leader has no handler for the timer ${handler}. Deploy one, which may be empty`);
+    this.#meta.timers.cancel(name);
+    this.#handlers.timer(name, this.#meta);
+    return DONE;
+  }
+
+  #record(write: Write): void {
+    this.#writes.push(write);
+    this.#database.undo?.push(this.#forgetLastWrite);
+  }
+
+  readonly #forgetLastWrite = (): void => void this.#writes.pop();
+
+  #encode({ handler, hash, codec }: Head, outcome: Outcome): Uint8Array {
+    const entry: WritesEntry = [
+      ENTRY_FORMAT,
+      handler,
+      hash,
+      outcome,
+      encodeWrites(this.#writes),
+      this.#meta.changes,
+    ];
+    return codec.encode(entry);
+  }
+
+  #end({ handler }: Head, entry: Uint8Array): Evaluated {
+    this.#meta.keep();
+    return { entry, handler, rowsRead: this.#database.shared.rowsRead, rowsWritten: this.#writes.length };
+  }
+}
+
+function unknown(message: string): CommandFailed {
+  return new CommandFailed(message, { reason: 'unknown-command' });
+}

@@ -1,0 +1,55 @@
+// With `replicate: 'writes'`, an entry holds what a handler did, encoded by the default codec:
+//
+//     [2, name of the handler, hash of the call or 0, outcome, row writes (row-writes.ts), changes]
+//
+// The name is for people who read the log. Only an entry in a session has the hash, which tells a retry from another call.
+import { CommandFailed, type CommandRefused } from '../../common/errors.ts';
+import type { Outcome } from '../envelope.ts';
+import { hashData } from '../tables/row-writer.ts';
+
+export const ENTRY_FORMAT = 2;
+/** This manifest lists no commands, because only the leader needs their handlers. */
+export const WRITES_MANIFEST = String(ENTRY_FORMAT);
+
+/** Cancels a timer, sets one, or emits an event. */
+export type Change =
+  | readonly [timer: string]
+  | readonly [timer: string, delayMs: number]
+  | readonly [stream: string, event: unknown, keys: readonly string[]];
+
+export type WritesEntry = readonly [
+  format: typeof ENTRY_FORMAT,
+  handler: string,
+  hash: number,
+  outcome: Outcome,
+  rows: Uint8Array,
+  changes: readonly Change[],
+];
+
+/** Distinguishes the details of a failure from those that a handler gives its own refusal. */
+const FAILURE_MARK = '#failure';
+const MESSAGE_LENGTH_MAX = 1000;
+
+export function isWritesEntry(command: unknown): command is WritesEntry {
+  return Array.isArray(command) && command[0] === ENTRY_FORMAT;
+}
+
+export function isEntryOf(entry: unknown, call: unknown): boolean {
+  return isWritesEntry(entry) && entry[2] === hashData(call);
+}
+
+/** A failure travels as a refusal, which the sessions and clients of every release can carry. */
+export function failureOutcome(error: Error): Outcome {
+  const reason = error instanceof CommandFailed ? error.reason : 'handler-failed';
+  return [0, storedMessage(error), { reason, [FAILURE_MARK]: true }];
+}
+
+/** Returns the failure that a refusal stands for, or null if it is a true refusal. */
+export function failureIn({ message, details }: CommandRefused): CommandFailed | null {
+  const { reason, [FAILURE_MARK]: isFailure } = Object(details);
+  return isFailure === true ? new CommandFailed(message, { reason }) : null;
+}
+
+export function storedMessage({ message }: Error): string {
+  return message.slice(0, MESSAGE_LENGTH_MAX).toWellFormed();
+}

@@ -1,0 +1,51 @@
+import type { Migration, TimedMeta } from '../../node/base/state-machine.ts';
+import { settle } from '../envelope.ts';
+import type { Handlers } from '../handlers.ts';
+import { malformedCall } from '../refusals.ts';
+import type { Database } from '../tables/database.ts';
+import { isWritesEntry, type WritesEntry } from './entry.ts';
+import { LoggedMigrations } from './logged-migrations.ts';
+import { applyWrites } from './row-writes.ts';
+import { TimerRetries } from './timer-retries.ts';
+
+/**
+ * The mode `replicate: 'writes'`. Every replica, the leader too, applies what the handlers did on the leader's draft
+ * (draft.ts). It runs only the functions of keys and indexes, and survives their errors. So the state does not depend on the
+ * replica's code.
+ */
+export class LoggedWrites {
+  readonly migrations: LoggedMigrations;
+  readonly retries: TimerRetries;
+  readonly #database: Database;
+
+  constructor(handlers: Handlers) {
+    this.migrations = new LoggedMigrations(handlers);
+    this.retries = new TimerRetries(handlers.database);
+    this.#database = handlers.database;
+  }
+
+  apply(entry: unknown, meta: TimedMeta): unknown {
+    // Code without the option can append a call, if it is elected before it has applied the activation.
+    if (!isWritesEntry(entry)) throw malformedCall();
+    const writing = applyWrites(this.#database, entry[4]);
+    return writing === undefined ? finish(entry, meta) : writing.then(() => finish(entry, meta));
+  }
+
+  migrate(migration: Migration): Promise<void> {
+    return migration.isTrial === true ? this.migrations.record(migration) : this.migrations.apply();
+  }
+}
+
+function finish(entry: WritesEntry, { timers, emit }: TimedMeta): unknown {
+  for (const change of entry[5]) {
+    if (change.length === 3) emit(change[0], change[1], { keys: change[2].map(detached) });
+    else if (change.length === 2) timers.set(detached(change[0]), change[1]);
+    else timers.cancel(change[0]);
+  }
+  return settle(entry[3]);
+}
+
+/** A decoded string can be a slice that keeps its whole entry alive. */
+function detached(text: string): string {
+  return Buffer.from(text).toString();
+}

@@ -1,0 +1,66 @@
+// The contract between the node and a state machine whose commands run only on the leader. It is not public.
+// The node passes encoded calls in, and appends the encoded entries that come out. It knows nothing of tables.
+import type { CommandRefused } from '../../common/errors.ts';
+import type { FailingTimers } from '../../common/status/node-status.ts';
+import type { Index } from '../../raft/log/entry.ts';
+import type { ContentPart, Stamp } from '../../storage/library-format.ts';
+import type { Timers } from './timed-hooks.ts';
+
+/** Present if the code has `replicate: 'writes'`, even before the cluster has activated that mode. */
+export interface EvaluationHooks {
+  /** Whether the applied state is in this mode, so that the next entry holds writes and not a call. */
+  isActive(): boolean;
+  /** The index of the activation that ended the other mode, or 0 if the log has had no such change. */
+  changeoverIndex(): Index;
+  draft(context: DraftContext): Draft;
+  /** Whether a decoded entry of a session is the result of a decoded call. */
+  isEntryOf(entry: unknown, call: unknown): boolean;
+  /** Returns the records with the writes of the migration that was just tried. They precede its activation. */
+  takeMigration(): readonly Uint8Array[];
+  /** Applies one of those records. */
+  storePart(part: ContentPart): void;
+  /** Describes where this code and the applied state disagree. A text stays the same while its cause lasts. */
+  warnings(): string[];
+  failingTimers(): FailingTimers | null;
+}
+
+/** The leader's copy of the state. A call changes it, and returns the entry that makes the same change. */
+export interface Draft {
+  /** Makes the copy equal to the applied state, in constant time. */
+  reset(): void;
+  run(call: Uint8Array, index: Index, isInSession: boolean): Evaluated;
+  /** The entry cancels the timer, or sets it again. */
+  fire(timer: string, index: Index): Evaluated;
+  /** Returns the `digest` that a replica has once it has applied the entries so far. */
+  digest(): string;
+}
+
+export interface Evaluated {
+  readonly entry: Uint8Array;
+  /** The name of the command or timer. It is empty for a malformed call. */
+  readonly handler: string;
+  readonly rowsRead: number;
+  readonly rowsWritten: number;
+  /** Present if the handler has failed. Its `cause` is what the handler threw. */
+  readonly failure?: Error | undefined;
+  /** Present if the handler has refused its timer. */
+  readonly refusal?: CommandRefused | undefined;
+}
+
+/** The part of the leader's copy that belongs to the node, and the node's services for a handler. */
+export interface DraftContext {
+  readonly version: number;
+  readonly entryBytesMax: number;
+  readonly timers: Timers & {
+    readonly timeMs: number;
+    /** Returns by how many bytes the timers' memory grows if this timer becomes pending, or stops being so. */
+    growthOf(name: string, isPending: boolean): number;
+  };
+  /** The last sequence of each declared stream. */
+  readonly sequences: Map<string, number>;
+  newStamp(): Stamp;
+  /** How much longer a timer that is set now must wait, because the log's time is behind. */
+  lagMs(): number;
+  /** Describes the shortage if a member is short of memory. */
+  shortage(): string | null;
+}

@@ -1,0 +1,134 @@
+import { logMemory } from '../../../common/codec/log-memory.ts';
+import {
+  encodeSessionRecord,
+  isTimestampOnly,
+  parseSessionRecord,
+} from '../../../common/sessions/session-record.ts';
+import type { Steps } from '../../../platform/steps.ts';
+import type { Index, Position, Term } from '../../../raft/log/entry.ts';
+import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
+import { cachedEntry } from '../../../raft/log/log.ts';
+import type { CommandProposal } from '../../../raft/log/proposal.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import type { Draft, DraftContext, EvaluationHooks } from '../../base/evaluation.ts';
+import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
+import { SessionTable } from '../../sessions/session-table.ts';
+import type { TimedState } from '../../state/time/timed-state.ts';
+import { TimerTable } from '../../state/time/timer-table.ts';
+import type { HandlerReports } from './handler-reports.ts';
+
+export interface DraftSource {
+  readonly hooks: EvaluationHooks;
+  readonly sessions: AppliedSessions;
+  readonly timed: TimedState;
+  readonly reports: HandlerReports;
+  readonly context: Omit<DraftContext, 'timers' | 'sequences'>;
+}
+
+/** Whether a command runs never depends on the bytes of a result, so the draft keeps none. */
+const NO_ANSWER = { bytes: null, isRefusal: false };
+
+/**
+ * The state that every replica will have at `index`, if it applies this leader's log: the state machine's draft, the
+ * sessions and the timers. Only handlers see it. Each method that returns an entry has taken that entry in, so the
+ * caller must append it.
+ */
+export class DraftState {
+  readonly term: Term;
+  index: Index;
+  /** The size of the entries since the last `reset`. */
+  bytes = 0;
+  readonly #sessions: SessionTable;
+  readonly #timers: TimerTable;
+  readonly #draft: Draft;
+  readonly #reports: HandlerReports;
+  readonly #allocate = logMemory();
+
+  /** Copies the applied state. No entry may be applied until the last step. */
+  static *copy(applied: Position, source: DraftSource): Steps<DraftState> {
+    const content = yield* source.sessions.table.content();
+    const sessions = yield* SessionTable.restored(content, { expired: 0, evicted: 0, repeated: 0 });
+    const timers = new TimerTable();
+    yield* timers.load(source.timed.timers.freeze());
+    return new DraftState(applied, source, sessions, timers);
+  }
+
+  private constructor(
+    { index, term }: Position,
+    source: DraftSource,
+    sessions: SessionTable,
+    timers: TimerTable,
+  ) {
+    const { events } = source.timed;
+    const sequences = new Map(
+      events.declared.map(([name]) => [name, events.history(name)?.lastSequence ?? 0]),
+    );
+    this.term = term;
+    this.index = index;
+    this.#sessions = sessions;
+    this.#timers = timers;
+    this.#reports = source.reports;
+    this.#draft = source.hooks.draft({ ...source.context, timers, sequences });
+    this.reset();
+  }
+
+  get hasDueTimer(): boolean {
+    return this.#timers.untilNextMs === 0;
+  }
+
+  /** Shares the memory of the applied state again. That state must be at `index`. */
+  reset(): void {
+    this.#draft.reset();
+    this.bytes = 0;
+  }
+
+  /** Takes in the entries that the leader has appended by other means. Returns false at any that it cannot follow. */
+  follow({ log, hardState }: RaftState): boolean {
+    if (hardState.term !== this.term) return false;
+    for (; this.index < log.lastIndex; this.index += 1) {
+      const entry = cachedEntry(log, this.index + 1);
+      if (entry === undefined || entry.kind === 'command') return false;
+      if (entry.kind !== 'session') continue;
+      if (!isTimestampOnly(entry.payload)) return false;
+      this.#sessions.apply(entry.index, parseSessionRecord(entry.payload));
+    }
+    return true;
+  }
+
+  advanceTime(record: CommandProposal, elapsedMs: number): CommandProposal {
+    this.#timers.advance(elapsedMs, null);
+    return this.#entry('session', record.payload);
+  }
+
+  /** Runs the timer that is due first. */
+  fire(): CommandProposal {
+    const { name, dueAt } = this.#timers.first as NonNullable<TimerTable['first']>;
+    const index = this.index + 1;
+    const evaluated = this.#draft.fire(name, index);
+    this.#reports.onTimer(evaluated, { name, dueAt, index });
+    return this.#entry('command', evaluated.entry);
+  }
+
+  /** A duplicate, or a command of a session that is gone, stays as it is. Every replica then skips it (6.3). */
+  run({ kind, payload }: CommandProposal): CommandProposal {
+    if (kind === 'command') return this.#entry(kind, this.#evaluate(payload, false));
+    const record = parseSessionRecord(payload);
+    const verdict = this.#sessions.apply(this.index + 1, record);
+    if (verdict.kind !== 'execute' || record.kind !== 'command') return this.#entry(kind, payload);
+    verdict.keep(NO_ANSWER);
+    const command = this.#evaluate(record.command, true);
+    return this.#entry(kind, encodeSessionRecord({ ...record, command }, record.stampMs, this.#allocate));
+  }
+
+  #evaluate(call: Uint8Array, isInSession: boolean): Uint8Array {
+    const evaluated = this.#draft.run(call, this.index + 1, isInSession);
+    this.#reports.onHandler(evaluated);
+    return evaluated.entry;
+  }
+
+  #entry(kind: CommandProposal['kind'], payload: Uint8Array): CommandProposal {
+    this.index += 1;
+    this.bytes += commandMemoryBytes(payload);
+    return { kind, payload };
+  }
+}

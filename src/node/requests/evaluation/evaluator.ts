@@ -1,0 +1,195 @@
+import type { Clock } from '../../../platform/clock.ts';
+import { isPromiseLike } from '../../../platform/promise-like.ts';
+import { Slices } from '../../../platform/slices.ts';
+import type { CommandProposal, Proposal } from '../../../raft/log/proposal.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import { FIRINGS_MAX, parseTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
+import type { BootActions } from '../../base/boot.ts';
+import type { EvaluationHooks } from '../../base/evaluation.ts';
+import type { MemoryGuard } from '../../peers/memory-guard.ts';
+import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
+import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
+import type { AppliedVersions } from '../../state/applied-versions.ts';
+import type { Applier } from '../../state/applier.ts';
+import { newStamp, type StampSource } from '../../state/time/stamp-table.ts';
+import type { TimedState } from '../../state/time/timed-state.ts';
+import type { Appender } from '../proposals/appender.ts';
+import { type DraftSource, DraftState } from './draft-state.ts';
+import type { HandlerReports } from './handler-reports.ts';
+
+/** The parts of the node that outlive a boot. */
+export interface EvaluatorParts {
+  readonly settings: StampSource;
+  readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex' | 'holdUntil'>;
+  readonly sessions: { readonly applied: AppliedSessions };
+  readonly queue: { readonly limits: { readonly commandBytesMax: number } };
+  readonly versions: AppliedVersions;
+  readonly timed: TimedState;
+}
+
+export interface EvaluatorBoot {
+  readonly core: Raft;
+  readonly clock: Clock;
+  readonly actions: BootActions;
+  readonly agreement: Pick<VersionAgreement, 'foreignIndex'>;
+  readonly memory: MemoryGuard | null;
+  readonly reports: HandlerReports;
+  /** Takes the proposals while the cluster still replicates commands. */
+  readonly replayed: Appender;
+}
+
+/** Bounds both the entries in flight and the rows that the leader holds twice. It costs a pause of one commit. */
+const DRAFT_BYTES_MAX = 8 * 1024 * 1024;
+
+/**
+ * Runs handlers on the leader, and appends what they did in the place of their calls.
+ *
+ * **Why this is safe.**
+ *
+ * 1. The draft at index i is the result of applying this leader's log up to i. It is copied from the applied state at the
+ *    end of the log, and takes in every later entry. An entry that it cannot follow discards it, and so does a new term.
+ * 2. The core admits a batch before any handler runs, and the entries are appended in the same step. So the draft is never
+ *    ahead of the log.
+ * 3. By the Log Matching Property (paper 5.3), a replica that applies entry i + 1 has applied the same entries up to i. It
+ *    thus has the state that the handler saw. If an entry is lost, so are all that depend on it.
+ * 4. A caller learns an outcome only from an applied entry. That includes a refusal, which may rest on uncommitted writes.
+ */
+export class Evaluator implements Appender {
+  /** All proposals of one member in one event-loop turn share a slice. */
+  readonly slices: Slices;
+  readonly #hooks: EvaluationHooks;
+  readonly #parts: EvaluatorParts;
+  readonly #boot: EvaluatorBoot;
+  readonly #bytesMax: number;
+  #draft: DraftState | null = null;
+  #isCopying = false;
+  /** When this leader last appended a time record. */
+  #recordedAt = 0;
+  #shortage: string | null = null;
+
+  constructor(hooks: EvaluationHooks, parts: EvaluatorParts, boot: EvaluatorBoot) {
+    const { uncommittedBytesMax, diskBacklogBytesMax } = boot.core.state.options;
+    this.slices = new Slices(boot.clock);
+    this.#hooks = hooks;
+    this.#parts = parts;
+    this.#boot = boot;
+    this.#bytesMax = Math.min(DRAFT_BYTES_MAX, uncommittedBytesMax, diskBacklogBytesMax);
+  }
+
+  get hasDraft(): boolean {
+    return this.#draft !== null;
+  }
+
+  get hasDueTimer(): boolean {
+    return this.#draft?.hasDueTimer === true;
+  }
+
+  /**
+   * Brings the draft to the end of the log. Returns false if this replica leads, and proposals must wait for that. An entry
+   * that is not applied yet may change the mode, so a new leader waits in both modes.
+   */
+  catchUp(): boolean {
+    const { state } = this.#boot.core;
+    if (state.role !== 'leader' || this.#draft?.follow(state) === false) this.#draft = null;
+    if (state.role !== 'leader') return true;
+    if (state.appliedIndex < this.#boot.agreement.foreignIndex) return false;
+    if (!this.#hooks.isActive()) return true;
+    if (this.#draft !== null && this.#draft.bytes < this.#bytesMax) return true;
+    if (this.#isCopying || this.#parts.applier.readableIndex !== state.log.lastIndex) return false;
+    if (this.#draft === null) this.#copy();
+    else this.#draft.reset();
+    return this.#draft !== null;
+  }
+
+  readonly propose: Appender['propose'] = (now, proposals, forwardedBy, isReserved) => {
+    const { core, replayed, reports, memory } = this.#boot;
+    // After this refusal, every caller keeps its proposals, and offers them again.
+    if (!this.catchUp()) return { accepted: false, reason: 'transferring-leadership' };
+    const draft = this.#draft;
+    const elapsedMs = elapsedIn(proposals[0]);
+    // The core decides before any handler runs, because it must not refuse entries that the draft already has.
+    const admitted =
+      draft === null
+        ? replayed.propose(now, proposals, forwardedBy, isReserved)
+        : core.propose(now, [], null, isReserved);
+    if (admitted.accepted && elapsedMs !== null) this.#recordedAt = now;
+    if (!admitted.accepted || draft === null) return admitted;
+
+    this.#shortage = memory?.shortage() ?? null;
+    reports.begin();
+    const { entries, fired } = this.#evaluate(draft, proposals as readonly CommandProposal[], elapsedMs);
+    const result = core.propose(now, entries, forwardedBy, true);
+    if (!result.accepted) throw new Error(`the core refused a batch that it had admitted: ${result.reason}`);
+    // The time record and its timers count as one proposal, at the index of the last of them.
+    return { ...result, from: result.from + fired, left: proposals.length + fired - entries.length };
+  };
+
+  /** Takes at least one command, and at least one timer that is due, so that neither can starve the other. */
+  #evaluate(
+    draft: DraftState,
+    proposals: readonly CommandProposal[],
+    elapsedMs: number | null,
+  ): { readonly entries: CommandProposal[]; readonly fired: number } {
+    const entries: CommandProposal[] = [];
+    if (elapsedMs !== null) entries.push(draft.advanceTime(proposals[0] as CommandProposal, elapsedMs));
+    const first = entries.length;
+    if (elapsedMs !== null && draft.hasDueTimer) entries.push(...this.#fireDue(draft));
+    const fired = entries.length - first;
+    for (let at = first; at < proposals.length; at += 1) {
+      entries.push(draft.run(proposals[at] as CommandProposal));
+      if (this.#mustStop(draft)) break;
+    }
+    return { entries, fired };
+  }
+
+  /** The timers have a slice of their own. */
+  #fireDue(draft: DraftState): CommandProposal[] {
+    const entries: CommandProposal[] = [];
+    this.slices.begin();
+    do entries.push(draft.fire());
+    while (draft.hasDueTimer && entries.length < FIRINGS_MAX && !this.#mustStop(draft));
+    this.slices.begin();
+    return entries;
+  }
+
+  #mustStop(draft: DraftState): boolean {
+    return this.slices.isOver() || draft.bytes >= this.#bytesMax;
+  }
+
+  /** A copy that takes several slices may be of an earlier term when it is done. `follow` then discards it. */
+  #copy(): void {
+    const { core, clock, actions } = this.#boot;
+    const applied = { index: core.state.log.lastIndex, term: core.state.hardState.term };
+    const copy = new Slices(clock).complete(DraftState.copy(applied, this.#source()));
+    if (!isPromiseLike(copy)) {
+      this.#draft = copy;
+      return;
+    }
+    this.#isCopying = true;
+    this.#parts.applier.holdUntil(copy);
+    void copy.then((draft) => {
+      this.#isCopying = false;
+      this.#draft = draft;
+      actions.wake();
+    });
+  }
+
+  #source(): DraftSource {
+    const { sessions, timed, versions, queue, settings } = this.#parts;
+    const { clock, reports } = this.#boot;
+    const context = {
+      version: versions.active.stateMachine,
+      entryBytesMax: queue.limits.commandBytesMax,
+      newStamp: () => newStamp(settings),
+      // Every timer already waits one step longer than its delay (see `TimeKeeper`).
+      lagMs: () => Math.max(0, Math.ceil(clock.now() - this.#recordedAt) - TIME_STEP_MS),
+      shortage: () => this.#shortage,
+    };
+    return { hooks: this.#hooks, sessions: sessions.applied, timed, reports, context };
+  }
+}
+
+/** Returns null unless the proposal is a time record. */
+function elapsedIn(proposal: Proposal | undefined): number | null {
+  return proposal?.kind === 'session' ? (parseTimeRecord(proposal.payload)?.elapsedMs ?? null) : null;
+}

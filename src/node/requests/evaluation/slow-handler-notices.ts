@@ -1,0 +1,68 @@
+import type { Clock } from '../../../platform/clock.ts';
+import { members } from '../../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../../raft/membership/membership.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import type { BootActions } from '../../base/boot.ts';
+import type { BootService } from '../../base/service.ts';
+import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
+import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
+
+interface NoticeParts {
+  readonly agreement: Pick<VersionAgreement, 'notices' | 'isTrying'>;
+  readonly negotiation: Negotiation;
+}
+
+/** For this long after a slow handler, a silent failure of this leader is detected later. */
+const NOTICES_MS = 60_000;
+/** The trials of migrations are numbered from 1. */
+const NO_TRIAL = 0;
+
+/**
+ * Asks the followers for patience after a handler has blocked this replica for long (see `TrialNotices`). A handler that
+ * costs its leader the term is lost, so its timer or its retry would depose every successor too.
+ */
+export class SlowHandlerNotices implements BootService {
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #parts: NoticeParts;
+  readonly #actions: BootActions;
+  #blocked: { readonly forMs: number; readonly at: number } | null = null;
+  #sentAt = Number.NEGATIVE_INFINITY;
+
+  constructor(state: RaftState, clock: Clock, parts: NoticeParts, actions: BootActions) {
+    this.#state = state;
+    this.#clock = clock;
+    this.#parts = parts;
+    this.#actions = actions;
+  }
+
+  onBlocked(forMs: number): void {
+    if (forMs <= this.#state.options.electionTimeoutMinMs / 2) return;
+    this.#blocked = { forMs: Math.max(forMs, this.#blocked?.forMs ?? 0), at: this.#clock.now() };
+    this.#actions.schedule(this);
+  }
+
+  afterDrain({ role, options }: RaftState): boolean {
+    if (this.#blocked === null) return false;
+    // A trial sends notices of its own.
+    if (this.#parts.agreement.isTrying) return true;
+    const now = this.#clock.now();
+    if (now - this.#blocked.at > NOTICES_MS) {
+      this.#blocked = null;
+      this.#actions.input((at, core) => core.expectPauses(at, false));
+    } else if (role === 'leader' && Math.abs(now - this.#sentAt) >= options.heartbeatIntervalMs) {
+      this.#sentAt = now;
+      this.#send(2 * (options.electionTimeoutMaxMs + this.#blocked.forMs));
+    }
+    return true;
+  }
+
+  #send(waitMs: number): void {
+    const { agreement, negotiation } = this.#parts;
+    const all = members(currentConfiguration(this.#state));
+    // Only a member that has reported its features gets a notice.
+    for (const member of all) if (negotiation.reportOf(member) === null) negotiation.ask(member);
+    agreement.notices.send(all, NO_TRIAL, waitMs);
+    this.#actions.input((now, core) => core.expectPauses(now, true));
+  }
+}

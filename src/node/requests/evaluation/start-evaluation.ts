@@ -1,0 +1,42 @@
+import type { EvaluationHooks } from '../../base/evaluation.ts';
+import type { Instruments } from '../../base/instruments.ts';
+import type { BootService } from '../../base/service.ts';
+import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
+import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
+import type { ProposalQueue } from '../proposals/proposal-queue.ts';
+import { DefinitionWarnings } from './definition-warnings.ts';
+import { Evaluator, type EvaluatorBoot, type EvaluatorParts } from './evaluator.ts';
+import { HandlerReports } from './handler-reports.ts';
+import { MemberTurns } from './member-turns.ts';
+import { SlowHandlerNotices } from './slow-handler-notices.ts';
+
+interface EvaluationParts extends EvaluatorParts {
+  readonly instruments: Instruments;
+  readonly queue: ProposalQueue<unknown, unknown>;
+}
+
+interface EvaluationBoot extends Omit<EvaluatorBoot, 'reports'> {
+  readonly agreement: VersionAgreement;
+  readonly negotiation: Negotiation;
+}
+
+/** Builds the components that run a definition's handlers on the leader, for one boot. */
+export function startEvaluation(
+  hooks: EvaluationHooks,
+  parts: EvaluationParts,
+  boot: EvaluationBoot,
+): { readonly turns: MemberTurns; readonly services: readonly BootService[] } {
+  const { core, clock, agreement, actions } = boot;
+  const { instruments, timed, queue, applier } = parts;
+  const { state } = core;
+  const notices = new SlowHandlerNotices(state, clock, boot, actions);
+  const reports = new HandlerReports(state.options, clock, { instruments, timed, notices }, actions);
+  const evaluator = new Evaluator(hooks, parts, { ...boot, reports });
+  const turns = new MemberTurns(state, clock, { evaluator, agreement, queue }, actions);
+  // The leader's handlers delay every step of a commit. Without a margin, the calls that are served under overload time out too.
+  queue.batcher.marginMs = () => (hooks.isActive() ? state.options.electionTimeoutMaxMs / 3 : 0);
+  return {
+    turns,
+    services: [notices, turns, reports, new DefinitionWarnings(hooks, clock, applier, actions.emit)],
+  };
+}

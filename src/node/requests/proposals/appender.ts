@@ -1,0 +1,19 @@
+import type { ProposeResult, Raft } from '../../../raft/raft.ts';
+
+/** `left` is present if the leader runs handlers. It counts the last proposals, which did not fit into the slice. */
+export type Appended = ProposeResult & { readonly left?: number };
+
+/** The Raft core, or a component that stands before it when the leader appends a batch. */
+export interface Appender {
+  propose(...parameters: Parameters<Raft['propose']>): Appended;
+  /** True while the next proposals must directly follow the previous ones, with no record between them. */
+  readonly isExtending?: boolean;
+}
+
+/** The rest of a forwarded batch, of which the leader has appended the beginning. */
+export interface Extension {
+  /** Appends one more slice. Returns false if there is nothing more to append. */
+  append(): boolean;
+  /** Answers the member, which offers again what was not appended. */
+  end(): void;
+}

@@ -1,0 +1,69 @@
+import { expect, it } from 'vitest';
+import { simulatedHeap } from '../../../src/common/memory-hooks.ts';
+import { withCluster } from '../cluster.ts';
+import { eventsOf, failure, shop } from './shop.ts';
+
+const text = 'x'.repeat(1_000_000);
+
+/** Restarts the members with heaps, of which that of n3 has room for 6.4 MiB. Then it stores six rows of 1 MB. */
+async function nearlyFill(cluster, definition) {
+  for (const id of cluster.ids) {
+    const heap = () => ({ limit: (id === 'n3' ? 40 : 4000) * 2 ** 20, used: 0 });
+    const { clock, random } = cluster.clientPlatform;
+    await cluster.start(id, { platform: { clock, random: random.stream(id), [simulatedHeap]: heap } });
+    await cluster.settle();
+  }
+  const api = definition.bind(cluster.leader);
+  const reports = eventsOf(cluster, 'short-of-memory');
+  for (let id = 0; id < 6; id += 1) await api.put({ id, text });
+  await cluster.sleep(1000);
+  expect(reports).toEqual([]);
+  return { api, reports };
+}
+
+it('while a member is short of memory, only what enlarges the state fails', () =>
+  withCluster(shop(), async (cluster) => {
+    const { api, reports } = await nearlyFill(cluster, shop());
+    await api.put({ id: 'small' }, { idempotencyKey: 'earlier' });
+    await api.later(['bump', 'a', 1000]);
+    await api.put({ id: 6, text });
+
+    const short = failure('short-of-memory');
+    await expect(api.put({ id: 7 }, { idempotencyKey: 'new' })).rejects.toMatchObject(short);
+    await expect(api.later(['bump', 'b', 0])).rejects.toMatchObject(short);
+    await expect(api.remove('absent', { idempotencyKey: 'only a record' })).rejects.toMatchObject(short);
+    expect(reports).toContainEqual({ member: 'n3', message: expect.stringContaining('delete rows') });
+
+    await api.put({ id: 6, text: text.toUpperCase() });
+    await api.later(['bump', 'a', 500]);
+    expect(await api.put({ id: 'small' }, { idempotencyKey: 'earlier' })).toEqual({ id: 'small' });
+    expect(await api.remove('small', { idempotencyKey: 'k'.repeat(255) })).toBe(true);
+    await cluster.sleep(1000);
+    expect(await api.total()).toBe(1);
+
+    await api.remove(6);
+    expect(await api.put({ id: 7 }, { idempotencyKey: 'new' })).toEqual({ id: 7 });
+  }));
+
+it.each([
+  ['timers', (api, at) => api.later(['bump', `${at}`.padEnd(1000), 1e9])],
+  ['idempotency records', (api, at) => api.add(1, { idempotencyKey: `${at}`.padEnd(255) })],
+])('%s count toward the capacity', (_, call) =>
+  withCluster(shop(), async (cluster) => {
+    const { api } = await nearlyFill(cluster, shop());
+    await Promise.allSettled(Array.from({ length: 1000 }, (_, at) => call(api, at)));
+    await expect(call(api, 1000)).rejects.toMatchObject(failure('short-of-memory'));
+  }),
+);
+
+it('with replayed commands, a shortage is reported, and fails nothing', () => {
+  const definition = shop({ replicate: 'commands' });
+  return withCluster(definition, async (cluster) => {
+    const { api, reports } = await nearlyFill(cluster, definition);
+    for (const id of [6, 7]) await api.put({ id, text });
+    expect(reports).toContainEqual({
+      member: 'n3',
+      message: expect.stringContaining("`replicate: 'writes'`"),
+    });
+  });
+});
