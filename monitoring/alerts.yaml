@@ -109,8 +109,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Replica {{ $labels.replica }} refuses puts, because a member of group {{ $labels.group }} is short of memory.
-          description: Its log names the member. Delete keys or give it a larger heap, and see docs/reference/coordination.md.
+          summary: Replica {{ $labels.replica }} reports that a member of group {{ $labels.group }} is short of memory.
+          description: Its log names the member. Delete keys or rows, or give it a larger heap, and see docs/reference/coordination.md.
 
       - alert: KontikiReplicasDiverged
         expr: raft_consistency_verdict{verdict="diverged"} == 1

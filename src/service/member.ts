@@ -11,6 +11,7 @@ import { Closed, type EventMessage, InvalidOptions, type NodeStatus, RaftHost, R
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { channels } from '../node/base/channels.ts';
 import { hooks as machineHooks } from '../node/base/state-machine.ts';
+import type { RaftNode } from '../node/raft-node.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
@@ -197,20 +198,23 @@ export class Member {
       const { voters } = node.status().configuration;
       if (members.length > 1 && voters.length === 1 && voters[0]?.id === id) this.#alone.add(group);
     }
-    const sql = host.nodes.get('sql');
-    if (sql !== undefined && this.#settings.members === null) {
-      // A developer expects a new migration to have been applied, or to have failed, when `start` settles.
-      const timeoutMs = 2 ** 30;
-      try {
-        await sql.ready({ timeoutMs });
-        await sql.activateVersion(sql.status().versions.supported.stateMachine.max, { timeoutMs });
-      } catch (error) {
-        if (host.nodes.has('sql') || !isolates) throw error;
-        await sql.close();
-        stopped.contain('sql', this.#errors.get('sql'));
-      }
+    for (const group of ['sql', 'machine'] as const) {
+      const node = host.nodes.get(group);
+      if (node === undefined || !this.#activatesAtStart(node.status(), group)) continue;
+      await activateHighest(node).catch(async (error: unknown) => {
+        if (host.nodes.has(group) || !isolates) throw error;
+        await node.close();
+        stopped.contain(group, this.#errors.get(group));
+      });
     }
     return { address, groups: this.#groups, hasCodecs: this.#module.codecs !== undefined };
+  }
+
+  /** A developer expects a new migration to have been applied, or to have failed, when `start` settles. */
+  #activatesAtStart({ definition }: NodeStatus, group: ServiceGroup): boolean {
+    const { members, allowStandalone } = this.#settings;
+    const logsWrites = definition?.replicate === 'writes' || definition?.awaitsActivation === true;
+    return members === null && (group === 'sql' || (logsWrites && !allowStandalone));
   }
 
   async #optionsOf(group: ServiceGroup): Promise<AnyGroupOptions> {
@@ -361,4 +365,12 @@ async function freeAddress(): Promise<string> {
   const { port } = server.address() as AddressInfo;
   await once(server.close(), 'close');
   return `127.0.0.1:${port}`;
+}
+
+async function activateHighest(
+  node: Pick<RaftNode<never, unknown, never, unknown>, 'ready' | 'status' | 'activateVersion'>,
+): Promise<void> {
+  const timeoutMs = 2 ** 30;
+  await node.ready({ timeoutMs });
+  await node.activateVersion(node.status().versions.supported.stateMachine.max, { timeoutMs });
 }

@@ -26,6 +26,8 @@ export interface MemberSettings {
   readonly role?: ServiceOptions['role'];
   /** Null for a standalone member. */
   readonly members: readonly BootstrapMember[] | null;
+  /** Whether a standalone member is meant for production, where an activation is the operator's decision. */
+  readonly allowStandalone?: boolean | undefined;
   /** Null if a standalone member may use any free port. */
   readonly listen: string | null;
   /** Whether a member on `0.0.0.0` listens on IPv6 too, because its host name may resolve to either family. */
@@ -99,6 +101,7 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     isTemporary: options.temporary,
     waitForDirectoryMs: options.waitForDirectoryMs,
     members,
+    allowStandalone: members === null && problems.length === 0 && sources.isOn('allowStandalone'),
     zone: zone?.value,
     certs: certsOf(sources, role === 'client' ? 'client' : place.id),
     insecure: sources.isOn('insecure'),

@@ -260,6 +260,10 @@ that lacks the active version can no longer run in the cluster.
 If the state machine can try its migration, the leader does so first, also with
 --dry-run. Writes wait meanwhile, and a migration that fails changes nothing.
 
+If the version changes a definition to replicate: 'writes', the command first
+checks that the members agree, and afterwards waits until each has a snapshot.
+Change no handler until it has succeeded.
+
 A database that Kontiki 0.3.0 created knows only how many migrations it has had.
 --journal records the members' files as those migrations, and lists them. Check
 that list with --dry-run first. Afterwards, 0.3.0 can no longer run as a member.

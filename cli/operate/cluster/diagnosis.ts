@@ -5,6 +5,7 @@ import { isLoopback, parseAddress } from '../../../src/transport/address.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { describeLostCluster, describeLostDirectories, describeQuarantined } from './copy-findings.ts';
+import { definitionNotesOf } from './definition-findings.ts';
 import { describeProgress, formatBytes } from './formats.ts';
 import { describeLostQuorum, describeRollback } from './lost-quorum.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
@@ -313,7 +314,7 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
   const isHeldUp =
     migrationNotes.some(({ kind }) => kind === 'migration-differs') ||
     members.some(({ status }) => status?.versions.migrations?.obstacle);
-  notes.push(...migrationNotes);
+  notes.push(...migrationNotes, ...definitionNotesOf(members).map((note) => ({ ...note, member: null })));
   if (trier !== undefined) {
     const message = `On ${trier.id}, ${trier.status?.versions.failedTrial?.message}.`;
     const advice = `Deploy a corrected migration, or correct the data and run \`kontiki upgrade ${common}\`.`;

@@ -9,6 +9,8 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
 import { adminCommand } from './admin-command.ts';
 import { type SavedBackup, withBackupFile } from './backup-file.ts';
+import { awaitSnapshots, changeoverAt, checkAgreement } from './changeover.ts';
+import type { ClusterContext } from './cluster-command.ts';
 import type { backup, check, repair, snapshot, transferLeader, upgrade } from './commands.ts';
 import { divergenceOf, inGroup, withGroup } from './diagnosis.ts';
 import { formatBytes } from './formats.ts';
@@ -153,18 +155,31 @@ export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnviro
     args,
     env,
     async (admin, context) => {
-      const { output, signal } = context;
       const { dryRun = false } = args;
       if (format !== undefined)
         return activateFormat(admin, context, version, { commandFormat: format, dryRun });
       if (args.journal || version === undefined) return startJournal(admin, context, version, dryRun);
-      output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
-      await admin.activateVersion(version, { signal, dryRun, stamps: args.stamps });
-      if (dryRun)
-        output.result({ version, dryRun }, [`Version ${version} passed the dry run. Nothing was changed.`]);
-      else output.result({ version }, [`Version ${version} is active${args.stamps ? ', with stamps' : ''}.`]);
-      return exitCode.ok;
+      return activateVersion(admin, context, version, { dryRun, stamps: args.stamps });
     },
     problems,
   );
+}
+
+async function activateVersion(
+  admin: Admin,
+  context: ClusterContext,
+  version: number,
+  { dryRun, stamps }: { readonly dryRun: boolean; readonly stamps: boolean | undefined },
+): Promise<ExitCode> {
+  const { output, signal } = context;
+  const changeover = await changeoverAt(version, admin, context);
+  const checked = changeover === 'begins' ? await checkAgreement(admin, context) : exitCode.ok;
+  if (checked !== exitCode.ok) return checked;
+  output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
+  await admin.activateVersion(version, { signal, dryRun, stamps });
+  if (dryRun)
+    output.result({ version, dryRun }, [`Version ${version} passed the dry run. Nothing was changed.`]);
+  else if (changeover !== null) return awaitSnapshots(version, admin, context);
+  else output.result({ version }, [`Version ${version} is active${stamps ? ', with stamps' : ''}.`]);
+  return exitCode.ok;
 }

@@ -41,11 +41,7 @@ export function* replicaConditions(group: string, metrics: Metrics | undefined):
       text: 'this member applies no SQL, because its disk has no room for the database: free some space',
       ended: 'this member applies SQL again',
     };
-  if (metrics.raft_short_of_memory === 1)
-    yield {
-      text: 'puts are refused, because a member is short of memory: delete keys, or enlarge its heap',
-      ended: 'the members have enough memory for puts again',
-    };
+  if (metrics.raft_short_of_memory === 1) yield memoryShortage(group);
   if (
     metrics.raft_consistency_verdict.some(({ labels, value }) => labels.verdict === 'diverged' && value === 1)
   )
@@ -65,6 +61,18 @@ export function* replicaConditions(group: string, metrics: Metrics | undefined):
       ended: `member ${peer} answers again or was removed, or this member no longer leads`,
       graceMs: PEER_GRACE_MS,
     };
+}
+
+function memoryShortage(group: string): Condition {
+  if (group === 'machine')
+    return {
+      text: 'the tables are as large as a member can hold: delete rows, or enlarge its heap',
+      ended: 'the members have enough memory for the tables again',
+    };
+  return {
+    text: 'puts are refused, because a member is short of memory: delete keys, or enlarge its heap',
+    ended: 'the members have enough memory for puts again',
+  };
 }
 
 export function* coordinatorConditions(metrics: CoordinatorMetrics): Generator<Condition> {

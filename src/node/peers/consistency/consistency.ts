@@ -7,8 +7,10 @@ import type {
 } from '../../../common/status/consistency.ts';
 import { type MemberId, type ReplicaId, sameMember } from '../../../raft/identity.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
+import { definedHooksOf } from '../../base/defined-hooks.ts';
 import type { Observer } from '../../base/observation.ts';
 import type { BootService } from '../../base/service.ts';
+import { hooks } from '../../base/state-machine.ts';
 import { Checks } from './checks.ts';
 import { withOtherBytes } from './comparison.ts';
 import type { AnyStateMachine, FingerprinterParts } from './fingerprinter.ts';
@@ -174,7 +176,7 @@ export class Consistency {
   #onFinding(finding: Finding): void {
     const { clock, settings, emit } = this.#parts;
     const last = this.#finding;
-    this.#finding = finding;
+    this.#finding = this.#withLikelyCause(finding);
     if (finding.agreedIndex > last.agreedIndex) this.#agreedAt = clock.now();
     const mustIsolate = this.#mayIsolate && finding.isInMinority;
     if (mustIsolate !== this.#isIsolated) {
@@ -188,6 +190,16 @@ export class Consistency {
     if (finding.verdict === 'diverged') settings.observer?.({ kind: 'alarm', reason: finding.reason });
     if (finding.verdict === 'diverged' || last.verdict === 'diverged') this.monitor.broadcast();
     emit('consistency-changed', this.status);
+  }
+
+  /** The majority may be the members with the new code, and a repair from them would destroy the last correct state. */
+  #withLikelyCause(finding: Finding): Finding {
+    const defined = definedHooksOf(this.#stateMachine[hooks]);
+    if (finding.verdict !== 'diverged' || defined === undefined || defined.evaluation?.isActive())
+      return finding;
+    const cause =
+      'A likely cause is a changed handler, because a restart runs old commands with the current code. If so, go back to the earlier code first';
+    return { ...finding, reason: `${finding.reason}. ${cause}` };
   }
 
   #suspectOnce(): void {
