@@ -94,7 +94,8 @@ function withAdvice(plan: Plan, name: string, refusal: CommandRefused): CommandR
   const since = plan.commands.get(name)?.since ?? 0;
   const active = Number(/^version (\d+)/.exec(refusal.message)?.[1]);
   if (!(active < since) || refusal.message !== unknownCommand(name, active).message) return refusal;
-  return new CommandRefused(inactiveCommand(name, since), refusal.details);
+  const message = `${inactiveCommand(name, active, since)}. A refusal uses up its idempotency key`;
+  return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }
 
 /** Returns an object with a property for each command, query and stream. */

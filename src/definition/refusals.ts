@@ -23,8 +23,8 @@ export function unknownCommand(name: string, version: number): CommandRefused {
 }
 
 /** Only the leader's failures and a caller use this text, so it is not part of the format. */
-export function inactiveCommand(name: string, version: number): string {
-  return `the command ${name} needs version ${version}, which is not active yet. Deploy it to every member, and run \`kontiki upgrade ${version}\``;
+export function inactiveCommand(name: string, active: number, since: number): string {
+  return `version ${active} has no command ${name}. Version ${since} adds it, so deploy that to every member, and run \`kontiki upgrade ${since}\``;
 }
 
 export function unknownQuery(name: string): CommandRefused {

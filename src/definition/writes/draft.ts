@@ -192,7 +192,7 @@ export class TableDraft implements Draft {
     const command = this.#handlers.plan.commands.get(name);
     if (command === undefined)
       throw unknown(`the leader has no command ${name}. If it is new, deploy it to every member`);
-    if (version < command.since) throw unknown(inactiveCommand(name, command.since));
+    if (version < command.since) throw unknown(inactiveCommand(name, version, command.since));
     if (version >= command.until) throw unknown(`version ${command.until} has retired the command ${name}`);
     return command.run;
   };
