@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
 import { benchLimits } from './limits.ts';
 import type { BookingsReply, BookingsRequest } from './processes/bookings-process.ts';
-import type { Form } from './support/bookings.ts';
+import type { Form, Mode } from './support/bookings.ts';
 import { callChild, killChild } from './support/ipc.ts';
 import { WARM_SECONDS } from './support/load.ts';
 import { median } from './support/percentile.ts';
@@ -35,17 +35,8 @@ export async function benchDefinitions(scratch: string, rounds: number): Promise
     async (clusters) => {
       console.log('\nDurable writes on three processes, with 100,000 rows');
       row('', 'Map', 'definition', 'times Map', 'with extras', 'times Map');
-      for (const callers of [1, 64]) {
-        const figures = await measureInTurn(clusters, callers, rounds);
-        printBesideFirst(
-          `writes/s, ${callers} at once`,
-          figures.map(({ perSecond }) => perSecond),
-        );
-        printBesideFirst(
-          '  processor µs of each',
-          figures.map(({ commandUs }) => commandUs),
-        );
-      }
+      for (const callers of [1, 64])
+        printFigures(`writes/s, ${callers} at once`, await measureInTurn(clusters, callers, rounds));
     },
   );
   for (const form of ['map', 'table'] as const)
@@ -73,6 +64,35 @@ export async function benchDefinitions(scratch: string, rounds: number): Promise
   await benchLimits(scratch, ['tables']);
 }
 
+/** Runs the `replicate` benchmark, which measures a definition's two modes beside each other. */
+export async function benchReplicate(scratch: string, rounds: number): Promise<void> {
+  console.log('\nDurable writes/s on three processes');
+  row('', 'commands', 'writes', 'times');
+  const cases = [
+    ['one row', 'table', SMALL, [1, 64]],
+    ['with extras', 'full', SMALL, [64]],
+    ['5 ms, remote', 'slow', 1000, [64]],
+  ] as const;
+  for (const [name, form, rows, counts] of cases) {
+    const kinds = (['commands', 'writes'] as const).map((mode) => [form, rows, mode] as const);
+    await withClusters(scratch, 3, kinds, async (clusters) => {
+      for (const callers of counts)
+        printFigures(`${name}, ${callers} at once`, await measureInTurn(clusters, callers, rounds));
+    });
+  }
+}
+
+function printFigures(name: string, figures: readonly Figures[]): void {
+  printBesideFirst(
+    name,
+    figures.map(({ perSecond }) => perSecond),
+  );
+  printBesideFirst(
+    '  processor µs of each',
+    figures.map(({ commandUs }) => commandUs),
+  );
+}
+
 async function measureInTurn(
   clusters: readonly Cluster[],
   callers: number,
@@ -96,15 +116,15 @@ function printBesideFirst(name: string, [first = 0, ...others]: readonly number[
 async function withClusters(
   scratch: string,
   replicas: number,
-  kinds: readonly (readonly [form: Form, rows: number])[],
+  kinds: readonly (readonly [form: Form, rows: number, mode?: Mode])[],
   work: (clusters: readonly Cluster[]) => Promise<void>,
 ): Promise<void> {
   await inScratchDirectory({ scratch, name: 'definitions', bytesFree: 4e9 }, async (directory) => {
     const clusters: Cluster[] = [];
     try {
-      for (const [form, rows] of kinds) {
+      for (const [form, rows, mode = 'commands'] of kinds) {
         const cluster = new Cluster(replicas);
-        await cluster.open(form, rows, join(directory, String(clusters.push(cluster))));
+        await cluster.open(form, mode, rows, join(directory, String(clusters.push(cluster))));
       }
       await work(clusters);
     } finally {
@@ -118,7 +138,7 @@ const ask = callChild<BookingsRequest, Required<BookingsReply>>;
 class Cluster {
   readonly children: readonly ChildProcess[];
   heapBytesPerRow = 0;
-  #leader!: ChildProcess;
+  #caller!: ChildProcess;
 
   constructor(replicas: number) {
     const program = fileURLToPath(new URL('./processes/bookings-process.js', import.meta.url));
@@ -126,21 +146,23 @@ class Cluster {
     this.children = Array.from({ length: replicas }, () => fork(program, { execArgv }));
   }
 
-  async open(form: Form, rows: number, directory: string): Promise<void> {
+  async open(form: Form, mode: Mode, rows: number, directory: string): Promise<void> {
     const ports = await freePorts(this.children.length);
     const members = ports.map((port, at) => ({ id: `n${at}`, address: `127.0.0.1:${port}` }));
     const roles = await Promise.all(
       this.children.map((child, at) =>
-        ask(child, { kind: 'open', id: `n${at}`, members, directory: join(directory, `n${at}`), form }),
+        ask(child, { kind: 'open', id: `n${at}`, members, directory: join(directory, `n${at}`), form, mode }),
       ),
     );
-    this.#leader = this.children[roles.findIndex(({ isLeader }) => isLeader)] as ChildProcess;
-    this.heapBytesPerRow = (await ask(this.#leader, { kind: 'fill', rows })).heapBytes / rows;
+    this.#caller = this.children[
+      roles.findIndex(({ isLeader }) => isLeader !== (form === 'slow'))
+    ] as ChildProcess;
+    this.heapBytesPerRow = (await ask(this.#caller, { kind: 'fill', rows })).heapBytes / rows;
   }
 
   async measure(callers: number, seconds: number): Promise<Figures> {
     const before = await this.#usage();
-    const { perSecond } = await ask(this.#leader, { kind: 'load', callers, seconds });
+    const { perSecond } = await ask(this.#caller, { kind: 'load', callers, seconds });
     const after = await this.#usage();
     return {
       perSecond,

@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { benchBuilds } from './builds.ts';
 import { benchBusyApp } from './busy-app.ts';
 import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
-import { benchDefinitions } from './definitions.ts';
+import { benchDefinitions, benchReplicate } from './definitions.ts';
 import { benchDiskState } from './disk-state.ts';
 import { OPERATIONS, type Operation } from './distance/workload.ts';
 import { benchDistance } from './distance.ts';
@@ -46,6 +46,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
   },
   definitions: (rounds = 5) => benchDefinitions(scratch, rounds),
+  replicate: (rounds = 5) => benchReplicate(scratch, rounds),
   limits: () => benchLimits(scratch, cases),
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
   opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),

@@ -10,6 +10,7 @@ const ROW_BYTES = 1024 * 1024;
 
 const keyOf = (booking: Booking): string => booking.id;
 const first = defineStateMachine({
+  replicate: 'commands',
   tables: { bookings: table(keyOf) },
   commands: {
     fill(db, from: number) {
@@ -19,20 +20,40 @@ const first = defineStateMachine({
   queries: {},
 });
 const later = defineStateMachine({
+  replicate: 'commands',
   tables: { bookings: table(keyOf, { stay: ({ room, from }) => [room, from] }) },
   commands: { fill() {} },
   queries: {},
   versions: {
-    2: {
-      async migrate(db) {
-        for await (const booking of db.bookings) db.bookings.put({ ...booking, state: 'paid' });
-      },
-    },
+    2: { migrate: payAll },
     3: { migrate: (db) => db.bookings.clear() },
   },
 });
 
+const timed = (isMigrated: boolean) =>
+  defineStateMachine({
+    replicate: 'writes',
+    tables: { bookings: table(keyOf) },
+    commands: {
+      fill(db, from: number, { timers }) {
+        for (let n = from; n < from + 1000; n += 1) db.bookings.put(bookingOf(n, ROWS));
+        for (let n = from; n < from + 100; n += 1) timers.set('expire', String(n), HOUR_MS);
+      },
+      nothing() {},
+    },
+    timers: { expire() {} },
+    queries: {},
+    versions: isMigrated ? { 2: { migrate: payAll } } : {},
+  });
+
+async function payAll(db: {
+  bookings: AsyncIterable<Booking> & { put(booking: Booking): unknown };
+}): Promise<void> {
+  for await (const booking of db.bookings) db.bookings.put({ ...booking, state: 'paid' });
+}
+
 const values = defineStateMachine({
+  replicate: 'commands',
   tables: { rows: table((row: { id: number; value: unknown }) => row.id, { id: (row) => row.id }) },
   commands: { put: (db, row: { id: number; value: unknown }) => db.rows.put(row), nothing() {} },
   queries: { get: (db, id: number) => db.rows.get(id) },
@@ -51,6 +72,19 @@ export const DEFINITION_CASES: LimitCases = {
       await solo.restart('restore with a new index');
       await phase('migrate every row, twice', () => solo.node.activateVersion(2));
       await phase('empty the table', () => solo.node.activateVersion(3));
+    },
+  },
+  'logged-writes': {
+    description: "a definition with replicate: 'writes', 1,000,000 rows and 100,000 timers",
+    async run() {
+      let definition = timed(false);
+      const solo = await Solo.open(() => ({ stateMachine: definition.create() }));
+      await repeat(ROWS / 1000, 1, (n) => definition.bind(solo.node).fill(1000 * n));
+      definition = timed(true);
+      await solo.measureState();
+      const call = () => definition.bind(solo.node).nothing(undefined, { whenNoLeader: 'wait' });
+      await phase('the first call of a new leader', call);
+      await phase('migrate every row', () => solo.node.activateVersion(2).then(call));
     },
   },
   'large-rows': {

@@ -1,13 +1,20 @@
 // A child process that runs one replica for the `definitions` benchmark. The parent controls it over IPC.
 import { fileStorage } from 'kontiki/storage';
-import { tcpTransport } from 'kontiki/transport';
-import { type Bookings, bookingOf, type Form, fillBookings, openBookings } from '../support/bookings.ts';
+import { type Transport, tcpTransport } from 'kontiki/transport';
+import {
+  type Bookings,
+  bookingOf,
+  type Form,
+  fillBookings,
+  type Mode,
+  openBookings,
+} from '../support/bookings.ts';
 import { serveParent } from '../support/ipc.ts';
 import { measureCalls } from '../support/load.ts';
 import type { OpenRequest } from './open-request.ts';
 
 export type BookingsRequest =
-  | (OpenRequest & { readonly form: Form })
+  | (OpenRequest & { readonly form: Form; readonly mode: Mode })
   | { readonly kind: 'fill'; readonly rows: number }
   | { readonly kind: 'load'; readonly callers: number; readonly seconds: number }
   | { readonly kind: 'usage' };
@@ -32,14 +39,16 @@ let commands = 0;
 serveParent(async (request: BookingsRequest): Promise<BookingsReply> => {
   switch (request.kind) {
     case 'open': {
-      const { id, members, directory, form } = request;
+      const { id, members, directory, form, mode } = request;
       const transport = tcpTransport({ listen: members.find((member) => member.id === id)?.address ?? '' });
-      bookings = await openBookings(form, {
+      if (form === 'slow') delayMessages(transport);
+      bookings = await openBookings(form, mode, {
         id,
         storage: fileStorage({ directory }),
         transport,
         bootstrap: { members },
-        raft: RAFT,
+        // The length of a member's turn at the leader depends on the election timeout.
+        raft: form === 'slow' ? {} : RAFT,
       });
       return { isLeader: (await bookings.node.waitForLeader({ timeoutMs: 30_000 })).id === id };
     }
@@ -61,6 +70,12 @@ serveParent(async (request: BookingsRequest): Promise<BookingsReply> => {
     }
   }
 });
+
+/** Gives the links a round trip of at least 20 ms. */
+function delayMessages(transport: Transport): void {
+  const send = transport.send.bind(transport);
+  transport.send = (envelope) => void setTimeout(send, 10, envelope);
+}
 
 function heapBytes(): number {
   globalThis.gc?.();

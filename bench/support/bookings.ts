@@ -1,4 +1,4 @@
-// One state machine in three forms, for the `definitions` benchmark. Its command reads a booking, and replaces it.
+// One state machine in several forms, for the benchmarks `definitions` and `replicate`. Its command reads a booking, and replaces it.
 import { z } from 'zod';
 import {
   CommandRefused,
@@ -12,8 +12,9 @@ import {
   table,
 } from '../../src/index.ts';
 
-/** `full` is a definition with a schema and an index, whose calls have idempotency keys. */
-export type Form = 'map' | 'table' | 'full';
+/** `full` is a definition with a schema and an index, whose calls have idempotency keys. The handler of `slow` takes 5 ms. */
+export type Form = 'map' | 'table' | 'full' | 'slow';
+export type Mode = 'writes' | 'commands';
 
 const Booking = z.object({
   id: z.string(),
@@ -67,15 +68,25 @@ const commands = {
     for (const booking of bookings) db.bookings.put(booking);
   },
 };
-const definitions = {
-  table: defineStateMachine({ tables, commands, queries: {} }),
+const sleeper = new Int32Array(new SharedArrayBuffer(4));
+
+/** The wait blocks the thread as a computation would, but lets three replicas do so on two cores. */
+function bookSlowly(db: Tables<typeof tables>, booking: Booking): Booking {
+  Atomics.wait(sleeper, 0, 0, 5);
+  return commands.book(db, booking);
+}
+
+const definitionsOf = (replicate: Mode) => ({
+  table: defineStateMachine({ replicate, tables, commands, queries: {} }),
+  slow: defineStateMachine({ replicate, tables, commands: { ...commands, book: bookSlowly }, queries: {} }),
   full: defineStateMachine({
+    replicate,
     tables: { bookings: table((booking: Booking) => booking.id, { stay: ({ room, from }) => [room, from] }) },
     inputs: { book: Booking },
     commands,
     queries: {},
   }),
-};
+});
 
 export interface Bookings {
   readonly node: Pick<RaftNode<never, unknown, never, unknown>, 'waitForLeader' | 'close'>;
@@ -86,6 +97,7 @@ export interface Bookings {
 /** Opens a replica. All forms get the default snapshot policy of a definition. */
 export async function openBookings(
   form: Form,
+  mode: Mode,
   options: Pick<
     RaftNodeOptions<never, never, never, never>,
     'id' | 'storage' | 'transport' | 'bootstrap' | 'raft'
@@ -99,13 +111,18 @@ export async function openBookings(
     });
     return { node, book: (booking) => node.propose(booking), fill: (bookings) => node.propose(bookings) };
   }
-  const node = await RaftNode.open({ ...options, stateMachine: definitions[form].create() });
-  const { book, fill } = definitions[form].bind(node);
+  const definition = definitionsOf(mode)[form];
+  const node = await RaftNode.open({
+    ...options,
+    forwardProposals: form === 'slow',
+    stateMachine: definition.create(),
+  });
+  const { book, fill } = definition.bind(node);
   const keyOf = ({ from }: Booking): string => `${Math.imul(from, 0x9e3779b1) >>> 0}`.padEnd(36, '-');
   return {
     node,
     fill,
-    book: form === 'table' ? book : (booking) => book(booking, { idempotencyKey: keyOf(booking) }),
+    book: form !== 'full' ? book : (booking) => book(booking, { idempotencyKey: keyOf(booking) }),
   };
 }
 
