@@ -9,6 +9,8 @@ export interface Booking {
   /** The first night, as the number of a day. */
   from: number;
   nights: number;
+  /** The price of the whole stay when it was booked. */
+  price: number;
   state: 'held' | 'confirmed';
 }
 
@@ -28,6 +30,8 @@ function notFound(id: number): never {
 }
 
 export const hotel = defineStateMachine({
+  // Only the leader runs the handlers, and the log holds what they did. So a deploy cannot change an earlier booking.
+  replicate: 'writes',
   tables: {
     bookings: table((booking: Booking) => booking.id, { byRoom: (booking) => [booking.room, booking.from] }),
     lastId: cell(0),
@@ -51,19 +55,19 @@ export const hotel = defineStateMachine({
         throw new CommandRefused(`room ${room} is taken`, { reason: 'taken' });
       const id = db.lastId.set(db.lastId.get() + 1);
       timers.set('expire', String(id), HOLD_MS);
-      return db.bookings.put({ id, ...stay, state: 'held' });
+      return db.bookings.put({ id, ...stay, price: PRICE_PER_NIGHT * nights, state: 'held' });
     },
     confirm(db, id, { timers }) {
       const booking = db.bookings.get(id) ?? notFound(id);
       if (booking.state === 'confirmed')
         throw new CommandRefused(`booking ${id} is confirmed already`, { reason: 'confirmed' });
       timers.cancel('expire', String(id));
-      db.revenue.set(db.revenue.get() + PRICE_PER_NIGHT * booking.nights);
+      db.revenue.set(db.revenue.get() + booking.price);
       return db.bookings.put({ ...booking, state: 'confirmed' });
     },
     cancel(db, id, { timers }) {
       const booking = db.bookings.get(id) ?? notFound(id);
-      const refund = booking.state === 'confirmed' ? PRICE_PER_NIGHT * booking.nights : 0;
+      const refund = booking.state === 'confirmed' ? booking.price : 0;
       timers.cancel('expire', String(id));
       db.revenue.set(db.revenue.get() - refund);
       db.bookings.delete(id);
@@ -85,7 +89,7 @@ export const hotel = defineStateMachine({
       return { bookings: db.bookings.size, revenue: db.revenue.get() };
     },
   },
-  // Once the hotel is deployed, list each new command here: docs/guide/state-machine.md#deploy-version-2 in Kontiki's package.
+  // Only another shape of the stored rows needs a version: docs/guide/state-machine.md#deploy-version-2 in Kontiki's package.
   versions: {},
 });
 

@@ -2,7 +2,7 @@
 // KONTIKI_ENDPOINTS, KONTIKI_ID, KONTIKI_DIRECTORY and KONTIKI_CERTS place it in a cluster.
 import { createServer, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { CommandRefused, KontikiError } from 'kontiki';
+import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
 import { start } from 'kontiki/service';
 import { hotel } from './hotel.ts';
 
@@ -47,6 +47,8 @@ function statusOf(error: unknown): number {
     if (reason === 'invalid-input' || reason === 'invalid-value') return 400;
     return reason === 'not-found' ? 404 : 409;
   }
+  // The handler has a bug, and was undone. After the fix, the same request can succeed.
+  if (error instanceof CommandFailed && error.reason === 'handler-failed') return 500;
   // The command may have been applied. The client should repeat the request with the same idempotency key.
   if (error instanceof KontikiError) return 503;
   return error instanceof SyntaxError ? 400 : 500;

@@ -66,7 +66,7 @@ it('the template has no cast, compiles under `strict` with declarations, and pas
 /** Three servers of a project, and clients that repeat each request through the next server until one answers. */
 class Servers {
   /** The answer to each booking request, by its idempotency key, which is also its room. */
-  readonly booked = new Map<string, number>();
+  readonly booked = new Map<string, { id: number; price: number }>();
   retries = 0;
   readonly endpoints: string;
   readonly #cwd: string;
@@ -126,10 +126,19 @@ class Servers {
         const room = `${name}${number}-${count}`;
         const { status, body } = await this.book(room);
         expect(status, JSON.stringify(body)).toBe(200);
-        this.booked.set(room, body.id);
+        this.booked.set(room, body);
       }
     };
     await Promise.all([work().finally(() => (isDone = true)), ...Array.from({ length: 4 }, caller)]);
+  }
+
+  async deploy(code: string): Promise<void> {
+    for (const id of IDS) {
+      await this.whenBooked(10);
+      await this.stop([id], 'SIGTERM');
+      await this.start([id], code);
+    }
+    await this.whenBooked(10);
   }
 
   async whenBooked(more: number): Promise<void> {
@@ -147,9 +156,10 @@ class Servers {
   }
 }
 
-it('three servers apply each retried request once through kills, an upgrade, and a backup and restore', async () => {
+it('three servers keep each booking as it was answered through kills, a faulty deploy, a rollback, a migration and a restore', async () => {
   const { cwd, compile, kontiki, replace } = newProject();
   await compile('--outDir', 'v1');
+  replace('hotel.ts', 'PRICE_PER_NIGHT = 80', 'PRICE_PER_NIGHT = 90');
   replace('hotel.ts', "  state: 'held' | 'confirmed';", "  state: 'held' | 'confirmed';\n  notes?: number;");
   replace('hotel.ts', 'inputs: {', 'inputs: { note: Id,');
   replace(
@@ -162,16 +172,21 @@ it('three servers apply each retried request once through kills, an upgrade, and
     },`,
   );
   replace(
-    'hotel.ts',
-    'versions: {}',
-    `versions: { 2: { commands: ['note'], async migrate(db) {
-      for await (const booking of db.bookings) db.bookings.put({ ...booking, notes: 10 });
-    } } }`,
-  );
-  replace(
     'server.ts',
     "case 'GET /totals':",
     "case 'POST /bookings/:id/note': return desk.note(Number(id), options);\ncase 'GET /totals':",
+  );
+  const confirmed = "return db.bookings.put({ ...booking, state: 'confirmed' });";
+  const bug = "throw new TypeError('a bug');";
+  replace('hotel.ts', confirmed, bug);
+  await compile('--outDir', 'faulty');
+  replace('hotel.ts', bug, confirmed);
+  replace(
+    'hotel.ts',
+    'versions: {}',
+    `versions: { 2: { async migrate(db) {
+      for await (const booking of db.bookings) db.bookings.put({ ...booking, notes: (booking.notes ?? 0) + 10 });
+    } } }`,
   );
   await compile('--outDir', 'v2');
 
@@ -189,18 +204,17 @@ it('three servers apply each retried request once through kills, an upgrade, and
     }
   });
   await servers.underLoad('u', async () => {
-    for (const id of IDS) {
-      await servers.whenBooked(20);
-      await servers.stop([id], 'SIGTERM');
-      await servers.start([id], 'v2');
-    }
-    expect((await servers.request('POST', '/bookings/1/note')).body.error).toContain(
-      'version 1 has no command note',
-    );
+    const confirm = () => servers.request('POST', '/bookings/1/confirm', 'confirm');
+    await servers.deploy('faulty');
+    expect((await confirm()).status).toBe(500);
+    expect((await servers.request('POST', '/bookings/1/note', 'first note')).body.notes).toBe(1);
+    await servers.deploy('v1');
+    expect((await confirm()).body).toMatchObject({ state: 'confirmed', notes: 1 });
+    await servers.deploy('v2');
     await kontiki('upgrade', '2', '--group', 'machine', ...cluster);
     await servers.whenBooked(20);
   });
-  expect((await servers.request('POST', '/bookings/1/note', 'note')).body.notes).toBe(11);
+  expect((await servers.request('POST', '/bookings/1/note', 'note')).body.notes).toBe(12);
   await kontiki('check', '--group', 'machine', ...cluster);
 
   await kontiki('backup', 'hotel.backup', '--service', ...cluster);
@@ -217,9 +231,16 @@ it('three servers apply each retried request once through kills, an upgrade, and
   await Promise.all(
     [...servers.booked]
       .filter((_, at) => at % 10 === 0)
-      .map(async ([room, id]) => expect((await servers.book(room)).body.id).toBe(id)),
+      .map(async ([room, { id }]) => expect((await servers.book(room)).body.id).toBe(id)),
   );
-  expect((await servers.request('POST', '/bookings/1/note', 'note')).body.notes).toBe(11);
-  expect((await servers.request('GET', '/totals')).body.bookings).toBe(servers.booked.size);
-  expect(Math.max(...servers.booked.values())).toBe(servers.booked.size);
+  expect((await servers.request('POST', '/bookings/1/note', 'note')).body.notes).toBe(12);
+  const bookings = [...servers.booked.values()];
+  expect(new Set(bookings.map(({ price }) => price))).toEqual(new Set([80, 90]));
+  for (let at = 0; at < bookings.length; at += 50) {
+    const some = bookings.slice(at, at + 50);
+    const stored = await Promise.all(some.map(({ id }) => servers.request('GET', `/bookings/${id}`)));
+    expect(stored.map(({ body }) => body.price)).toEqual(some.map(({ price }) => price));
+  }
+  expect((await servers.request('GET', '/totals')).body).toEqual({ bookings: bookings.length, revenue: 80 });
+  expect(Math.max(...bookings.map(({ id }) => id))).toBe(servers.booked.size);
 }, 900_000);
