@@ -79,6 +79,7 @@ type Handlers<State, Inputs, Rest extends unknown[]> = {
  *
  * ```ts
  * const counter = defineStateMachine({
+ *   replicate: 'writes',
  *   tables: { total: cell(0) },
  *   commands: { add: (db, amount: number) => db.total.set(db.total.get() + amount) },
  *   queries: { total: (db) => db.total.get() },
