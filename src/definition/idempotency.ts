@@ -4,8 +4,8 @@ import { TIME_STEP_MS } from '../storage/time-record.ts';
 import { type Outcome, refusalOutcome, settle } from './envelope.ts';
 import { invalidValue, keyReused } from './refusals.ts';
 import { CELL, type Database } from './tables/database.ts';
-import { decodeRow } from './tables/row-reader.ts';
-import { ROW_BYTES_MAX } from './tables/row-writer.ts';
+import { decodeHead } from './tables/row-reader.ts';
+import { type Encoded, ROW_BYTES_MAX } from './tables/row-writer.ts';
 import { PREFIX_END } from './tables/sort-key.ts';
 import type { Store } from './tables/store.ts';
 
@@ -40,6 +40,7 @@ export class IdempotentCalls {
     this.#records = database.add('#calls', {
       key: ([key]: CallRecord) => key,
       indexes: { until: ([, , until]: CallRecord) => until },
+      indexed: headOf,
     });
     this.#timer = database.add(EXPIRY_TIMER, CELL);
   }
@@ -84,7 +85,7 @@ export class IdempotentCalls {
   startTimer({ time, timers }: TimedMeta): void {
     if (this.#records.size === 0 || this.#timer.size > 0) return;
     const [first] = this.#records.treeOf('until').values('', PREFIX_END);
-    const untilMs = (decodeRow(first as string) as CallRecord)[2] - time;
+    const untilMs = headOf(first as string)[2] - time;
     const delayMs = Math.min(Math.max(untilMs, EXPIRY_DELAY_MS_MIN), EXPIRY_DELAY_MS_MAX);
     timers.set(EXPIRY_TIMER, untilMs <= 0 ? 0 : delayMs);
     this.#timer.put([true], this.#database.undo);
@@ -112,12 +113,17 @@ export class IdempotentCalls {
     const keys: string[] = [];
     let bytes = 0;
     for (const row of this.#records.treeOf('until').values('', this.#records.sortKeyOf(time + 1))) {
-      keys.push((decodeRow(row) as CallRecord)[0]);
+      keys.push(headOf(row)[0]);
       bytes += row.length;
       if (keys.length === countMax || bytes >= ROW_BYTES_MAX) break;
     }
     for (const key of keys) this.#records.delete(key, this.#database.undo);
   }
+}
+
+/** Leaves out the outcome, which is most of a record. */
+function headOf(record: Encoded): readonly [key: string, hash: number, until: number] {
+  return decodeHead(record, 3) as [string, number, number];
 }
 
 function tooLarge(): CommandRefused {

@@ -17,6 +17,11 @@ export function decodeRow(row: Encoded): unknown {
   return new RowReader(row).value();
 }
 
+/** Returns the first items of a row that is a list, without decoding the others. */
+export function decodeHead(row: Encoded, length: number): unknown[] {
+  return new RowReader(row).head(length);
+}
+
 class RowReader {
   readonly #row: Encoded;
   #at = 0;
@@ -35,7 +40,7 @@ class RowReader {
       case Tag.object:
         return this.#fields();
       case Tag.array:
-        return this.#items();
+        return this.#items(this.#size());
       case Tag.double:
         for (let at = 0; at < 8; at += 1) double.setUint8(at, this.#byte());
         return double.getFloat64(0);
@@ -52,6 +57,11 @@ class RowReader {
     }
   }
 
+  head(length: number): unknown[] {
+    this.#byte();
+    return this.#items(Math.min(length, this.#size()));
+  }
+
   #fields(): object {
     const fields: Record<string, unknown> = {};
     for (let left = this.#size(); left > 0; left -= 1) {
@@ -61,9 +71,9 @@ class RowReader {
     return fields;
   }
 
-  #items(): unknown[] {
+  #items(length: number): unknown[] {
     const items: unknown[] = [];
-    for (let left = this.#size(); left > 0; left -= 1) items.push(this.value());
+    for (let left = length; left > 0; left -= 1) items.push(this.value());
     return items;
   }
 

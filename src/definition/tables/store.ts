@@ -11,6 +11,8 @@ import { Tree } from './tree.ts';
 export interface Keys {
   key(row: never): unknown;
   readonly indexes: Readonly<Record<string, (row: never) => unknown>>;
+  /** Decodes the part of a row that the indexes need. Default: all of it. */
+  readonly indexed?: (row: Encoded) => unknown;
 }
 
 /**
@@ -176,7 +178,8 @@ export class Store {
 
   /** The functions of the indexes get the same decoded row when it is added and when it is removed. */
   #reindex(key: string, before: Encoded | undefined, encoded: Encoded | undefined, undo: Undo | null): void {
-    const [oldRow, row] = [before && decodeRow(before), encoded && decodeRow(encoded)];
+    const { indexed = decodeRow } = this.#keys;
+    const [oldRow, row] = [before && indexed(before), encoded && indexed(encoded)];
     const { trustsLog, journal } = this.#shared;
     const isLogged = trustsLog && journal === null;
     for (const [at, tree] of this.content.indexes.entries()) {
