@@ -1,10 +1,8 @@
 import nodeCrypto from 'node:crypto';
 import type { Random } from '../../../src/platform/random.ts';
+import { fill, POOL_BYTES, randomBytes, randomInt, uuid } from '../../seeded-crypto.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import type { Patches } from './context.ts';
-
-/** A draw of at least this many bytes is taken to fill a pool of ids, as in nanoid. */
-const POOL_BYTES = 128;
 
 /** Makes `Math.random` and the random functions of `crypto` draw from the stream of the simulated thread. */
 export function simulateRandomness(patches: Patches): void {
@@ -44,23 +42,6 @@ export function simulateRandomness(patches: Patches): void {
   simulate(nodeCrypto, 'randomUUID', uuid);
   simulate(nodeCrypto, 'randomFill', fill);
   simulate(nodeCrypto, 'randomFillSync', fill);
-  simulate(nodeCrypto, 'randomBytes', (random, size: number) => Buffer.from(random.bytes(size)));
-  simulate(nodeCrypto, 'randomInt', (random, first: number, second?: number) =>
-    second === undefined ? random.integer(0, first) : random.integer(first, second),
-  );
-}
-
-function uuid(random: Random): string {
-  const digits = Buffer.from(random.bytes(15)).toString('hex');
-  return digits.replace(/(.{8})(.{4})(.{3})(.{3})/, '$1-$2-4$3-8$4-');
-}
-
-/** `offset` and `size` count the elements of a typed array. */
-function fill(random: Random, target: ArrayBuffer | ArrayBufferView, offset = 0, size?: number): unknown {
-  const all = ArrayBuffer.isView(target)
-    ? new Uint8Array(target.buffer, target.byteOffset, target.byteLength)
-    : new Uint8Array(target);
-  const unit: number = Reflect.get(target, 'BYTES_PER_ELEMENT') ?? 1;
-  all.set(random.bytes(size === undefined ? all.length - offset * unit : size * unit), offset * unit);
-  return target;
+  simulate(nodeCrypto, 'randomBytes', randomBytes);
+  simulate(nodeCrypto, 'randomInt', randomInt);
 }
