@@ -1,5 +1,5 @@
 import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
-import { fail } from '../state-machines/fault.ts';
+import { FaultFound, type FaultKind } from '../state-machines/fault.ts';
 import { Instance } from '../state-machines/instance/instance.ts';
 import { PENDING, settledWithoutIo } from '../state-machines/instance/settle.ts';
 import { QueryWaits, type Subject } from '../state-machines/instance/subject.ts';
@@ -7,6 +7,11 @@ import { faultOf } from '../state-machines/standalone/search-standalone.ts';
 
 const STANDALONE_COMMANDS_MAX = 40;
 const STANDALONE_QUERIES_MAX = 5;
+/**
+ * With `replicate: 'writes'`, a repeated handler draws other ids, so the script's later commands may name rows that do not
+ * exist. These faults then count only in the cluster.
+ */
+const FAULTS_OF_ANOTHER_RUN: readonly FaultKind[] = ['throws', 'invariant', 'migration'];
 
 /**
  * Runs the checks of `underFaults` on the calls of a cluster that has converged.
@@ -26,8 +31,11 @@ export async function checkCalls(subject: Subject, cluster: WitnessedCluster): P
   // The standalone checks come first, because they also learn which fields may differ between replicas.
   const check = async (): Promise<void> => {
     const fault = await faultOf(subject, trial);
-    if (fault !== null)
-      fail(fault.kind, `${fault.message}, when the run's commands were repeated without a cluster`);
+    if (fault !== null && !(subject.logsWrites && FAULTS_OF_ANOTHER_RUN.includes(fault.kind)))
+      throw new FaultFound({
+        ...fault,
+        message: `${fault.message}, when the run's commands were repeated without a cluster`,
+      });
     await cluster.check();
   };
   try {

@@ -4,7 +4,7 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { describeStep } from '../state-machines/cluster/rollout.ts';
 import { CONVERGES_WITHIN_MS, WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
 import { abbreviate } from '../state-machines/describe-failure.ts';
-import { FaultFound, rules, StateMachineAtFault } from '../state-machines/fault.ts';
+import { FaultFound, ruleOf, StateMachineAtFault } from '../state-machines/fault.ts';
 import { printBriefly } from '../state-machines/instance/print.ts';
 import type { Subject } from '../state-machines/instance/subject.ts';
 import type { Injection } from '../world/results/run-result.ts';
@@ -94,7 +94,7 @@ export class ScriptRun {
       if (!(error instanceof FaultFound)) throw error;
       const { kind, message } = error.fault;
       this.#thread.fail({
-        message: `this rule was violated: ${rules[kind]}\n  ${abbreviate(message)}`,
+        message: `this rule was violated: ${ruleOf(error.fault)}\n  ${abbreviate(message)}`,
         cause: new StateMachineAtFault(abbreviate(message), kind),
         site: this.#thread.site,
       });

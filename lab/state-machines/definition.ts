@@ -1,4 +1,5 @@
 // Turns the options for a definition into those for any state machine.
+
 import fc from 'fast-check';
 import { spellingHint } from '../../src/common/did-you-mean.ts';
 import { CommandRefused, InvalidOptions } from '../../src/common/errors.ts';
@@ -10,6 +11,7 @@ import { printedAsCall } from './instance/print.ts';
 import { internalsOf, type UntypedStateMachine } from './instance/untyped-machine.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from './options.ts';
 import { SKIPPED_IN_ROW_MAX } from './proposable-commands.ts';
+import { type CallsOfBoth, mixedCalls } from './writes/mixed-calls.ts';
 
 type AnyOptions = UnderFaultsOptions<AnyStateMachine>;
 
@@ -23,28 +25,45 @@ export function withoutDefinition(given: object, { needsCommands = true } = {}):
   const plan = planOfDefinition(options.stateMachine);
   if (plan === undefined) return given as AnyOptions;
   const { stateMachine, previous, commands, queries, invariant } = options;
+  const deployed = planOfDefinition(previous);
   const problems = [
     ...(commands === undefined && !needsCommands
       ? []
       : generatorProblems('commands', commands, [...plan.commands.keys()])),
     ...(queries === undefined ? [] : generatorProblems('queries', queries, [...plan.queries.keys()])),
-    ...(previous === undefined || planOfDefinition(previous) ? [] : ['previous: expected a definition']),
+    ...(previous === undefined || deployed ? [] : ['previous: expected a definition']),
+    ...(deployed === undefined ? [] : modeProblems(plan, deployed)),
     ...['model', 'codec', 'state']
       .filter((name) => options[name] !== undefined)
       .map((name) => `${name}: does not apply to a definition`),
   ];
   if (problems.length > 0) throw new InvalidOptions(problems);
+  const oldCallers = plan.options.replicate === 'writes' ? deployed : undefined;
   return {
     ...options,
     stateMachine: (stateMachine as Definition).create,
     previous: (previous as Definition | undefined)?.create,
-    commands: commands === undefined ? undefined : callsOf(plan, 'commands', commands as object),
-    queries: queries === undefined ? undefined : callsOf(plan, 'queries', queries as object),
+    commands: commands === undefined ? undefined : callsOf(plan, 'commands', commands as object, oldCallers),
+    queries: queries === undefined ? undefined : callsOf(plan, 'queries', queries as object, oldCallers),
     invariant:
       typeof invariant === 'function'
         ? (machine: UntypedStateMachine) => invariant(internalsOf(machine)?.database.tables)
         : invariant,
   } as unknown as AnyOptions;
+}
+
+function modeProblems(plan: Plan, deployed: Plan): string[] {
+  const [logsWrites, loggedWrites] = [plan, deployed].map(({ options }) => options.replicate === 'writes');
+  const { max } = deployed.versions;
+  if (loggedWrites && !logsWrites)
+    return [
+      "stateMachine: expected `replicate: 'writes'`, because `previous` has it, and it cannot be undone",
+    ];
+  if (logsWrites && !loggedWrites && plan.versions.max === max)
+    return [
+      `stateMachine: only a new version can activate \`replicate: 'writes'\`. Add \`${max + 1}: {}\` to \`versions\``,
+    ];
+  return [];
 }
 
 function generatorProblems(option: string, generators: unknown, names: readonly string[]): string[] {
@@ -66,7 +85,13 @@ function isArbitrary(value: unknown): boolean {
   return typeof Object(value).generate === 'function';
 }
 
-function callsOf(plan: Plan, option: string, generators: object): fc.Arbitrary<unknown> {
+/** @param oldCallers - The definition whose schemas half of the callers use. */
+function callsOf(
+  plan: Plan,
+  option: 'commands' | 'queries',
+  generators: object,
+  oldCallers: Plan | undefined,
+): fc.Arbitrary<unknown> {
   const all = Object.entries(generators).map(([name, inputs]: [string, fc.Arbitrary<unknown>]) => {
     let skipped = 0;
     // A caller refuses an invalid input before any replica sees it.
@@ -80,6 +105,13 @@ function callsOf(plan: Plan, option: string, generators: object): fc.Arbitrary<u
       if (Array.isArray(call) && call[1] === name) return call[2];
       throw new Error('the call is of another handler');
     };
+    if (oldCallers?.[option].has(name)) {
+      const callsFor = (input: unknown): CallsOfBoth => ({
+        current: callOrRefusal(plan, name, input),
+        previous: callOrRefusal(oldCallers, name, input),
+      });
+      return mixedCalls(inputs, callsFor, inputOf).filter(isValid);
+    }
     return inputs.map((input) => callOrRefusal(plan, name, input), inputOf).filter(isValid);
   });
   return fc.oneof(...all);

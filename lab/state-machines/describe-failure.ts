@@ -1,6 +1,6 @@
 import type { ClusterOutcome } from './cluster/cluster-trial.ts';
 import { describeStep } from './cluster/rollout.ts';
-import { type Fault, rules } from './fault.ts';
+import { type Fault, RULE_HEADING, ruleOf } from './fault.ts';
 import { printBriefly } from './instance/print.ts';
 import { clusterReplay } from './replay.ts';
 import type { StandaloneFailure } from './standalone/search-standalone.ts';
@@ -35,10 +35,11 @@ export function describeStandaloneFailure(
   if (fault.kind === 'migration' || /\bmigrate\(\)/.test(fault.message))
     lines.splice(snapshotAfter, 0, '   -- new version activated here --');
   return describe(fault, {
-    where: fault.kind.startsWith('upgrade')
-      ? 'These commands reproduce the failure without a cluster:'
-      : 'A single state machine reproduces the failure with these commands:',
-    lines: withoutMiddle(lines),
+    where:
+      fault.kind.startsWith('upgrade') || fault.steps !== undefined
+        ? 'These commands reproduce the failure without a cluster:'
+        : 'A single state machine reproduces the failure with these commands:',
+    lines: withoutMiddle(fault.steps ?? lines),
     effort,
     shrinks,
     replay,
@@ -94,7 +95,7 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
   const tried = [`${sequences} sequences of commands`, ...(clusters === 0 ? [] : [`${clusters} clusters`])];
   const times = shrinks === null ? '' : `, shrunk ${shrinks} times`;
   return [
-    `This rule was violated: ${rules[fault.kind]}`,
+    `${RULE_HEADING}${ruleOf(fault)}`,
     `  ${abbreviate(fault.message)}`,
     '',
     where,

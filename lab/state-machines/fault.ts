@@ -2,6 +2,10 @@
 export interface Fault {
   readonly kind: FaultKind;
   readonly message: string;
+  /** Replaces the rule of `kind`, whose words assume that every replica runs the commands. */
+  readonly rule?: string;
+  /** What has happened in a test case without a cluster, if that is more than its commands. */
+  readonly steps?: readonly string[];
 }
 
 export type FaultKind = keyof typeof rules;
@@ -51,6 +55,13 @@ export const rules = {
     'Every acknowledged command is in the log exactly once, and clients observe commands in real-time order.',
   stopped: 'No replica stops unexpectedly.',
 } as const;
+
+/** Precedes the rule in the first line of a failure's message. */
+export const RULE_HEADING = 'This rule was violated: ';
+
+export function ruleOf({ kind, rule }: Fault): string {
+  return rule ?? rules[kind];
+}
 
 /** Thrown by a check that finds a bug in the state machine. */
 export class FaultFound extends Error {

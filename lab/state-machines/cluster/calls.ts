@@ -1,5 +1,6 @@
 import { remoteCodec } from '../../../src/common/codec/command-codec.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
+import { failureIn } from '../../../src/definition/writes/entry.ts';
 import type { ShownCall } from '../../world/results/shown-call.ts';
 import { print, printBriefly, printResult } from '../instance/print.ts';
 
@@ -50,6 +51,7 @@ export interface CallResponse {
 export function textOf(result: unknown): string {
   if (!(result instanceof CommandRefused)) return printResult(result);
   const { message, details } = result;
+  if (failureIn(result) !== null) return `the failure ${print(message)}`;
   return `the refusal ${print(message)}${details === undefined ? '' : ` with ${print(details)}`}`;
 }
 

@@ -4,6 +4,7 @@ import type { Injection, RunResult } from '../../world/results/run-result.ts';
 import { Timeline } from '../../world/timeline.ts';
 import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
+import { alternateLeaders } from '../writes/alternate-leaders.ts';
 import type { Step } from './clients.ts';
 import { ScenarioPlay, type ScenarioPlayOptions } from './scenario-play.ts';
 import { CONVERGES_WITHIN_MS, WitnessedCluster } from './witnessed-cluster.ts';
@@ -173,8 +174,12 @@ class ClusterRun {
   async run(): Promise<void> {
     await this.cluster.start(this.#subject.versions.before);
     this.cluster.clients.start();
+    const { logsWrites, hasPrevious } = this.#subject;
+    const stopAlternating =
+      logsWrites && hasPrevious ? alternateLeaders(this.cluster, this.#scenario.durationMs) : null;
     if (this.play === null) await this.#runFaultPhase();
     else await this.cluster.runUntil(Number.POSITIVE_INFINITY, this.play.start());
+    stopAlternating?.();
     if (this.play?.run.isViolated) return;
     this.#timeline.healAll();
     await this.#finishRollout();

@@ -3,8 +3,10 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Position, Term } from '../../../src/raft/log/entry.ts';
 import {
   type Activation,
+  type ContentPart,
   initialVersions,
   parseActivation,
+  parseContentRecord,
   parseStampRecord,
   type Stamp,
 } from '../../../src/storage/library-format.ts';
@@ -15,8 +17,10 @@ import { BLANK, Instance } from '../instance/instance.ts';
 import { describeQuery, printBriefly } from '../instance/print.ts';
 import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
+import { internalsOf } from '../instance/untyped-machine.ts';
+import { checkTables } from '../writes/faults.ts';
 import { type Call, hasReceived, textOf } from './calls.ts';
-import { operationOf, userBytes } from './sent-command.ts';
+import { operationOf, TIMER_OPERATION, userBytes } from './sent-command.ts';
 
 /**
  * Checks that the clients' history is linearizable (Herlihy and Wing). No search is needed, because the log
@@ -40,19 +44,27 @@ export class LogWitness {
   readonly #stamps = new Map<Index, AppliedStamp>();
   #active: Activation = initialVersions;
   readonly #timeRecords = new Map<Index, AppliedTimeRecord>();
+  readonly #migrationParts = new Map<Index, AppliedPart>();
+  readonly #sent: (operation: number) => unknown;
 
-  constructor(subject: Subject) {
+  /** @param sent - Returns the command of a call. An entry that holds a handler's writes does not have it. */
+  constructor(subject: Subject, sent: (operation: number) => unknown) {
+    this.#sent = sent;
     this.#subject = subject;
   }
 
   /** The applied commands, in log order. */
   get commands(): unknown[] {
-    return this.#inOrder().map(({ bytes }) => this.#subject.decode(userBytes(bytes)));
+    return this.#inOrder()
+      .filter(hasCaller)
+      .map((entry) => this.#commandOf(entry));
   }
 
   /** The number of commands that were applied under `version` or a later one. */
   countUnder(version: number): number {
-    return [...this.#committed.keys()].filter((index) => this.versionAt(index) >= version).length;
+    return [...this.#committed.values()]
+      .filter(hasCaller)
+      .filter(({ index }) => this.versionAt(index) >= version).length;
   }
 
   /** Returns the version that is active after the entry at `index`. */
@@ -116,6 +128,8 @@ export class LogWitness {
     if (record !== null && !this.#timeRecords.has(index))
       this.#timeRecords.set(index, { index, term, record, atMs });
     if (stamp !== null) this.#stamps.set(index, { index, stamp });
+    const part = this.#subject.logsWrites ? parseContentRecord(payload) : null;
+    if (part !== null) this.#migrationParts.set(index, { index, part });
     if (activation === null || !isAdvance(activation, this.#active)) return;
     this.#activations.set(index, { index, term, activation, atMs });
     this.#active = {
@@ -155,10 +169,15 @@ export class LogWitness {
       ...this.#activations.values(),
       ...this.#timeRecords.values(),
       ...this.#stamps.values(),
+      ...this.#migrationParts.values(),
     ];
     for (const entry of entries.sort((a, b) => a.index - b.index)) {
       if ('stamp' in entry) {
         instance.stamps.follow(entry.stamp);
+        continue;
+      }
+      if ('part' in entry) {
+        internalsOf(instance.machine)?.evaluation?.storePart(entry.part);
         continue;
       }
       await this.#matchQueries(instance, queries, position, entry.atMs);
@@ -170,15 +189,23 @@ export class LogWitness {
         checkAgainstModel?.(userBytes(entry.bytes), text);
         position += 1;
       }
-      if (this.#subject.isPersistent && this.versionAt(entry.index) >= after) {
-        // On its replicas, a persistent state can be read only between batches.
-        const broken = await this.#subject.awaitInvariant(instance.machine);
-        if (broken !== null) fail('invariant', `${broken}, after entry ${entry.index}`);
-      }
+      await this.#checkState(instance, entry.index);
     }
     await this.#matchQueries(instance, queries, position, Number.POSITIVE_INFINITY);
     this.#subject.uses.endCase();
     return instance;
+  }
+
+  /**
+   * Checks the states that the replicas cannot show. A persistent state can be read only between batches, and the previous
+   * definition may lack the tables that the invariant reads.
+   */
+  async #checkState(instance: Instance, index: Index): Promise<void> {
+    const { isPersistent, logsWrites, versions } = this.#subject;
+    if (logsWrites) checkTables(this.#subject, instance);
+    if (!(isPersistent || logsWrites) || this.versionAt(index) < versions.after) return;
+    const broken = await this.#subject.awaitInvariant(instance.machine);
+    if (broken !== null) fail('invariant', `${broken}, after entry ${index}`);
   }
 
   /**
@@ -229,7 +256,7 @@ export class LogWitness {
     const { index, term, first } = entry;
     const outcome = await instance.apply(userBytes(entry.bytes), { index, term });
     const { text } = outcome;
-    this.hasAccepted ||= outcome.kind === 'result';
+    this.hasAccepted ||= outcome.kind === 'result' && hasCaller(entry);
     const call = `apply(${this.#describeCommand(entry)})`;
     if (first !== null && text !== first.text) {
       if (first.code === 'previous') this.#failBetweenCodes(entry, first, text, 'new');
@@ -252,6 +279,7 @@ export class LogWitness {
   #positionsOf(log: readonly Committed[], calls: readonly Call[]): ReadonlyMap<number, number> {
     const positions = new Map<number, number>();
     for (const [at, entry] of log.entries()) {
+      if (!hasCaller(entry)) continue;
       const operation = operationOf(entry.bytes);
       if (positions.has(operation)) fail('lost-or-late', `${this.#describeCommand(entry)} was applied twice`);
       positions.set(operation, at + 1);
@@ -281,9 +309,17 @@ export class LogWitness {
     return [...this.#committed.values()].sort((a, b) => a.index - b.index);
   }
 
-  #describeCommand({ bytes }: Committed): string {
-    return printBriefly(this.#subject.decode(userBytes(bytes)));
+  #describeCommand(entry: Committed): string {
+    return hasCaller(entry) ? printBriefly(this.#commandOf(entry)) : 'a timer';
   }
+
+  #commandOf({ bytes }: Committed): unknown {
+    return this.#subject.logsWrites ? this.#sent(operationOf(bytes)) : this.#subject.decode(userBytes(bytes));
+  }
+}
+
+function hasCaller({ bytes }: Committed): boolean {
+  return operationOf(bytes) !== TIMER_OPERATION;
 }
 
 /**
@@ -331,6 +367,10 @@ interface AppliedActivation extends Pick<Committed, 'index' | 'term' | 'atMs'> {
 
 interface AppliedStamp extends Pick<Committed, 'index'> {
   readonly stamp: Stamp;
+}
+
+interface AppliedPart extends Pick<Committed, 'index'> {
+  readonly part: ContentPart;
 }
 
 /** A replica ignores an activation that raises nothing. */

@@ -17,12 +17,15 @@ import { type Environment, withEnvironment } from '../instance/environment.ts';
 import { copyQuery, printBriefly } from '../instance/print.ts';
 import type { Code } from '../instance/subject.ts';
 import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
+import { type LeaderSurroundings, leaderHooks } from '../writes/leader-hooks.ts';
 import { readAhead } from './real-calls.ts';
 import type { SentCommand } from './sent-command.ts';
 
 /** The parts of the cluster run that a replica's state machine needs. */
 export interface Surroundings {
   readonly environment: Environment;
+  /** Null unless the state machine is a definition with `replicate: 'writes'`. */
+  readonly leader: LeaderSurroundings | null;
   /** Returns the outcome of a call as the replica receives it. */
   readonly deliver: <T>(name: () => string, outcome: T, mayWait?: boolean) => T;
   /** Makes a query of a state machine in memory, which may yield or wait. */
@@ -56,7 +59,7 @@ export class ReplicaMachine {
   /** Returns the state machine that the node gets. */
   wrap(): StateMachine<SentCommand, unknown, unknown, unknown> {
     const { machine } = this;
-    const { environment, deliver, ask } = this.#around;
+    const { environment, deliver, ask, leader } = this.#around;
     const { snapshot, restore, [hooks]: given } = machine;
     const { isPersistent } = this.created;
     const querySignal = takesQueryContext(machine);
@@ -102,7 +105,7 @@ export class ReplicaMachine {
         },
       }),
       ...(given !== undefined && {
-        [hooks]: withoutPauses(this.#wrapHooks(given)),
+        [hooks]: withoutPauses(this.#wrapHooks(leader === null ? given : leaderHooks(given, leader))),
       }),
     };
   }

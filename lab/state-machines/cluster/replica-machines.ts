@@ -3,12 +3,16 @@ import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { SimulatedClock } from '../../world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { type Fault, failWaiting } from '../fault.ts';
 import { type Environment, randomFraction, withEnvironment } from '../instance/environment.ts';
 import { printBriefly } from '../instance/print.ts';
 import type { Code, Subject } from '../instance/subject.ts';
+import { internalsOf } from '../instance/untyped-machine.ts';
 import { limitedYields } from '../instance/yields.ts';
+import { handlerEnvironment } from '../writes/handler-environment.ts';
+import type { LeaderSurroundings } from '../writes/leader-hooks.ts';
 import type { LogWitness } from './log-witness.ts';
 import type { Caller, RealCalls } from './real-calls.ts';
 import { ReplicaFiles } from './replica-files.ts';
@@ -75,6 +79,7 @@ export class ReplicaMachines {
     const caller = { isAlive: () => replica.isAlive, isPaused: () => !host.running };
     const replica: ReplicaMachine = new ReplicaMachine(created, code, {
       environment,
+      leader: internalsOf(created.machine)?.evaluation === undefined ? null : this.#asLeader(host, code),
       deliver: (call, outcome, mayWait) => {
         if (!isPromiseLike(outcome)) return outcome;
         if (created.isPersistent)
@@ -148,6 +153,20 @@ export class ReplicaMachines {
       this.#files.get(name) ?? new ReplicaFiles(this.#simulation.random.stream(`files of ${name}`));
     this.#files.set(name, files);
     return files;
+  }
+
+  #asLeader({ name, clock }: Host, code: Code): LeaderSurroundings {
+    const random = this.#simulation.random.stream(`handlers of ${name} at ${this.#simulation.nowUs}`);
+    // The handlers' `Date` must agree with their stamps.
+    const { wall } = clock.forProcess(new SimulatedProcess(this.#simulation, `handlers of ${name}`));
+    return {
+      code,
+      environment: handlerEnvironment(random, wall),
+      onFault: (fault, call) => {
+        if (call !== undefined && this.fatal.length === 0) this.fatal = [this.#subject.decode(call)];
+        this.#recordFault(fault);
+      },
+    };
   }
 
   #environmentOf({ name, clock }: Host): Environment {

@@ -9,7 +9,7 @@ import type { SimulatedCluster } from '../../world/simulated/cluster.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { askNode } from '../../world/subjects/questions.ts';
 import { MAIN_GROUP, SubjectRun } from '../../world/subjects/subject-run.ts';
-import { type Fault, rules, type StateMachineAtFault } from '../fault.ts';
+import { type Fault, RULE_HEADING, ruleOf, type StateMachineAtFault } from '../fault.ts';
 import { realNow } from '../real-clock.ts';
 import type { SentCommand } from './sent-command.ts';
 
@@ -84,7 +84,7 @@ export class ScenarioPlay {
     if (fault !== null)
       this.run.found({
         checker: MACHINE_CHECKER,
-        message: `${fault.message} (the rule: ${rules[fault.kind]})`,
+        message: `${fault.message} (the rule: ${ruleOf(fault)})`,
       });
     return {
       ...this.run.outcome,
@@ -120,7 +120,7 @@ export function resultWithoutCluster(
     operations: { attempted: 0, acknowledged: 0, failed: 0, unknown: 0 },
     latencies: latenciesOf([]),
     longestUnavailableMs: 0,
-    checkers: [{ name: MACHINE_CHECKER, property: rules[error.kind], passed: false }],
+    checkers: [{ name: MACHINE_CHECKER, property: message.replace(RULE_HEADING, ''), passed: false }],
     violation: { checker: MACHINE_CHECKER, message, sentence: message, atMs: 0 },
     shown: null,
     notes: ['the state machine fails even without a cluster, so the timeline was not run'],

@@ -12,13 +12,18 @@ export interface SentCommand {
  */
 export function sentCommandCodec(codec: CommandCodec<unknown>): CommandCodec<SentCommand> {
   return {
-    encode({ operation, command }) {
-      const number = Buffer.alloc(NUMBER_BYTES);
-      number.writeUInt32BE(operation);
-      return Buffer.concat([number, codec.encode(command)]);
-    },
+    encode: ({ operation, command }) => withOperation(operation, codec.encode(command)),
     decode: (bytes) => ({ operation: operationOf(bytes), command: codec.decode(userBytes(bytes)) }),
   };
+}
+
+/** The operation number of an entry that holds the writes of a timer, and so has no caller. */
+export const TIMER_OPERATION = 2 ** 32 - 1;
+
+export function withOperation(operation: number, bytes: Uint8Array): Uint8Array {
+  const number = Buffer.alloc(NUMBER_BYTES);
+  number.writeUInt32BE(operation);
+  return Buffer.concat([number, bytes]);
 }
 
 export function operationOf(bytes: Uint8Array): number {

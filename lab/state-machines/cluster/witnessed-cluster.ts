@@ -62,7 +62,7 @@ export class WitnessedCluster {
     this.#options = options;
     this.#subject = subject;
     this.#scenario = scenario;
-    this.witness = new LogWitness(subject);
+    this.witness = new LogWitness(subject, (operation) => this.clients.calls[operation]?.value);
     this.simulation = new Simulation({ seed });
     const simulation = this.simulation;
     this.#realCalls = new RealCalls(simulation);

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { type Callee, callerOf, forgetCallers } from '../nondeterminism/call-site.ts';
-import { observeSources } from '../nondeterminism/observe-sources.ts';
+import { observeSources, type Substitute } from '../nondeterminism/observe-sources.ts';
 import { isLocalDate } from '../nondeterminism/sources.ts';
 import type { Use } from '../nondeterminism/uses.ts';
 import { clearedTimers, interceptYields, type OnYield } from './yields.ts';
@@ -21,6 +21,8 @@ export interface Environment {
   readonly captureTimers?: () => ((timer: CapturedTimer) => void) | null;
   /** Set for a query, which may yield to the event loop. It takes precedence over `captureTimers`. */
   readonly onYield?: OnYield;
+  /** Without this, the sources that are only observed, such as `node:crypto`, return their real values. */
+  readonly substitute?: Substitute;
 }
 
 /** A timer callback that a state machine scheduled, captured so that the test can run it. */
@@ -80,7 +82,9 @@ function replaceGlobals(): () => void {
   const noopTimer = globalThis.setTimeout.bind(globalThis, () => {}, 0);
   for (const name of SETTERS) Reflect.set(globalThis, name, interceptedSetter(name, noopTimer));
   for (const name of CLEARERS) Reflect.set(globalThis, name, interceptedClearer(name));
-  const stopObserving = observeSources(report, () => interceptYields(() => current.getStore()?.onYield));
+  const stopObserving = observeSources(report, substitute, () =>
+    interceptYields(() => current.getStore()?.onYield),
+  );
   const replicaDate = interceptedDate(before.Date);
   globalThis.Date = replicaDate;
   before.Date.prototype.constructor = replicaDate;
@@ -114,6 +118,11 @@ function report(what: string, source: Use['source'], callee: Callee): void {
   } finally {
     isReporting = false;
   }
+}
+
+function substitute(name: string, given: readonly unknown[], real: unknown): unknown {
+  const environment = current.getStore();
+  return environment?.substitute === undefined ? real : environment.substitute(name, given, real);
 }
 
 /** Returns a function that gives a state machine under test the value of `answer`, and any other caller the real one. */

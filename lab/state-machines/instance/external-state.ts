@@ -13,13 +13,16 @@ import { internalsOf, type UntypedStateMachine } from './untyped-machine.ts';
 export class ExternalState {
   readonly constants: LargeConstants;
   readonly #objects: readonly NamedObject[];
+  /** The commands and timers of a definition. */
+  readonly #handlers: readonly NamedObject[];
 
   constructor(one: UntypedStateMachine, other: UntypedStateMachine) {
     const { commands, timers = {} } = internalsOf(one)?.plan.options ?? {};
+    this.#handlers = [commands ?? {}, timers].flatMap(methodsOf);
     this.#objects = distinct(
       commands === undefined
         ? [...sharedFields(one, other), ...capturedObjects(methodsOf(one))]
-        : capturedObjects([commands, timers].flatMap(methodsOf)),
+        : capturedObjects(this.#handlers),
     );
     this.constants = new LargeConstants(this.#objects.map(({ value }) => contentOf(value)));
   }
@@ -32,6 +35,14 @@ export class ExternalState {
     const watched = this.#objects.filter(({ value }) => !this.constants.has(value));
     return new Map(
       watched.map(({ name, value }) => [name, print(contentOf(value), { depth: EXTERNAL_DEPTH })]),
+    );
+  }
+
+  /** Like `capture`, for the numbers, strings and other primitives that a definition's handlers capture. It is slow. */
+  capturePrimitives(): ReadonlyMap<string, string> {
+    const variables = closureVariables(this.#handlers.map(({ value }) => value));
+    return new Map(
+      variables.filter(({ value }) => !isObjectLike(value)).map(({ name, value }) => [name, print(value)]),
     );
   }
 }

@@ -157,6 +157,10 @@ export class Instance {
     return this.#timed.describe();
   }
 
+  get timedTables(): TimedDriver['tables'] {
+    return this.#timed.tables;
+  }
+
   get refusedTimers(): readonly TimerRefused[] {
     return this.#timed.refused;
   }
@@ -239,7 +243,14 @@ export class Instance {
     const stamp = this.#stampFor(version);
     if (version <= this.#activeVersion && this.stamps.isActive) return;
     this.stamps.isActive = stamp !== undefined;
-    await this.#migrate(version, this.#position, stamp, internalsOf(this.machine)?.manifestOf(version));
+    const { replayedManifest, versions } = this.#subject;
+    const replayed = version === versions.before ? replayedManifest : null;
+    await this.#migrate(
+      version,
+      this.#position,
+      stamp,
+      replayed ?? internalsOf(this.machine)?.manifestOf(version),
+    );
   }
 
   /** A cluster that began without stamps gets them with its next version, if they are required. */
@@ -492,5 +503,5 @@ function failRestore(error: string): never {
   fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${error}`);
 }
 
-const NEW_YEAR_2026 = 1_767_225_600_000;
+export const NEW_YEAR_2026 = 1_767_225_600_000;
 const YEARS_MS = 100_000_000_000;

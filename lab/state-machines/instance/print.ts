@@ -43,19 +43,19 @@ function normalize(text: string): string {
 /** Formats a value for an error message, truncated if it is too long. */
 export function printBriefly(value: unknown): string {
   if (Array.isArray(value) && calls.has(value))
-    return `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})`;
+    return `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})${calls.get(value)}`;
   const options = { ...fullDepth, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
   const text = inspect(value, options).replaceAll(NO_PROTOTYPE, '');
   return text.length <= BRIEF_LENGTH ? text : `${text.slice(0, BRIEF_LENGTH)}…`;
 }
 
 /** Makes `printBriefly` show a call of a definition as its caller wrote it, and not as its envelope. */
-export function printedAsCall<Call>(call: Call): Call {
-  if (Array.isArray(call)) calls.add(call);
+export function printedAsCall<Call>(call: Call, suffix = ''): Call {
+  if (Array.isArray(call)) calls.set(call, suffix);
   return call;
 }
 
-const calls = new WeakSet<object>();
+const calls = new WeakMap<object, string>();
 
 const BRIEF_LENGTH = 300;
 

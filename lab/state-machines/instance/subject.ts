@@ -50,6 +50,10 @@ export class Subject {
   isPersistent = false;
   /** Whether the new code comes from a definition. */
   isDefined = false;
+  /** Whether the new code is a definition with `replicate: 'writes'`. */
+  logsWrites = false;
+  /** The manifest under which such a definition replays commands until its activation, if the previous code does so. */
+  replayedManifest: string | null = null;
   /** Whether the new code calls `replicaDirectory()`. */
   hasFiles = false;
   /** Whether pending queries wait for later commands rather than for I/O. Null until a query is pending. */
@@ -148,6 +152,10 @@ export class Subject {
     const { min, max } = versionsOf(machine);
     const before = previous === undefined ? min : versionsOf(previous).max;
     this.#versions = { before, after: max };
+    this.logsWrites = internalsOf(machine)?.evaluation !== undefined;
+    const deployed = previous && internalsOf(previous);
+    if (this.logsWrites && deployed?.evaluation === undefined)
+      this.replayedManifest = deployed?.manifestOf(before) ?? null;
     if (before >= min && before <= max) return;
     throw new InvalidOptions([
       `stateMachine: expected support for version ${before}, the latest of \`previous\`, found the versions ${min} to ${max}`,

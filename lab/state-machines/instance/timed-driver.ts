@@ -1,4 +1,5 @@
 import { StateMachineFailed } from '../../../src/common/errors.ts';
+import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -20,7 +21,7 @@ import type { UntypedStateMachine } from './untyped-machine.ts';
  * The time that passes after each command of a standalone run, in rotation. Timers of any length then both
  * survive some commands and fire. The number of steps is prime, so that they do not line up with a pattern of commands.
  */
-const STEPS_MS = [0, 20, 0, 2_000, 0, 0, 200_000, 20, 0, 2_000, 3_000_000_000];
+export const STEPS_MS = [0, 20, 0, 2_000, 0, 0, 200_000, 20, 0, 2_000, 3_000_000_000];
 
 /** Every so many commands of a standalone run, the cluster is restored from a backup. */
 const CLUSTER_CHANGES_EVERY = 7;
@@ -57,6 +58,10 @@ export class TimedDriver {
     });
   }
 
+  get tables(): Pick<TimedState, 'timers' | 'events'> {
+    return this.#state;
+  }
+
   get refused(): readonly TimerRefused[] {
     return this.#state.refused;
   }
@@ -71,12 +76,15 @@ export class TimedDriver {
         return timers.fire(timer, meta);
       },
     };
-    return everyHook<TimedHooks<TimedMeta>>({
+    const timed = everyHook<TimedHooks<TimedMeta>>({
       events: given.events,
       timedSince: given.timedSince,
       clusterChanged: given.clusterChanged?.bind(given),
       timers: skipping,
     });
+    // A time record must leave the timers to the leader if the log holds their writes.
+    const evaluation = definedHooksOf(given)?.evaluation;
+    return { ...timed, ...(evaluation && { [definedKey]: { evaluation } }) };
   }
 
   get #isStarted(): boolean {

@@ -23,6 +23,14 @@ export function callerOf(callee: Callee): string | null {
   return locations.get(key) ?? null;
 }
 
+/** Returns the innermost location of the user's code in the stack of an error, or else that of a dependency. */
+export function throwSiteOf(error: unknown): string | null {
+  const frames = framesIn(String(Object(error).stack)).filter(
+    (frame) => !isInNode(frame) && !isInKontiki(frame),
+  );
+  return frames.find((frame) => !frame.includes('node_modules')) ?? frames[0] ?? null;
+}
+
 export function forgetCallers(): void {
   locations.clear();
 }
@@ -39,11 +47,15 @@ function stackAbove(callee: Callee, format: typeof Error.prepareStackTrace): str
   }
 }
 
-function locationIn(stack: string): string | null {
-  const frames = stack
+function framesIn(stack: string): string[] {
+  return stack
     .split('\n')
     .filter((line) => /:\d+:\d+\)?$/.test(line))
     .map((line) => line.trim().replace(/^at /, ''));
+}
+
+function locationIn(stack: string): string | null {
+  const frames = framesIn(stack);
   const end = frames.findIndex((frame) => isInNode(frame) || isInKontiki(frame));
   const callers = end < 0 ? frames : frames.slice(0, end);
   return callers.find((frame) => !frame.includes('node_modules')) ?? callers[0] ?? null;

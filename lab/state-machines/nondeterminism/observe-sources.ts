@@ -13,6 +13,9 @@ import type { Use } from './uses.ts';
 /** Receives a use, and the function that the user's code called. */
 type Report = (what: string, source: Use['source'], callee: Callee) => void;
 
+/** Returns the result that the caller of an observed function gets. `name` is its full name, such as `crypto.randomInt`. */
+export type Substitute = (name: string, given: readonly unknown[], real: unknown) => unknown;
+
 export type Undo = () => void;
 
 /**
@@ -20,10 +23,12 @@ export type Undo = () => void;
  *
  * @param replaceMore - Replaces further functions for that time, which named imports must see too.
  */
-export function observeSources(report: Report, replaceMore: () => Undo[]): Undo {
+export function observeSources(report: Report, substitute: Substitute, replaceMore: () => Undo[]): Undo {
   const syncImports = importSyncer();
   const undos = observedSources().flatMap((source) =>
-    source.names.filter((name) => name in source.owner).map((name) => observe(source, name, report)),
+    source.names
+      .filter((name) => name in source.owner)
+      .map((name) => observe(source, name, report, substitute)),
   );
   undos.push(replace(process, 'env', { value: observedEnv(report), writable: true }), ...replaceMore());
   syncImports();
@@ -33,13 +38,22 @@ export function observeSources(report: Report, replaceMore: () => Undo[]): Undo 
   };
 }
 
-function observe({ owner, prefix, dependsOn }: Source, name: string, report: Report): Undo {
+function observe(
+  { owner, prefix, dependsOn }: Source,
+  name: string,
+  report: Report,
+  substitute: Substitute,
+): Undo {
   const onUse = (what: string, given: readonly unknown[], callee: Callee): void => {
     const source = dependsOn(given);
     if (source !== null) report(what, source, callee);
   };
   const observed = (real: Callee): Callee =>
-    observedFunction(real, (given, callee) => onUse(`${prefix}${name}()`, given, callee));
+    observedFunction(
+      real,
+      (given, callee) => onUse(`${prefix}${name}()`, given, callee),
+      (given, result) => substitute(prefix + name, given, result),
+    );
   // The getter of a prototype, such as `format`, returns a function that is bound to each instance.
   const bind = prefix.endsWith('#') ? getterOf(owner, name) : undefined;
   if (bind !== undefined)
@@ -69,10 +83,14 @@ function getterOf(owner: object, name: string): PropertyDescriptor['get'] {
   return own === undefined ? getterOf(Object.getPrototypeOf(owner), name) : own.get;
 }
 
-function observedFunction(real: Callee, onCall: (given: readonly unknown[], callee: Callee) => void): Callee {
+function observedFunction(
+  real: Callee,
+  onCall: (given: readonly unknown[], callee: Callee) => void,
+  resultOf: (given: readonly unknown[], real: unknown) => unknown,
+): Callee {
   const apply = (target: Callee, self: unknown, given: unknown[]): unknown => {
     onCall(given, apply);
-    return Reflect.apply(target, self, given);
+    return resultOf(given, Reflect.apply(target, self, given));
   };
   const construct = (target: Callee, given: unknown[], newTarget: Callee): object => {
     onCall(given, construct);

@@ -23,7 +23,7 @@ const QUERIES = 20;
 /** Commands are drawn in batches, because a run may have time for only a few. */
 const BATCH = 100;
 /** The growth ends once the results add up to this much text. They may each show the whole state. */
-const RESULT_CHARACTERS_MAX = 2_000_000;
+export const RESULT_CHARACTERS_MAX = 2_000_000;
 
 /**
  * Looks for bugs that need a large state, such as a full cache or a snapshot of several chunks. One instance
@@ -178,7 +178,7 @@ export class LargeStateRun {
 }
 
 /** Without its bias toward small and extreme values, fast-check draws more distinct keys. */
-function* draw(commands: fc.Arbitrary<unknown>, seed: number): Generator<unknown, never> {
+export function* draw(commands: fc.Arbitrary<unknown>, seed: number): Generator<unknown, never> {
   for (let batch = 0; ; batch += 1)
     yield* fc.sample(commands, { numRuns: BATCH, seed: seed + batch, unbiased: true });
 }

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { type Fault, FaultFound, type FaultKind } from '../fault.ts';
 import { QueryWaits, type Subject } from '../instance/subject.ts';
 import { realNow } from '../real-clock.ts';
+import { runWritesTrial } from '../writes/writes-trial.ts';
 import { runStandaloneTrial, type Trial } from './standalone-trial.ts';
 
 export interface StandaloneSearch {
@@ -82,7 +83,7 @@ export function longTrial(search: StandaloneSearch, seed: number): Trial {
 /** Runs one test case on the state machine, without a cluster, and returns the bug that it finds, or null. */
 export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | null> {
   try {
-    await runStandaloneTrial(subject, trial);
+    await (subject.logsWrites ? runWritesTrial : runStandaloneTrial)(subject, trial);
     return null;
   } catch (error) {
     if (error instanceof FaultFound) return error.fault;

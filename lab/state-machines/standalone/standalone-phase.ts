@@ -4,6 +4,7 @@ import { realNow } from '../real-clock.ts';
 import type { StandaloneReplay } from '../replay.ts';
 import { SHRINK_UNTIL, STANDALONE_UNTIL, type TimeShares } from '../time-shares.ts';
 import { SEQUENCES } from '../warnings.ts';
+import { LargeTablesRun } from '../writes/large-tables.ts';
 import { LARGE_STATE_COMMANDS, LargeStateRun } from './large-state.ts';
 import {
   faultOf,
@@ -105,7 +106,8 @@ export class StandalonePhase {
   /** Shrinks a failure by a binary search for its length, because the usual shrinking would take too long. */
   async #growState(seed: number, count: number, mayGrow: () => boolean): Promise<void> {
     const beganAt = realNow();
-    const run = new LargeStateRun(this.#search, seed);
+    const Run = this.#search.subject.logsWrites ? LargeTablesRun : LargeStateRun;
+    const run = new Run(this.#search, seed);
     const fault = await run.faultWithin(count, mayGrow);
     if (fault === null) return;
     const runMs = realNow() - beganAt;
@@ -113,7 +115,7 @@ export class StandalonePhase {
     let passing = 0;
     while (smallest.trial.snapshotAfter - passing > 1 && this.#time.remainingMs(SHRINK_UNTIL) > runMs) {
       const middle = Math.floor((passing + smallest.trial.snapshotAfter) / 2);
-      const shorter = new LargeStateRun(this.#search, seed);
+      const shorter = new Run(this.#search, seed);
       const found = await shorter.faultWithin(middle);
       if (found?.kind !== fault.kind) passing = middle;
       else smallest = { ...smallest, fault: found, trial: shorter.trial, shrinks: smallest.shrinks + 1 };

@@ -41,11 +41,7 @@ export class UpgradeTrial {
       const previous = await this.#start('previous', 0);
       this.#hasStamps = previous.stamps.isActive;
       await this.#compareManifests(previous);
-      await this.#compareResults(previous, 'the previous code', 0);
-      if (await this.#canExchangeSnapshots()) {
-        await this.#checkOldSnapshots();
-        await this.#checkRollback();
-      }
+      await this.compareWith(previous);
     }
     if (versions.before === versions.after) return;
     const tried = await this.#checkTrial();
@@ -53,6 +49,14 @@ export class UpgradeTrial {
     // A change of private state may show only now. The previous check has ruled out `migrate` as the cause.
     if (tried !== null) await this.#compareMigrated(...tried, 'tryMigrate() on one, and migrate() on both');
     await this.#checkSnapshotsAroundMigration();
+  }
+
+  /** Checks that both codes behave alike until the activation, given a new instance of the previous code. */
+  async compareWith(previous: Instance): Promise<void> {
+    await this.#compareResults(previous, 'the previous code', 0);
+    if (!(await this.#canExchangeSnapshots())) return;
+    await this.#checkOldSnapshots();
+    await this.#checkRollback();
   }
 
   /** Returns an instance that has applied the first `count` commands under the version before the upgrade. */

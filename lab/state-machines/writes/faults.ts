@@ -1,0 +1,51 @@
+// A cluster with `replicate: 'writes'` survives these bugs, and only logs them. A test must fail for them.
+import type { Plan } from '../../../src/definition/plan.ts';
+import type { Evaluated } from '../../../src/node/base/evaluation.ts';
+import type { Migration } from '../../../src/node/base/state-machine.ts';
+import { type Fault, FaultFound } from '../fault.ts';
+import type { Instance } from '../instance/instance.ts';
+import type { Code, Subject } from '../instance/subject.ts';
+import { internalsOf } from '../instance/untyped-machine.ts';
+import { throwSiteOf } from '../nondeterminism/call-site.ts';
+
+/** Returns null if the handler has succeeded or refused, or if the leader lacks the command. */
+export function handlerFault({ failure }: Pick<Evaluated, 'failure'>, code: Code): Fault | null {
+  if (failure === undefined) return null;
+  return {
+    kind: 'throws',
+    rule: 'A handler succeeds or throws CommandRefused; any other error fails its call or timer.',
+    message: `${code === 'previous' ? 'in the previous code, ' : ''}${failure.message}${atSiteOf(failure.cause)}`,
+  };
+}
+
+/** The previous code may lack a new timer, which is retried until the new code leads. */
+export function timerFault(evaluated: Evaluated, code: Code, { timers }: Plan): Fault | null {
+  return code === 'previous' && !timers.has(evaluated.handler) ? null : handlerFault(evaluated, code);
+}
+
+export function migrationFault({ from, to }: Migration, error: unknown): Fault {
+  return {
+    kind: 'migration',
+    rule: 'migrate() succeeds on every state of the version before it.',
+    message: `migrate() from version ${from} to ${to} threw ${String(error)}${atSiteOf(error)}`,
+  };
+}
+
+/** @throws FaultFound if the instance's code cannot find a stored row. The previous code may lack a new table. */
+export function checkTables({ hasPrevious }: Subject, { machine, code }: Instance): void {
+  const evaluation = internalsOf(machine)?.evaluation;
+  if (!evaluation?.isActive()) return;
+  const warning = evaluation.warnings().find((text) => code === 'new' || !text.includes('does not declare'));
+  if (warning === undefined) return;
+  throw new FaultFound({
+    kind: hasPrevious ? 'upgrade-differs' : 'not-repeatable',
+    rule: 'Every replica finds each stored row in its table, under its key and through the indexes.',
+    message: hasPrevious ? `in the ${code} code, ${warning}` : warning,
+  });
+}
+
+/** The error of an index has the user's own as its cause. */
+function atSiteOf(error: unknown): string {
+  const site = throwSiteOf(Object(error).cause) ?? throwSiteOf(error);
+  return site === null ? '' : `, at ${site}`;
+}

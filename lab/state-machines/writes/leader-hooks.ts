@@ -1,0 +1,77 @@
+import type { MachineInternals } from '../../../src/definition/machine.ts';
+import type { Plan } from '../../../src/definition/plan.ts';
+import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
+import type { Draft, Evaluated, EvaluationHooks } from '../../../src/node/base/evaluation.ts';
+import type { Migration, StateMachineHooks } from '../../../src/node/base/state-machine.ts';
+import {
+  operationOf,
+  type SentCommand,
+  TIMER_OPERATION,
+  userBytes,
+  withOperation,
+} from '../cluster/sent-command.ts';
+import type { Fault } from '../fault.ts';
+import { type Environment, withEnvironment } from '../instance/environment.ts';
+import type { Code } from '../instance/subject.ts';
+import { handlerFault, migrationFault, timerFault } from './faults.ts';
+
+/** The parts of the cluster run that a replica's handlers need while it leads. */
+export interface LeaderSurroundings {
+  readonly code: Code;
+  readonly environment: Environment;
+  /** `call` is the encoded command whose handler has failed, if any. */
+  readonly onFault: (fault: Fault, call?: Uint8Array) => void;
+}
+
+/**
+ * Wraps the hooks through which a simulated leader runs handlers, timers and migrations. The node sees none of their
+ * failures and warnings, because it would print those that a correct deploy causes too. The test judges them (faults.ts).
+ */
+export function leaderHooks(
+  given: StateMachineHooks,
+  around: LeaderSurroundings,
+): StateMachineHooks & { readonly [definedKey]: MachineInternals } {
+  const defined = definedHooksOf(given) as MachineInternals;
+  const inner = defined.evaluation as EvaluationHooks;
+  const evaluation: EvaluationHooks = {
+    ...inner,
+    draft: (context) => wrapDraft(inner.draft(context), defined.plan, around),
+    isEntryOf: (entry, call) =>
+      inner.isEntryOf((entry as SentCommand).command, (call as SentCommand).command),
+    warnings: () => [],
+  };
+  const tryMigrate = async (migration: Migration): Promise<void> => {
+    try {
+      await withEnvironment(around.environment, () => given.tryMigrate?.(migration));
+    } catch (error) {
+      around.onFault(migrationFault(migration, error));
+      throw error;
+    }
+  };
+  return { ...given, tryMigrate, [definedKey]: { ...defined, evaluation } };
+}
+
+/** An entry gets the operation number of its call, by which the checks find the call in the log. */
+function wrapDraft(draft: Draft, plan: Plan, { code, environment, onFault }: LeaderSurroundings): Draft {
+  return {
+    reset: () => draft.reset(),
+    digest: () => draft.digest(),
+    run(sent, index, isInSession) {
+      const call = userBytes(sent);
+      const evaluated = withEnvironment(environment, () => draft.run(call, index, isInSession));
+      const fault = handlerFault(evaluated, code);
+      if (fault !== null) onFault(fault, call);
+      return forNode(evaluated, operationOf(sent));
+    },
+    fire(timer, index) {
+      const evaluated = withEnvironment(environment, () => draft.fire(timer, index));
+      const fault = timerFault(evaluated, code, plan);
+      if (fault !== null) onFault(fault);
+      return forNode(evaluated, TIMER_OPERATION);
+    },
+  };
+}
+
+function forNode(evaluated: Evaluated, operation: number): Evaluated {
+  return { ...evaluated, entry: withOperation(operation, evaluated.entry), failure: undefined };
+}

@@ -1,0 +1,102 @@
+import type { MachineInternals } from '../../../src/definition/machine.ts';
+import type { Draft, Evaluated, EvaluationHooks } from '../../../src/node/base/evaluation.ts';
+import { hooks, type Migration } from '../../../src/node/base/state-machine.ts';
+import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
+import { deriveStamp } from '../../../src/node/state/time/stamp-table.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
+import { type ContentPart, parseContentRecord } from '../../../src/storage/library-format.ts';
+import { type Fault, FaultFound } from '../fault.ts';
+import { type CapturedTimer, type Environment, withEnvironment } from '../instance/environment.ts';
+import type { Instance } from '../instance/instance.ts';
+import { settled } from '../instance/settle.ts';
+import { internalsOf } from '../instance/untyped-machine.ts';
+import { handlerFault, migrationFault, timerFault } from './faults.ts';
+
+/**
+ * Runs handlers on the state of an instance, as a leader does, under one version. The caller applies each entry before it
+ * asks for the next, so the draft needs no timers of its own. Each method throws `FaultFound` if its handler fails.
+ */
+export class StandaloneLeader {
+  readonly instance: Instance;
+  readonly #internals: MachineInternals;
+  readonly #evaluation: EvaluationHooks;
+  readonly #environment: Environment;
+  readonly #draft: Draft;
+  readonly #sequences = new Map<string, number>();
+  readonly #callbacks: CapturedTimer[] = [];
+
+  constructor(instance: Instance, version: number, environment: Environment) {
+    const { timers } = instance.timedTables;
+    this.instance = instance;
+    this.#internals = internalsOf(instance.machine) as MachineInternals;
+    this.#evaluation = this.#internals.evaluation as EvaluationHooks;
+    this.#environment = { ...environment, captureTimers: () => (timer) => this.#callbacks.push(timer) };
+    this.#draft = this.#evaluation.draft({
+      version,
+      entryBytesMax: COMMAND_BYTES_MAX,
+      timers: {
+        get timeMs() {
+          return timers.timeMs;
+        },
+        set: () => {},
+        cancel: () => {},
+        growthOf: () => 0,
+      },
+      sequences: this.#sequences,
+      newStamp: () =>
+        deriveStamp({ time: Math.floor(environment.now()), seed: '' }, String(environment.random())),
+      lagMs: () => 0,
+      shortage: () => null,
+    });
+  }
+
+  get dueTimer(): string | undefined {
+    const { timers } = this.instance.timedTables;
+    return timers.untilNextMs === 0 ? timers.first?.name : undefined;
+  }
+
+  run(call: Uint8Array, index: Index): Promise<Uint8Array> {
+    const evaluated = this.#evaluate(() => this.#draft.run(call, index, false));
+    return this.#entryOf(evaluated, handlerFault(evaluated, this.instance.code));
+  }
+
+  fire(timer: string, index: Index): Promise<Uint8Array> {
+    const evaluated = this.#evaluate(() => this.#draft.fire(timer, index));
+    return this.#entryOf(evaluated, timerFault(evaluated, this.instance.code, this.#internals.plan));
+  }
+
+  /** Runs the migration, and applies its writes and the activation to the instance. */
+  async activate(migration: Migration): Promise<void> {
+    const trial = (): unknown => this.instance.machine[hooks]?.tryMigrate?.(migration);
+    await settled(withEnvironment(this.#environment, trial), 'migrate()', false).catch((error: unknown) => {
+      throw error instanceof FaultFound ? error : new FaultFound(migrationFault(migration, error));
+    });
+    for (const record of this.#evaluation.takeMigration())
+      this.#evaluation.storePart(parseContentRecord(record) as ContentPart);
+    await this.instance.migrateTo(migration.to);
+  }
+
+  #evaluate(handler: () => Evaluated): Evaluated {
+    const { events } = this.instance.timedTables;
+    for (const [name] of events.declared) this.#sequences.set(name, events.history(name)?.lastSequence ?? 0);
+    this.#draft.reset();
+    return withEnvironment(this.#environment, handler);
+  }
+
+  /** A callback that writes to a table after its handler has returned would end a real process with an uncaught error. */
+  async #entryOf({ entry, handler }: Evaluated, fault: Fault | null): Promise<Uint8Array> {
+    if (fault !== null) throw new FaultFound(fault);
+    for (const { where, run } of this.#callbacks.splice(0)) {
+      try {
+        await run();
+      } catch (error) {
+        throw new FaultFound({
+          kind: 'waits',
+          rule: 'A handler schedules later changes with `timers.set`.',
+          message: `${handler} schedules a callback, at ${where}, which threw ${String(error)}`,
+        });
+      }
+    }
+    return entry;
+  }
+}

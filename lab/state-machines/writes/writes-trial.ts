@@ -1,0 +1,72 @@
+import type { Code, Subject } from '../instance/subject.ts';
+import { STEPS_MS } from '../instance/timed-driver.ts';
+import { encode, type Trial } from '../standalone/standalone-trial.ts';
+import { checkChangeover } from './changeover.ts';
+import { checkNoSideEffects } from './side-effects.ts';
+import { StandaloneLog } from './standalone-log.ts';
+
+/** The time after the last command, in which the pending timers fire. */
+const FINAL_MS = Math.max(...STEPS_MS);
+
+/**
+ * Tests a definition with `replicate: 'writes'` without a cluster. Its handlers need not be deterministic, nor agree with
+ * the previous ones, so results are not compared. No handler may fail, and the invariant must hold after every entry.
+ *
+ * @throws FaultFound for the first bug found.
+ */
+export async function runWritesTrial(subject: Subject, trial: Trial): Promise<void> {
+  const { hasPrevious, replayedManifest, versions } = subject;
+  subject.uses.beginCase();
+  const outcome = await runLatestVersion(subject, trial, { isChecked: true });
+  // The invariant and the queries may change variables, which must not be blamed on a handler.
+  await checkNoSideEffects(subject, outcome, () => runLatestVersion(subject, trial, { isChecked: false }));
+  if (replayedManifest !== null) await checkChangeover(subject, trial);
+  if (hasPrevious && replayedManifest === null) {
+    await runDeploy(subject, trial, ['previous', 'new']);
+    await runDeploy(subject, trial, ['new', 'previous']);
+  } else if (versions.before < versions.after) await runDeploy(subject, trial, ['new']);
+  subject.uses.endCase();
+}
+
+/** Returns the results and the final state as text. */
+async function runLatestVersion(
+  subject: Subject,
+  trial: Trial,
+  { isChecked }: { readonly isChecked: boolean },
+): Promise<string> {
+  const log = new StandaloneLog(subject, {
+    seed: seedOf(trial),
+    version: subject.versions.after,
+    checksEveryEntry: isChecked,
+  });
+  const texts: string[] = [];
+  await log.play(async () => {
+    for (const command of trial.commands) {
+      const outcome = await log.call(command);
+      if (isChecked) subject.count(encode(subject, command), outcome);
+      texts.push(outcome.text);
+    }
+    if (isChecked) await log.restart(trial.queries);
+    await log.passTime(FINAL_MS);
+  });
+  return [...texts, ...subject.stateOf(log.current.machine).values()].join('\n');
+}
+
+/** The codes take turns until the activation, or to the last command if there is no new version. */
+async function runDeploy(subject: Subject, trial: Trial, codes: readonly Code[]): Promise<void> {
+  const { commands, snapshotAfter, queries } = trial;
+  const { before, after } = subject.versions;
+  const log = new StandaloneLog(subject, { seed: seedOf(trial), version: before, codes });
+  await log.play(async () => {
+    for (const command of commands.slice(0, snapshotAfter)) await log.call(command);
+    await log.restart(queries);
+    if (before < after) await log.completeDeploy();
+    for (const command of commands.slice(snapshotAfter)) await log.call(command);
+    await log.passTime(FINAL_MS);
+  });
+}
+
+/** The random values vary between test cases, but depend on nothing else, so that a replay gets the same ones. */
+function seedOf({ commands, snapshotAfter }: Trial): number {
+  return commands.length ** 2 + snapshotAfter;
+}
