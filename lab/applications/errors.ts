@@ -35,6 +35,8 @@ export function isCausedByFault(error: unknown, depth = 0): boolean {
   )
     return true;
   if (reason === 'condition-failed' || reason === 'lease-not-found') return true;
+  // During a deploy, the leader may still lack a new command.
+  if (name === 'CommandFailed' && reason === 'unknown-command') return true;
   return cause !== undefined && depth < CAUSES_MAX && isCausedByFault(cause, depth + 1);
 }
 

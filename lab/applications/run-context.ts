@@ -65,6 +65,8 @@ const OUTLAST_MS_MAX = 120_000;
 
 /** The simulation of one run and the record of what has happened in it, which its instances and faults share. */
 export class RunContext {
+  /** The option `module`, which differs from that of an instance that still runs `previous`. */
+  readonly latestModule: AnyOptions['module'];
   readonly plan: RunPlan;
   readonly simulation: Simulation;
   readonly network: SimulatedNetwork;
@@ -110,6 +112,7 @@ export class RunContext {
     this.worldThread = threadOf('world');
     this.providerThread = threadOf('provider');
     this.realWork = realWorkOf(simulation);
+    this.latestModule = options.module;
     this.#fetch = options.fetch;
     providerThreads.add(this.providerThread);
     // An effect of `outside` has met its faults already.

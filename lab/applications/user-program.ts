@@ -13,6 +13,7 @@ import type { ServiceMachine } from '../world/simulated/service/service-process.
 import { SqlFiles } from '../world/simulated/service/sql-files.ts';
 import { GRACE_PERIOD_MS } from '../world/subjects/service-world.ts';
 import { isBug, isCausedByFault } from './errors.ts';
+import { lacksTimer, watchHandlers } from './handler-failures.ts';
 import { type AnyRelease, type Application, isPath } from './options.ts';
 import { OutsideWorld } from './outside/outside-world.ts';
 import type { RunContext } from './run-context.ts';
@@ -79,6 +80,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
     const outsideWorld = new OutsideWorld(run, tracer, threads.app);
     fetchRoutes.set(threads.app, outsideWorld.fetch);
     this.tracer = tracer;
+    watchHandlers(threads.worker, (error) => this.#onHandlerFailed(error, module));
     const application = isPath(app) ? applicationIn(await run.load('app', app, threads.app)) : app;
     const exports: MemberModule | undefined = isPath(module)
       ? await run.load('module', module, threads.worker)
@@ -119,6 +121,12 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
     this.tracer?.onEnded();
     this.tracer = null;
     this.#run.observe?.({ atMs: this.#run.nowMs, replica: this.instance.id, kind: 'crashed', power }, null);
+  }
+
+  /** The previous release may lack a new timer, which is retried until the new release leads. */
+  #onHandlerFailed(error: Error, module: AnyRelease['module']): void {
+    if (lacksTimer(error) && module !== this.#run.latestModule) return;
+    this.#run.fail('A handler of the state machine failed', error.cause ?? error);
   }
 
   #exit(boot: Boot, error: unknown): void {
