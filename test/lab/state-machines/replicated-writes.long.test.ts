@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { randomFillSync, randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandRefused, cell, defineStateMachine, stream, table } from 'kontiki';
@@ -223,6 +223,17 @@ it('a replay repeats the random values of a failure', async () => {
   );
 });
 
+it('a pool of random bytes that outlives a run gives no id twice', async () => {
+  const ids = (function* () {
+    const pool = new BigUint64Array(16);
+    while (true) yield* randomFillSync(pool);
+  })();
+  const creating = store((db) => put(db, String(ids.next().value)) && add(db, 1));
+  const options = { ...ALONE, invariant: (db) => db.rows.size === db.total.get() };
+  await test(creating, options);
+  await test(creating, options);
+});
+
 it('a handler that fails only on a large state is found', async () => {
   const limited = store((db) => add(db, 1) > 130 && db.missing.clear());
   await test(limited, { replay: 'large:1:130' });
@@ -236,7 +247,10 @@ it('a change of mode that cannot be activated is refused', async () => {
 
 it('`kontiki run --machine` runs every search without a note, and writes a report', async () => {
   const folder = temporaryFolder(DIST);
-  const [file, json, html] = ['faults.mjs', 'run.json', 'run.html'].map((name) => join(folder, name));
+  const [scenario, file, json, html] = ['short-run.yaml', 'faults.mjs', 'run.json', 'run.html'].map((name) =>
+    join(folder, name),
+  );
+  writeFileSync(scenario, 'duration: 2s');
   writeFileSync(
     file,
     `import { randomUUID } from 'node:crypto';
@@ -245,9 +259,9 @@ it('`kontiki run --machine` runs every search without a note, and writes a repor
     const commands = { renew: (db) => db.token.set(randomUUID() + Date.now()) };
     export default { stateMachine: defineStateMachine({ replicate: 'writes', tables: { token: cell('') }, commands, queries: {} }), commands: { renew: fc.nat(5) } };`,
   );
-  expect(
-    await runCli(['run', 'partition-leader', '--machine', file, '--json', json, '--report', html]),
-  ).toMatchObject({ code: 0 });
+  expect(await runCli(['run', scenario, '--machine', file, '--json', json, '--report', html])).toMatchObject({
+    code: 0,
+  });
   expect(readFileSync(json, 'utf8')).not.toContain('depends on');
-  expect(readFileSync(html, 'utf8')).toContain('partition-leader');
+  expect(readFileSync(html, 'utf8')).toContain('short-run');
 });
