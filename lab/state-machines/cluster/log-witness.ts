@@ -19,6 +19,7 @@ import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 import { checkTables } from '../writes/faults.ts';
+import { invariantVersion } from '../writes/invariant-version.ts';
 import { type Call, hasReceived, textOf } from './calls.ts';
 import { operationOf, TIMER_OPERATION, userBytes } from './sent-command.ts';
 
@@ -203,7 +204,8 @@ export class LogWitness {
   async #checkState(instance: Instance, index: Index): Promise<void> {
     const { isPersistent, logsWrites, versions } = this.#subject;
     if (logsWrites) checkTables(this.#subject, instance);
-    if (!(isPersistent || logsWrites) || this.versionAt(index) < versions.after) return;
+    const since = logsWrites ? invariantVersion(instance.machine) : versions.after;
+    if (!(isPersistent || logsWrites) || this.versionAt(index) < since) return;
     const broken = await this.#subject.awaitInvariant(instance.machine);
     if (broken !== null) fail('invariant', `${broken}, after entry ${index}`);
   }

@@ -13,6 +13,7 @@ import { STEPS_MS } from '../instance/timed-driver.ts';
 import { encode } from '../standalone/standalone-trial.ts';
 import { checkTables, handlerFault } from './faults.ts';
 import { handlerEnvironment } from './handler-environment.ts';
+import { invariantVersion } from './invariant-version.ts';
 import { StandaloneLeader } from './standalone-leader.ts';
 
 interface LogOptions {
@@ -124,12 +125,12 @@ export class StandaloneLog {
       );
   }
 
-  /** The invariant describes the latest version, whichever code has written the rows. */
+  /** The invariant must hold whichever code has written the rows. */
   check(): void {
     const subject = this.#subject;
     for (const { instance } of this.#replicas) checkTables(subject, instance);
     const last = this.#steps.at(-1);
-    if (last === undefined || this.#version < subject.versions.after) return;
+    if (last === undefined || this.#version < invariantVersion(this.current.machine)) return;
     const broken = subject.checkInvariant(this.current.machine);
     if (broken !== null)
       fail(

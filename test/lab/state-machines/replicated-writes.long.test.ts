@@ -113,10 +113,17 @@ describe.each([
   },
   {
     name: 'old rows that break the invariant after the activation, but not before it',
-    bad: store(withToken, { versions: { 2: {} } }),
+    bad: store(withToken, { versions: { 2: { migrate() {} } } }),
     good: store(withToken, { versions: { 2: { migrate } } }),
     options: { previous: store(put), invariant: haveTokens },
     message: 'the invariant is broken, after the activation of version 2',
+  },
+  {
+    name: 'an invariant that breaks only before an activation without a migration',
+    bad: store((db, _, { version }) => db.total.set(version - 2), { versions: { 2: {} } }),
+    good: store((db, _, { version }) => db.total.set(version), { versions: { 2: {} } }),
+    options: { previous: store(), invariant: (db) => db.total.get() >= 0 },
+    message: 'the invariant is broken, after add',
   },
   {
     name: 'an invariant that only mixed leaders break, but not a changed result',
