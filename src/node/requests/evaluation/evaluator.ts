@@ -6,6 +6,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import { FIRINGS_MAX, parseTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
 import type { BootActions } from '../../base/boot.ts';
 import type { EvaluationHooks } from '../../base/evaluation.ts';
+import type { Instruments } from '../../base/instruments.ts';
 import type { MemoryGuard } from '../../peers/memory-guard.ts';
 import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
@@ -19,6 +20,7 @@ import type { HandlerReports } from './handler-reports.ts';
 
 /** The parts of the node that outlive a boot. */
 export interface EvaluatorParts {
+  readonly instruments: Pick<Instruments, 'appended'>;
   readonly settings: StampSource;
   readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex' | 'holdUntil'>;
   readonly sessions: { readonly applied: AppliedSessions };
@@ -120,6 +122,8 @@ export class Evaluator implements Appender {
     const { entries, fired } = this.#evaluate(draft, proposals as readonly CommandProposal[], elapsedMs);
     const result = core.propose(now, entries, forwardedBy, true);
     if (!result.accepted) throw new Error(`the core refused a batch that it had admitted: ${result.reason}`);
+    // The caller times only the proposals. The entries of the timers follow the time record.
+    if (fired > 0) this.#parts.instruments.appended(fired, { from: result.from + 1, term: result.term });
     // The time record and its timers count as one proposal, at the index of the last of them.
     return { ...result, from: result.from + fired, left: proposals.length + fired - entries.length };
   };
