@@ -11,7 +11,7 @@ export type Applied = Extract<Observation, { readonly kind: 'applied' }>;
  */
 export function appliedCommand({ entry, result }: Applied): Uint8Array | null {
   if (entry.kind === 'command') return entry.payload;
-  if (entry.kind !== 'session' || (result as SessionOutcome).kind !== 'executed') return null;
+  if (entry.kind !== 'session' || (result as SessionOutcome | null)?.kind !== 'executed') return null;
   return commandIn(entry.payload);
 }
 

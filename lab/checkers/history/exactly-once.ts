@@ -1,6 +1,7 @@
 import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
+import { parseContentRecord } from '../../../src/storage/library-format.ts';
 import { describeOperation } from '../../workload/describe-operation.ts';
 import type { History } from '../../workload/history.ts';
 import { isForeignCommand, isKvCommand } from '../../workload/kv.ts';
@@ -96,7 +97,9 @@ export class ExactlyOnce implements Checker {
       const plain = this.#options.decodeCommand(entry.payload);
       if (isKvCommand(plain)) this.#writtenWithoutSession.add(plain.value);
     }
-    if (entry.kind !== 'session') return null;
+    // A record with a part of a migration has no outcome.
+    if (entry.kind !== 'session' || (result === null && parseContentRecord(entry.payload) !== null))
+      return null;
     const outcome = result as SessionOutcome;
     const tookEffect = this.#options.digestOf(replica)?.appliedIndex === entry.index;
     const at = `${replica}, at entry ${entry.index},`;
