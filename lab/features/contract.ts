@@ -36,6 +36,10 @@ export interface Feature extends SimulatedFeature, ProcessFeature {
   isUsed?(document: ScenarioDocument): boolean;
   /** The feature without which a scenario cannot have this one. */
   readonly needs?: string;
+  /** Marks a mode of the feature that it `needs`. The fuzzer combines and counts pairs only for that feature. */
+  readonly isVariant?: true;
+  /** The features that a third of the scenarios with this focus get, each independently. They must not exclude each other. */
+  readonly companions?: readonly string[];
   /** The features that cannot be combined with this one. It is enough that one of a pair names the other. */
   readonly excludes?: readonly string[] | 'all';
   /** The situations that the feature's code exists for. A general campaign should reach each in 1% of its runs. */

@@ -6,6 +6,7 @@ import type { Feature } from './contract.ts';
 import { coordinationFeature } from './coordination/feature.ts';
 import { modelFeature } from './coordination/model/feature.ts';
 import { definitionFeature } from './definition/feature.ts';
+import { writesFeature } from './definition/writes/feature.ts';
 import { distanceFeature } from './distance/feature.ts';
 import { drillsFeature } from './drills/feature.ts';
 import { failoverFeature } from './failover/feature.ts';
@@ -72,4 +73,5 @@ export const features: readonly Feature[] = [
   patienceFeature,
   catchUpFeature,
   sizesFeature,
+  writesFeature,
 ];

@@ -15,6 +15,7 @@ const COMBINED_PER_MILLE = 280;
 const EACH_PER_MILLE = 500;
 /** The chance that a scenario with a focus gives another feature its usual share. */
 const BESIDE_FOCUS_PER_MILLE = 250;
+const COMPANION_PER_MILLE = 333;
 const AIMED_PER_MILLE = 800;
 const ATTEMPTS_MAX = 1_000;
 
@@ -33,7 +34,10 @@ export function generateScenario(random: SimulatedRandom, focus = drawFocus(rand
       isSmall: false,
     });
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const document = generateWith(random, { wanted: withNeeds(focus), isSmall: true });
+    const companions = features.filter(
+      ({ name }) => focus.companions?.includes(name) && random.chance(COMPANION_PER_MILLE),
+    );
+    const document = generateWith(random, { wanted: [...withNeeds(focus), ...companions], isSmall: true });
     if (focus.isUsed?.(document) !== false) return document;
   }
   throw new Error(`the generators produce no scenario with the feature ${focus.name}`);

@@ -31,7 +31,9 @@ export function withNeeds(feature: Feature): Feature[] {
   return [feature, ...features.filter(({ name }) => name === feature.needs).flatMap(withNeeds)];
 }
 
-export const optionalFeatures: readonly Feature[] = features.filter(({ isUsed }) => isUsed);
+export const optionalFeatures: readonly Feature[] = features.filter(
+  ({ isUsed, isVariant }) => isUsed && !isVariant,
+);
 
 /** Returns the name of each pair of the features that can be combined. */
 function pairsOf(some: readonly Feature[]): string[] {

@@ -68,6 +68,7 @@ export interface HooksSpec {
 /** The settings under `workload.definition`. */
 export interface DefinitionSpec {
   readonly idempotencyMs: number;
+  readonly replicate?: 'commands' | 'writes' | 'changeover' | undefined;
 }
 
 /** How a migration and its trial behave. */

@@ -1,9 +1,10 @@
+import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import type { CallTarget } from '../../../src/definition/calls.ts';
 import type { DefinedCall } from '../../../src/definition/envelope.ts';
 import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { isForeignCommand, type KvCommand, type KvQuery } from '../../workload/kv.ts';
-import { bytesOf, CheckedLedger, type LedgerChecker, streamOf } from './checked-ledger.ts';
+import { bytesOf, type CheckedLedger, streamOf, whenSettled } from './checked-ledger.ts';
 
 type KvMachine = StateMachine<KvCommand, KvResult, KvQuery, KvResult>;
 
@@ -11,9 +12,9 @@ type KvMachine = StateMachine<KvCommand, KvResult, KvQuery, KvResult>;
  * Returns one state machine that holds the key-value map and the ledger, so that all other checkers run as usual. The
  * ledger has the versions of the map, which `upgrade` steps deploy. A snapshot holds the ledger in its header line.
  */
-export function withLedger(kv: KvMachine, checker: LedgerChecker): KvMachine {
+export function withLedger(kv: KvMachine, newLedger: (versions: VersionRange) => CheckedLedger): KvMachine {
   const ofKv = kv[hooks] ?? {};
-  const ledger = new CheckedLedger(ofKv.versions ?? { min: 1, max: 1 }, checker);
+  const ledger = newLedger(ofKv.versions ?? { min: 1, max: 1 });
   const own = ledger[hooks] as Required<StateMachineHooks>;
   const { digest, ...others } = own;
   return {
@@ -34,12 +35,11 @@ export function withLedger(kv: KvMachine, checker: LedgerChecker): KvMachine {
     },
     apply(command, meta) {
       if (!isForeignCommand(command)) return kv.apply(command, meta);
-      try {
-        return ledger.apply(Object(command).call, meta) as KvResult;
-      } finally {
+      return whenSettled(
+        () => ledger.apply(Object(command).call, meta),
         // A compare-and-set that fails changes only the chained digest of the map, which then covers the ledger's.
-        kv.apply({ kind: 'cas', key: String(digest()), expected: 0, value: 0 }, meta);
-      }
+        () => kv.apply({ kind: 'cas', key: String(digest()), expected: 0, value: 0 }, meta),
+      ) as KvResult;
     },
     query: (query, ...context) =>
       Array.isArray(query)

@@ -13,8 +13,9 @@ import {
   type StateMachineHooks,
   type TimedMeta,
 } from '../../../src/node/base/state-machine.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Checker } from '../../checkers/checker.ts';
-import { defineLedger, ledgerOptions, type Transfer } from './ledger.ts';
+import { defineLedger, type LedgerOptions, ledgerOptions, type Transfer } from './ledger.ts';
 import { type ModelState, type Outcome, outcomeOf, PlainModel } from './plain-model.ts';
 
 /** What the replicas of one run share. */
@@ -27,6 +28,7 @@ export class LedgerChecker implements Checker {
   readonly report: (message: string) => void;
   /** The outcomes that each request has had on any replica, as JSON. */
   readonly #outcomes = new Map<number, Set<string>>();
+  readonly #indexes = new Map<number, Index>();
 
   constructor(idempotencyMs: number, report: (checker: string, message: string) => void) {
     this.idempotencyMs = idempotencyMs;
@@ -38,6 +40,13 @@ export class LedgerChecker implements Checker {
       request,
       (this.#outcomes.get(request) ?? new Set<string>()).add(JSON.stringify(outcome)),
     );
+  }
+
+  /** Only a session retries a request without an idempotency key, so it may run at one entry only. */
+  onAppliedWithoutKey(request: number, index: Index): void {
+    const first = this.#indexes.get(request) ?? index;
+    this.#indexes.set(request, first);
+    if (first !== index) this.report(`request ${request} ran at entry ${first}, and again at entry ${index}`);
   }
 
   onAnswered(request: number, outcome: Outcome): void {
@@ -60,18 +69,23 @@ export interface LedgerSnapshot {
  */
 export class CheckedLedger implements StateMachine<DefinedCall, unknown, DefinedCall, unknown> {
   readonly [hooks]: StateMachineHooks;
-  readonly #machine: StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
-  readonly #internals: MachineInternals;
-  readonly #model: PlainModel;
-  readonly #checker: LedgerChecker;
+  protected readonly machine: StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
+  protected readonly internals: MachineInternals;
+  protected readonly model: PlainModel;
+  protected readonly checker: LedgerChecker;
 
-  constructor(versions: VersionRange, checker: LedgerChecker) {
-    const options = ledgerOptions(versions, checker.idempotencyMs);
-    this.#machine = defineLedger(options).create();
-    this.#model = new PlainModel(options as unknown as Options);
-    this.#checker = checker;
-    const own = this.#machine[hooks] as Required<StateMachineHooks>;
-    this.#internals = definedHooksOf(own) as MachineInternals;
+  /** @param code - Replaces the plain ledger of these versions. */
+  constructor(
+    versions: VersionRange,
+    checker: LedgerChecker,
+    code?: Record<'machine' | 'model', LedgerOptions>,
+  ) {
+    const plain = ledgerOptions(versions, checker.idempotencyMs);
+    this.machine = defineLedger(code?.machine ?? plain).create();
+    this.model = new PlainModel((code?.model ?? plain) as unknown as Options);
+    this.checker = checker;
+    const own = this.machine[hooks] as Required<StateMachineHooks>;
+    this.internals = definedHooksOf(own) as MachineInternals;
     this[hooks] = {
       ...own,
       timers: {
@@ -79,37 +93,41 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
           const fire = (): unknown => own.timers.fire(timer, meta);
           if (timer.name === EXPIRY_TIMER) fire();
           else
-            this.#compare(
+            this.compare(
               `the timer ${timer.name} at entry ${meta.index}`,
-              this.#model.fire(timer.name, meta),
+              this.model.fire(timer.name, meta),
               fire,
             );
         },
       },
       migrate: async (step) => {
         await own.migrate(step);
-        await this.#model.migrate(step.to);
-        this.#compareTables(`the migration to version ${step.to}`);
+        await this.model.migrate(step.to);
+        this.onMigrated(step.to);
       },
       tryMigrate: async (steps) => {
         await own.tryMigrate(steps);
-        this.#compareTables(`the trial of version ${steps.to}`);
+        this.compareTables(`the trial of version ${steps.to}`);
       },
     };
   }
 
+  get expectsTimers(): boolean {
+    return Object.keys(this.model.state.timers).length > 0;
+  }
+
   apply(command: DefinedCall, meta: ApplyMeta): unknown {
     const call = command as unknown as Envelope;
-    const [expected, isRepeated] = this.#model.apply(call, meta as TimedMeta);
-    this.#checker.onApplied((call[2] as Transfer).request, expected);
+    const [expected, isRepeated] = this.model.apply(call, meta as TimedMeta);
+    this.checker.onApplied((call[2] as Transfer).request, expected);
     const what = `${isRepeated ? 'the repeated ' : ''}${call[1]} at entry ${meta.index}`;
-    return this.#compare(what, expected, () => this.#machine.apply(command, meta));
+    return this.compare(what, expected, () => this.machine.apply(command, meta));
   }
 
   query(query: DefinedCall): unknown {
-    const answer = this.#machine.query(query);
-    const expected = this.#model.query(query as unknown as Envelope);
-    this.#expect(
+    const answer = this.machine.query(query);
+    const expected = this.model.query(query as unknown as Envelope);
+    this.expect(
       'a query',
       outcomeOf(() => settle(answer as never)),
       expected,
@@ -120,16 +138,16 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
   /** The defined state machine's chunks are read only with those of the result, while later commands are applied. */
   freeze(): () => LedgerSnapshot {
     const [model, chunks] = [
-      structuredClone(this.#model.state),
-      this.#machine.snapshot?.() as Iterable<Uint8Array>,
+      structuredClone(this.model.state),
+      this.machine.snapshot?.() as Iterable<Uint8Array>,
     ];
     return () => ({ model, tables: Buffer.concat([...chunks]).toString('base64') });
   }
 
   async load({ model, tables }: LedgerSnapshot, meta?: RestoreMeta): Promise<void> {
-    await this.#machine.restore?.(streamOf(Buffer.from(tables, 'base64')), meta);
-    this.#model.state = model;
-    this.#compareTables('a restore');
+    await this.machine.restore?.(streamOf(Buffer.from(tables, 'base64')), meta);
+    this.model.state = model;
+    this.compareTables('a restore');
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
@@ -143,44 +161,59 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
     await this.load(JSON.parse((await bytesOf(chunks)).toString()), meta);
   }
 
-  /** Makes a call, compares its outcome and the tables with the model, and passes the outcome on. */
-  #compare(what: string, expected: Outcome | null, call: () => unknown): unknown {
-    let passOn = (): unknown => undefined;
-    const found = outcomeOf(() => {
-      try {
-        const result = call();
-        passOn = () => result;
-        return result;
-      } catch (error) {
-        passOn = () => {
-          throw error;
-        };
-        throw error;
-      }
-    });
-    this.#expect(what, found, expected);
-    this.#compareTables(what);
-    return passOn();
+  protected onMigrated(version: number): void {
+    this.compareTables(`the migration to version ${version}`);
   }
 
-  #compareTables(after: string): void {
-    const tables = this.#internals.database.tables as PlainModel['db'];
-    for (const [name, declared] of this.#internals.plan.tables) {
+  /** Makes a call, compares its outcome and the tables with the model, and passes the outcome on. */
+  protected compare(what: string, expected: Outcome | null, call: () => unknown): unknown {
+    return whenSettled(call, (passOn) => {
+      this.expect(what, outcomeOf(passOn), expected);
+      this.compareTables(what);
+    });
+  }
+
+  protected compareTables(after: string): void {
+    const tables = this.internals.database.tables as PlainModel['db'];
+    for (const [name, declared] of this.internals.plan.tables) {
       const indexes = declared.kind === 'cell' ? [] : Object.keys(declared.indexes);
       const read = (db: PlainModel['db']): unknown =>
         declared.kind === 'cell'
           ? db[name]?.get?.()
           : [undefined, ...indexes].map((index) => db[name]?.list?.({ index }));
-      this.#expect(`after ${after}, the table ${name}`, read(tables), read(this.#model.db));
+      this.expect(`after ${after}, the table ${name}`, read(tables), read(this.model.db));
     }
   }
 
-  #expect(what: string, found: unknown, expected: unknown): void {
+  protected expect(what: string, found: unknown, expected: unknown): void {
     if (!isDeepStrictEqual(found, expected))
-      this.#checker.report(
+      this.checker.report(
         `${what} gave ${JSON.stringify(found)}, but the model has ${JSON.stringify(expected)}`,
       );
   }
+}
+
+/**
+ * Makes a call that may return a promise, and passes its outcome on. Before that, `inspect` gets a function that returns
+ * the result or throws the error.
+ */
+export function whenSettled(call: () => unknown, inspect: (passOn: () => unknown) => void): unknown {
+  const end = (passOn: () => unknown): unknown => {
+    inspect(passOn);
+    return passOn();
+  };
+  const onResult = (result: unknown): unknown => end(() => result);
+  const onError = (error: unknown): unknown =>
+    end(() => {
+      throw error;
+    });
+  let returned: unknown;
+  try {
+    returned = call();
+  } catch (error) {
+    return onError(error);
+  }
+  return returned instanceof Promise ? returned.then(onResult, onError) : onResult(returned);
 }
 
 export async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {

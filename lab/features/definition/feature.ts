@@ -1,7 +1,7 @@
 import { hasStep, type ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
-import { duration, section } from '../../scenario/settings.ts';
+import { duration, keyword, section } from '../../scenario/settings.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import type { Feature } from '../contract.ts';
@@ -13,8 +13,13 @@ const PER_MILLE = { withDeploy: 350, others: 40 };
 
 const definition = section({
   'keys-last': duration({ positive: true }).prefault('1s').describe('The option `idempotencyMs`.'),
+  replicate: keyword(['commands', 'writes', 'changeover'])
+    .optional()
+    .describe(
+      'The option `replicate`. With `changeover`, only code with a later version than the first has `writes`. Default: `commands`.',
+    ),
 })
-  .transform((given) => ({ idempotencyMs: given['keys-last'] }))
+  .transform(({ 'keys-last': idempotencyMs, ...rest }) => ({ idempotencyMs, ...rest }))
   .optional()
   .describe(
     'Runs a ledger from `defineStateMachine` in the first group, beside the key-value workload. `upgrade` steps deploy its versions.',

@@ -1,10 +1,11 @@
-import { CommandRefused } from '../../../src/common/errors.ts';
+import { CommandFailed, CommandRefused } from '../../../src/common/errors.ts';
 import type { CallTarget } from '../../../src/definition/calls.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import { codeOf } from '../../../src/platform/thrown-value.ts';
 import type { LedgerChecker } from './checked-ledger.ts';
 import { type CommandName, defineLedger, ledgerOptions, type Transfer } from './ledger.ts';
 import { outcomeOf } from './plain-model.ts';
+import { erraticOptions, NEW_COMMAND } from './writes/erratic-ledger.ts';
 
 interface Request {
   readonly name: CommandName;
@@ -22,13 +23,18 @@ export class LedgerCalls {
   readonly #random: Random;
   /** The callers always have the latest code, so they also send commands that are not active yet. */
   readonly #ledger: ReturnType<typeof defineLedger>;
+  readonly #names: readonly string[];
   readonly #recent: Request[] = [];
   #requests = 0;
 
-  constructor(checker: LedgerChecker, random: Random) {
+  constructor(checker: LedgerChecker, random: Random, hasNewCommand = false) {
     this.#checker = checker;
     this.#random = random;
-    this.#ledger = defineLedger(ledgerOptions({ min: 1, max: 3 }, checker.idempotencyMs));
+    const plain = ledgerOptions({ min: 1, max: 3 }, checker.idempotencyMs);
+    this.#ledger = defineLedger(
+      hasNewCommand ? erraticOptions(plain, true, { draw: null, bonusOf: () => 0 }) : plain,
+    );
+    this.#names = hasNewCommand ? [...NAMES, NEW_COMMAND] : NAMES;
   }
 
   /** Makes one call. It rejects only with an error that no fault explains. */
@@ -59,7 +65,7 @@ export class LedgerCalls {
       refusalOrThrow,
     );
     const outcome = outcomeOf(() => {
-      if (answer instanceof CommandRefused) throw answer;
+      if (answer instanceof Error) throw answer;
       return answer;
     });
     this.#checker.onAnswered(input.request, outcome);
@@ -72,7 +78,7 @@ export class LedgerCalls {
     if (earlier !== undefined && integer(0, 3) === 0) return earlier;
     const request = ++this.#requests;
     const input = { request, from: integer(0, ACCOUNTS), to: integer(0, ACCOUNTS), amount: integer(1, 9) };
-    const name = NAMES[integer(0, NAMES.length)] as CommandName;
+    const name = this.#names[integer(0, this.#names.length)] as CommandName;
     if (integer(0, 4) === 0) return { name, input, idempotencyKey: undefined };
     // A few requests reuse the key of another.
     const keyed = {
@@ -85,8 +91,8 @@ export class LedgerCalls {
   }
 }
 
-function refusalOrThrow(error: unknown): CommandRefused {
-  if (error instanceof CommandRefused) return error;
+function refusalOrThrow(error: unknown): CommandRefused | CommandFailed {
+  if (error instanceof CommandRefused || error instanceof CommandFailed) return error;
   throw error;
 }
 

@@ -107,6 +107,7 @@ export function ledgerOptions({ min, max }: VersionRange, idempotencyMs: number)
     (name) => (name === 'reset' && max < 2) || (name === 'cancel' && min >= 3),
   );
   return {
+    replicate: 'commands' as 'commands' | 'writes',
     tables:
       max < 2
         ? tables

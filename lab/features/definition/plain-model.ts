@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { CommandRefused } from '../../../src/common/errors.ts';
+import { CommandFailed, CommandRefused } from '../../../src/common/errors.ts';
 import type { Envelope } from '../../../src/definition/envelope.ts';
 import type { Handler, Options } from '../../../src/definition/plan.ts';
 import type { Declaration } from '../../../src/definition/tables/database.ts';
@@ -7,7 +7,7 @@ import type { TimedMeta } from '../../../src/node/base/state-machine.ts';
 import { TIME_STEP_MS } from '../../../src/storage/time-record.ts';
 import { commandsOf } from './ledger.ts';
 
-/** A result or a refusal. A refusal of Kontiki's own has only its reason. */
+/** A result or a refusal. A failure, or a refusal of Kontiki's own, has only its reason. */
 export type Outcome = { readonly result?: unknown } | { readonly refusal: unknown };
 
 /** All that the model knows, as JSON. */
@@ -16,9 +16,20 @@ export interface ModelState {
   tables: Record<string, unknown[]>;
   /** The time at which each pending timer is due. */
   timers: Record<string, number>;
+  /** The last sequences of the streams `moved` and `audited`. */
   sequence: number;
+  audited?: number;
   calls: Record<string, { readonly call: unknown; readonly until: number; readonly outcome: Outcome }>;
 }
+
+export type Emitted = readonly [stream: string, sequence: number, event: unknown];
+
+/** What a handler throws when it imitates a bug. */
+export class PlannedFailure extends Error {}
+
+const FAILED: Outcome = { refusal: 'handler-failed' };
+/** The least delay before a timer that has failed runs again. */
+const RETRY_MS_MIN = 1000;
 
 type Range = { index?: string; prefix?: readonly unknown[]; reverse?: boolean; limit?: number };
 
@@ -28,6 +39,8 @@ export function outcomeOf(call: () => unknown): Outcome {
   try {
     return copy({ result: call() });
   } catch (error) {
+    if (error instanceof PlannedFailure) return FAILED;
+    if (error instanceof CommandFailed) return { refusal: error.reason };
     if (!(error instanceof CommandRefused)) throw error;
     return { refusal: Object(error.details).reason ?? copy([error.message, error.details]) };
   }
@@ -39,6 +52,8 @@ export function outcomeOf(call: () => unknown): Outcome {
  */
 export class PlainModel {
   state: ModelState = { tables: {}, timers: {}, sequence: 0, calls: {} };
+  /** The events of the latest handler. */
+  emitted: Emitted[] = [];
   readonly db: Record<string, Record<string, (argument?: unknown) => unknown>>;
   readonly #options: Options;
 
@@ -48,8 +63,15 @@ export class PlainModel {
     this.db = Object.fromEntries(handles);
   }
 
-  /** @returns the outcome, and whether it is that of an earlier attempt. */
-  apply([, name, input, key, , keepMs = 0]: readonly [...Envelope], meta: TimedMeta): [Outcome, boolean] {
+  /**
+   * @param ofLeader - The leader's active commands, if the cluster replicates writes. Any other then fails, without a record.
+   * @returns the outcome, and whether it is that of an earlier attempt.
+   */
+  apply(
+    [, name, input, key, , keepMs = 0]: readonly [...Envelope],
+    meta: TimedMeta,
+    ofLeader?: readonly string[],
+  ): [Outcome, boolean] {
     const { calls } = this.state;
     for (const [old, { until }] of Object.entries(calls)) if (until <= meta.time) delete calls[old];
     const earlier = key === undefined ? undefined : calls[key];
@@ -58,11 +80,13 @@ export class PlainModel {
         isDeepStrictEqual(earlier.call, [name, input]) ? earlier.outcome : { refusal: 'key-reused' },
         true,
       ];
-    const isActive = (commandsOf(meta.version as number) as string[]).includes(name);
+    const active: readonly string[] = ofLeader ?? commandsOf(meta.version as number);
+    const isActive = active.includes(name);
     const outcome = isActive
       ? this.#run(this.#options.commands[name] as Handler, copy(input), meta)
       : { refusal: 'unknown-command' };
-    if (key !== undefined)
+    const hasFailed = outcome === FAILED || (!isActive && ofLeader !== undefined);
+    if (key !== undefined && !hasFailed)
       this.state.calls[key] = {
         call: copy([name, input]),
         until: meta.time + keepMs + TIME_STEP_MS,
@@ -76,7 +100,9 @@ export class PlainModel {
     if (!((this.state.timers[name] as number) <= meta.time)) return null;
     delete this.state.timers[name];
     const [timer = '', id] = name.split(':');
-    return this.#run(this.#options.timers?.[timer] as Handler, id, meta);
+    const outcome = this.#run(this.#options.timers?.[timer] as Handler, id, meta);
+    if (outcome === FAILED) this.state.timers[name] = meta.time + RETRY_MS_MIN;
+    return outcome;
   }
 
   query([, name, input]: Envelope): Outcome {
@@ -87,7 +113,7 @@ export class PlainModel {
     await this.#options.versions?.[to]?.migrate?.(this.db);
   }
 
-  #run(handler: Handler, input: unknown, { version, time, stamp }: TimedMeta): Outcome {
+  #run(handler: Handler, input: unknown, { index, version, time, stamp }: TimedMeta): Outcome {
     const before = copy(this.state);
     const timers = {
       set: (timer: string, id: string, delayMs: number) => {
@@ -95,9 +121,17 @@ export class PlainModel {
       },
       cancel: (timer: string, id: string) => delete this.state.timers[`${timer}:${id}`],
     };
-    const emit = (): number => ++this.state.sequence;
-    const outcome = outcomeOf(() => handler(this.db, input, { version, time, stamp, timers, emit }));
+    const emitted: Emitted[] = [];
+    const emit = (stream: string, event: unknown): number => {
+      const counter = stream === 'audited' ? stream : 'sequence';
+      const sequence = (this.state[counter] ?? 0) + 1;
+      this.state[counter] = sequence;
+      emitted.push([stream, sequence, copy(event)]);
+      return sequence;
+    };
+    const outcome = outcomeOf(() => handler(this.db, input, { index, version, time, stamp, timers, emit }));
     if ('refusal' in outcome) this.state = before;
+    this.emitted = 'refusal' in outcome ? [] : emitted;
     return outcome;
   }
 

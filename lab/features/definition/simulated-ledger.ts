@@ -1,16 +1,23 @@
+import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import { sleep } from '../../../src/platform/timer.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import type { WorldObservation } from '../../checkers/checker.ts';
 import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
 import { type ExternalClient, hasExternalClients } from '../../workload/external-clients.ts';
 import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { besideKv, withLedger } from './beside-kv.ts';
-import { LedgerChecker } from './checked-ledger.ts';
+import { CheckedLedger, LedgerChecker } from './checked-ledger.ts';
 import { LedgerCalls } from './ledger-calls.ts';
+import { CheckedWrites } from './writes/checked-writes.ts';
+import { doubledSession } from './writes/doubled-session.ts';
+import { HandlerRuns } from './writes/handler-runs.ts';
 
 /** The number of the external client, which is above those of the other workloads. */
 const CLIENT = 4_000_000;
 const INTERVAL_MS_MAX = 120;
+const SESSION = { perMille: 200, calls: 3, pauseMsMax: 1600 };
 
 /** `workload.definition`: calls the ledger on random members, and through a client if the workload has any. */
 export class SimulatedLedger implements GroupDriver {
@@ -18,16 +25,40 @@ export class SimulatedLedger implements GroupDriver {
   readonly #run: SimulatedRun;
   readonly #group: CheckedGroup;
   readonly #ended = new AbortController();
+  /** Null if the ledger only replicates commands. */
+  readonly #runs: HandlerRuns | null;
+  readonly #changesOver: boolean;
+  readonly #ledgers = new Map<NodeId, CheckedLedger>();
   #pending = 0;
 
-  constructor({ idempotencyMs }: DefinitionSpec, run: SimulatedRun, group: CheckedGroup) {
+  constructor(
+    { idempotencyMs, replicate = 'commands' }: DefinitionSpec,
+    run: SimulatedRun,
+    group: CheckedGroup,
+  ) {
     this.checkers = [new LedgerChecker(idempotencyMs, run.report)];
     this.#run = run;
     this.#group = group;
+    this.#runs =
+      replicate === 'commands'
+        ? null
+        : new HandlerRuns(run.simulation.random.stream("the ledger's handlers"));
+    this.#changesOver = replicate === 'changeover';
   }
 
-  readonly wrapStateMachine: NonNullable<GroupDriver['wrapStateMachine']> = (inner) =>
-    withLedger(inner, this.checkers[0]);
+  readonly wrapStateMachine: NonNullable<GroupDriver['wrapStateMachine']> = (inner, { machine }) =>
+    withLedger(inner, (versions) => {
+      const ledger = this.#newLedger(versions);
+      this.#ledgers.set(machine, ledger);
+      return ledger;
+    });
+
+  observe(world: WorldObservation): void {
+    if (!this.#changesOver || world.kind !== 'replica' || world.observation.kind !== 'step') return;
+    const { role, hardState } = world.observation.state;
+    if (role === 'leader' && !(this.#ledgers.get(world.replica) instanceof CheckedWrites))
+      this.#runs?.termsOfOldCode.add(hardState.term);
+  }
 
   /** A new cluster takes commands only once all of its members have been running. */
   get whyNotReady(): string | null {
@@ -39,9 +70,11 @@ export class SimulatedLedger implements GroupDriver {
   /** Holds and idempotency records both have timers, so this also shows that the records drain. */
   get whyStillWriting(): string | null {
     if (this.#pending > 0) return 'a call of the definition did not end';
-    return this.#statuses.some(({ timers }) => timers?.pending !== 0)
-      ? "the definition's timers did not end"
-      : null;
+    const statuses = this.#statuses;
+    if (statuses.some(({ timers }) => timers?.pending !== 0)) return "the definition's timers did not end";
+    const hasLostTimer =
+      this.#runs !== null && statuses.some(({ id }) => this.#ledgers.get(id)?.expectsTimers);
+    return hasLostTimer ? "a timer of the definition's model never fired" : null;
   }
 
   start(): void {
@@ -50,6 +83,14 @@ export class SimulatedLedger implements GroupDriver {
 
   onHealed(): void {
     this.#ended.abort();
+    if (this.#runs !== null) this.#runs.mayFail = false;
+  }
+
+  #newLedger(versions: VersionRange): CheckedLedger {
+    const since = this.#changesOver ? versions.min + 1 : 1;
+    return this.#runs === null || versions.max < since
+      ? new CheckedLedger(versions, this.checkers[0])
+      : new CheckedWrites(versions, this.checkers[0], this.#runs, since);
   }
 
   get #statuses() {
@@ -60,7 +101,11 @@ export class SimulatedLedger implements GroupDriver {
   async #callUntilHealed(): Promise<void> {
     const { scenario, simulation, cluster } = this.#run;
     const random = simulation.random.stream('the ledger');
-    const calls = new LedgerCalls(this.checkers[0], random);
+    const calls = new LedgerCalls(this.checkers[0], random, this.#runs !== null);
+    const sessions =
+      this.#runs !== null && scenario.workload.sessions
+        ? simulation.random.stream("the ledger's sessions")
+        : null;
     const bursts = this.#run.bursts('the ledger');
     const client = hasExternalClients(scenario.workload) ? this.#group.connect(CLIENT) : null;
     const { signal } = this.#ended;
@@ -71,17 +116,16 @@ export class SimulatedLedger implements GroupDriver {
           : cluster.machineIds[random.integer(0, cluster.machineIds.length)];
       for (let left = bursts.take() ?? 1; left > 0; left -= 1)
         this.#track(this.#call(calls, target as NodeId));
+      if (typeof target === 'string' && sessions?.chance(SESSION.perMille))
+        this.#track(this.#callInSession(calls, target, sessions));
       await sleep(this.#group.clock, random.integer(1, INTERVAL_MS_MAX), signal);
     }
     await client?.close();
   }
 
   async #call(calls: LedgerCalls, target: NodeId | ExternalClient): Promise<void> {
-    const { scenario, cluster } = this.#run;
-    const make = (on: object): Promise<void> =>
-      calls
-        .make(besideKv(on, cluster.nowMs), scenario.workload.timeoutMs)
-        .catch((error) => this.checkers[0].report(`a call threw ${error}`));
+    const { cluster } = this.#run;
+    const make = (on: object): Promise<void> => this.#make(calls, on);
     // The call of a member rejects if its process dies.
     await (typeof target === 'string'
       ? cluster
@@ -89,6 +133,29 @@ export class SimulatedLedger implements GroupDriver {
           .call(make)
           ?.catch(() => {})
       : make(target));
+  }
+
+  /** The pauses give the session time to expire or to be evicted. */
+  async #callInSession(calls: LedgerCalls, member: NodeId, random: SimulatedRandom): Promise<void> {
+    const { scenario, cluster } = this.#run;
+    const { signal } = this.#ended;
+    const machine = cluster.machine(member);
+    const episode = machine.call(async (node) => {
+      const session = await doubledSession(node, random, scenario.workload.timeoutMs);
+      for (let left = SESSION.calls; left > 0 && !signal.aborted && machine.node === node; left -= 1) {
+        await this.#make(calls, session);
+        await sleep(this.#group.clock, random.integer(1, SESSION.pauseMsMax), signal);
+      }
+    });
+    // The episode rejects if the session cannot be opened, or the process dies.
+    await episode?.catch(() => {});
+  }
+
+  #make(calls: LedgerCalls, target: object): Promise<void> {
+    const { scenario, cluster } = this.#run;
+    return calls
+      .make(besideKv(target, cluster.nowMs), scenario.workload.timeoutMs)
+      .catch((error) => this.checkers[0].report(`a call threw ${error}`));
   }
 
   #track(work: Promise<void>): void {

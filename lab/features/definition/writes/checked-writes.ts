@@ -1,0 +1,105 @@
+import type { VersionRange } from '../../../../src/common/status/node-status.ts';
+import type { DefinedCall, Envelope } from '../../../../src/definition/envelope.ts';
+import { EXPIRY_TIMER } from '../../../../src/definition/idempotency.ts';
+import { definedKey } from '../../../../src/node/base/defined-hooks.ts';
+import type { EvaluationHooks } from '../../../../src/node/base/evaluation.ts';
+import { type ApplyMeta, hooks, type TimedMeta } from '../../../../src/node/base/state-machine.ts';
+import { CheckedLedger, type LedgerChecker, whenSettled } from '../checked-ledger.ts';
+import { commandsOf, ledgerOptions, type Transfer } from '../ledger.ts';
+import { type Emitted, type Outcome, outcomeOf } from '../plain-model.ts';
+import { bonusIn, type DrawSource, type ErraticDb, erraticOptions, NEW_COMMAND } from './erratic-ledger.ts';
+import { type HandlerRun, type HandlerRuns, isNumbered, type NumberedEntry } from './handler-runs.ts';
+
+/**
+ * The ledger on a replica with `replicate: 'writes'`. For each entry, the model repeats the leader's handler on the
+ * committed state. The applied writes must have the same result, and the digest that the leader's draft had.
+ *
+ * Each start of a replica draws one of two editions of the code, so any restart can be a deploy or a rollback.
+ */
+export class CheckedWrites extends CheckedLedger {
+  readonly #runs: HandlerRuns;
+  readonly #since: number;
+  readonly #ofModel: DrawSource;
+
+  /** @param since - The first version whose entries must hold writes. */
+  constructor(versions: VersionRange, checker: LedgerChecker, runs: HandlerRuns, since: number) {
+    const plain = ledgerOptions(versions, checker.idempotencyMs);
+    const isEdited = runs.random.chance(500);
+    const ofMachine: DrawSource = { draw: null, bonusOf: () => runs.random.integer(0, 1000) };
+    const ofModel: DrawSource = { draw: null, bonusOf: (version) => this.#bonusOf(version) ?? -1 };
+    super(versions, checker, {
+      machine: erraticOptions(plain, isEdited, ofMachine),
+      model: erraticOptions(plain, true, ofModel),
+    });
+    this.#runs = runs;
+    this.#since = since;
+    this.#ofModel = ofModel;
+    const evaluation = runs.recording(this.internals.evaluation as EvaluationHooks, isEdited, ofMachine);
+    Object.assign(this[hooks], { [definedKey]: { ...this.internals, evaluation } });
+  }
+
+  override apply(command: DefinedCall, meta: ApplyMeta): unknown {
+    if (isNumbered(command)) return this.#applyWrites(command, meta as TimedMeta);
+    if ((meta.version as number) < this.#since) return super.apply(command, meta);
+    // Code without the option can append calls, if it is elected before it has applied the activation.
+    if (!this.#runs.termsOfOldCode.has(meta.term))
+      this.checker.report(`entry ${meta.index} holds a call that its leader has not run`);
+    const expected = { refusal: 'malformed' };
+    this.checker.onApplied(((command as unknown as Envelope)[2] as Transfer).request, expected);
+    return this.compare(`the call at entry ${meta.index}`, expected, () => this.machine.apply(command, meta));
+  }
+
+  /** The first step of an activation applies the writes of all its steps, so the model catches up only at the last. */
+  protected override onMigrated(version: number): void {
+    if (this.#bonusOf(version + 1) === undefined) super.onMigrated(version);
+  }
+
+  #bonusOf(version: number): number | undefined {
+    return bonusIn(this.internals.database.tables as ErraticDb, version);
+  }
+
+  #applyWrites(numbered: NumberedEntry, meta: TimedMeta): unknown {
+    const { run, entry } = this.#runs.open(numbered);
+    const { index, term, version, time, timers } = meta;
+    const what = `${typeof run.cause === 'string' ? `the timer ${run.cause}` : run.cause[1]} at entry ${index}`;
+    const emitted: Emitted[] = [];
+    const emit: TimedMeta['emit'] = (stream, event, options) => {
+      const sequence = meta.emit(stream, event, options);
+      emitted.push([stream, sequence, event]);
+      return sequence;
+    };
+    const watched = { index, term, version, time, timers, emit, stamp: run.stamp } as TimedMeta;
+    const expected = this.#repeat(run, watched);
+    return whenSettled(
+      () => this.machine.apply(entry as DefinedCall, watched),
+      (passOn) => {
+        const digest = this[hooks].digest?.();
+        if (run.index !== index || run.digest !== digest)
+          this.checker.report(
+            `after ${what}, the state is ${JSON.stringify(digest)}, but the draft had ${JSON.stringify(run.digest)} at entry ${run.index}`,
+          );
+        this.expect(what, outcomeOf(passOn), expected);
+        this.expect(`the events of ${what}`, emitted, this.model.emitted);
+        this.compareTables(what);
+      },
+    );
+  }
+
+  /** Runs the handler on the model. Returns the outcome of its entry, or null for a timer that is not due. */
+  #repeat({ cause, draw }: HandlerRun, meta: TimedMeta): Outcome | null {
+    this.model.emitted = [];
+    // The model has no limit on sizes, and a handler that exceeds the limit must end like one that throws.
+    this.#ofModel.draw = draw.ending === 'writes-too-much' ? { ...draw, ending: 'throws' } : draw;
+    try {
+      if (typeof cause === 'string') return cause === EXPIRY_TIMER ? {} : this.model.fire(cause, meta) && {};
+      const commands = [...commandsOf(meta.version as number), ...(draw.isEdited ? [NEW_COMMAND] : [])];
+      const [outcome] = this.model.apply(cause, meta, commands);
+      const { request } = cause[2] as Transfer;
+      this.checker.onApplied(request, outcome);
+      if (cause.length === 3) this.checker.onAppliedWithoutKey(request, meta.index);
+      return outcome;
+    } finally {
+      this.#ofModel.draw = null;
+    }
+  }
+}

@@ -1,0 +1,91 @@
+// The ledger as the fuzzer runs it with `replicate: 'writes'`. Its handlers and migrations are random, sometimes fail, and
+// differ between two editions of the code that have the same version.
+import type { AnyHandlerMeta } from '../../../../src/definition/handler-meta.ts';
+import { stream, type Tables, table } from '../../../../src/definition/tables/declarations.ts';
+import type { LedgerOptions, Transfer } from '../ledger.ts';
+import { PlannedFailure } from '../plain-model.ts';
+
+/** The choices of one run of a handler. The model repeats the run from them. */
+export interface Draw {
+  /** Whether the leader has the edited code. */
+  readonly isEdited: boolean;
+  readonly tip: number;
+  readonly ending: 'returns' | 'throws' | 'writes-too-much';
+}
+
+/** Where the handlers and migrations get their choices from. */
+export interface DrawSource {
+  /** Null while the cluster replicates commands. The handlers are then those of the plain ledger. */
+  draw: Draw | null;
+  bonusOf(version: number): number;
+}
+
+/** The limit of the ledger's entries. A scenario's `commandBytesMax` can be so small that no timer would ever end. */
+export const ENTRY_BYTES_MAX = 4096;
+/** Only the edited code has this command. */
+export const NEW_COMMAND = 'audit';
+
+/** A replica applies this many writes in more than one step. */
+const AUDIT_ROWS = 18;
+/** A migration with a row of this length needs several records. */
+const PADDING_LENGTH = 34_000;
+
+const tables = {
+  notes: table((note: { id: string; amount: number; padding?: string }) => note.id),
+};
+const newTables = { audits: table((row: { slot: number; request: number }) => row.slot) };
+
+export type ErraticDb = Tables<typeof tables & typeof newTables>;
+type Handler = (db: ErraticDb, input: never, meta: AnyHandlerMeta) => unknown;
+
+export function erraticOptions(plain: LedgerOptions, isEdited: boolean, source: DrawSource): LedgerOptions {
+  const wrapAll = (handlers: object): object =>
+    Object.fromEntries(Object.entries(handlers).map(([name, one]) => [name, erratic(one, source)]));
+  const versions = Object.entries(plain.versions).map(([version, step]) => {
+    const migrate = async (db: ErraticDb): Promise<void> => {
+      noteBonus(db, version, source.bonusOf(Number(version)));
+      await step.migrate(db as never);
+    };
+    return [version, { ...step, migrate }];
+  });
+  return {
+    ...plain,
+    replicate: 'writes',
+    tables: { ...plain.tables, ...tables, ...(isEdited && newTables) },
+    events: { ...plain.events, ...(isEdited && { audited: stream({ historyEvents: 2 }) }) },
+    commands: wrapAll({ ...plain.commands, ...(isEdited && { [NEW_COMMAND]: audit }) }),
+    timers: wrapAll(plain.timers),
+    versions: Object.fromEntries(versions),
+  } as LedgerOptions;
+}
+
+/** Returns the number that the migration to a version has drawn, if the tables have its writes. */
+export function bonusIn(db: ErraticDb, version: number): number | undefined {
+  return db.notes.get(String(version))?.amount;
+}
+
+function erratic(handler: Handler, source: DrawSource): Handler {
+  return (db, input, meta) => {
+    const { draw } = source;
+    if (draw === null) return handler(db, input, meta);
+    const amount = (db.notes.get('tips')?.amount ?? 0) + draw.tip * (draw.isEdited ? 2 : 1);
+    db.notes.put({ id: 'tips', amount });
+    const result = handler(db, input, meta);
+    if (draw.ending === 'throws') throw new PlannedFailure('this handler has a bug');
+    if (draw.ending === 'writes-too-much')
+      db.notes.put({ id: 'padding', amount, padding: 'x'.repeat(ENTRY_BYTES_MAX) });
+    return { result: result ?? null, amount, index: meta.index, time: meta.time };
+  };
+}
+
+function audit(db: ErraticDb, { request, amount }: Transfer, { emit }: AnyHandlerMeta): number {
+  db.audits.clear();
+  for (let slot = 0; slot < (amount > 5 ? AUDIT_ROWS : 1); slot += 1) db.audits.put({ slot, request });
+  return emit('audited', request);
+}
+
+/** The second write replaces the padding, so that snapshots stay small. */
+function noteBonus(db: ErraticDb, id: string, amount: number): void {
+  if (amount % 4 === 0) db.notes.put({ id, amount, padding: 'x'.repeat(PADDING_LENGTH) });
+  db.notes.put({ id, amount });
+}

@@ -1,0 +1,56 @@
+import { hasStep, type ScenarioDocument } from '../../../generators/document.ts';
+import { pick } from '../../../generators/families.ts';
+import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
+import type { Feature } from '../../contract.ts';
+
+/** The shares, in thousandths, of the ledger's scenarios in this mode, and of those with a deploy that change to it. */
+const PER_MILLE = { writes: 500, changeover: 450 };
+
+/** Draws `workload.definition.replicate`, which `definitionFeature` runs. See docs/internals/lab-features.md#replicated-writes. */
+export const writesFeature: Feature = {
+  name: 'writes',
+  needs: 'definition',
+  vary,
+  isUsed: ({ workload }) => 'replicate' in Object(workload.definition),
+  isVariant: true,
+  companions: ['sessions', 'clients', 'membership', 'hosts', 'consistency'],
+  situations: {
+    'src/node/requests/evaluation/evaluator.js': {
+      'a draft is copied in several slices': 'this.#isCopying = true;',
+      'a draft reaches its size limit': ['if (this.#isCopying ||', 'this.#draft !== null'],
+    },
+    'src/node/requests/evaluation/draft-state.js': {
+      'a draft skips a command of a session': ["if (verdict.kind !== 'execute'", "record.kind === 'command'"],
+    },
+    'src/node/requests/evaluation/member-turns.js': {
+      'a forwarded batch takes more than two slices': 'if (hasMore)',
+    },
+    'src/definition/writes/draft.js': {
+      'a timer fails': 'const failure = asError(thrown);',
+      "the leader's code lacks a command": 'if (command === undefined)',
+    },
+    'src/definition/writes/row-writes.js': {
+      'an entry is applied in several slices': 'if (pause !== undefined)',
+    },
+    'src/definition/writes/logged-migrations.js': {
+      "a migration's writes are applied": 'group.push(bytes.subarray(1));',
+    },
+    'lab/features/definition/writes/checked-writes.js': {
+      'writes are applied after a changeover': ['const emitted = [];', 'this.#since > 1'],
+    },
+  },
+};
+
+/** Bursts and short slices are frequent here, because only both together divide a batch. */
+function vary(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  const { cluster, workload, expect } = document;
+  if (!('definition' in workload) || !random.chance(PER_MILLE.writes)) return document;
+  const changesOver = hasStep(document, 'upgrade') && random.chance(PER_MILLE.changeover);
+  const definition = { ...Object(workload.definition), replicate: changesOver ? 'changeover' : 'writes' };
+  const hasBursts = !('rate-recovers' in expect) && random.chance(600);
+  return {
+    ...document,
+    cluster: { ...cluster, ...(random.chance(600) && { slices: { steps: pick(random, [1, 2, 4]) } }) },
+    workload: { ...workload, definition, ...(hasBursts && { bursts: { every: '2s' } }) },
+  };
+}
