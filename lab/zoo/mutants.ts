@@ -28,6 +28,7 @@ import { coordinationMutants } from './mutants/services/coordination.ts';
 import { definitionMutants } from './mutants/services/definitions.ts';
 import { serviceMutants } from './mutants/services/service.ts';
 import { sqlDatabaseMutants, sqliteMutants } from './mutants/services/sqlite.ts';
+import { writesMutants } from './mutants/services/writes.ts';
 
 /**
  * All deliberate bugs (mutants) for mutation testing, sorted by name. `kontiki zoo` tests them in this order.
@@ -63,4 +64,5 @@ export const mutants: readonly Mutant[] = [
   ...sqliteMutants,
   ...storageMutants,
   ...upgradeMutants,
+  ...writesMutants,
 ].sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -9,6 +9,7 @@ import { placementMutants } from '../../../lab/zoo/mutants/runtime/placement.ts'
 import { progressMutants } from '../../../lab/zoo/mutants/runtime/progress.ts';
 import { serviceMutants } from '../../../lab/zoo/mutants/services/service.ts';
 import { sqlDatabaseMutants } from '../../../lab/zoo/mutants/services/sqlite.ts';
+import { writesMutants } from '../../../lab/zoo/mutants/services/writes.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
 import type { FileStorageOptions } from '../../../src/storage/index.ts';
@@ -319,6 +320,8 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   tested.push(...readRequestMutants.map(({ name }) => name));
   // progress.long.test.ts and varied-runs.long.test.ts detect all of these.
   tested.push(...progressMutants.map(({ name }) => name));
+  // writes.long.test.ts detects all of these.
+  tested.push(...writesMutants.map(({ name }) => name));
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));
 });
 

@@ -1,0 +1,93 @@
+import type { Mutant } from '../../mutant.ts';
+
+const EVALUATOR = 'src/node/requests/evaluation/evaluator.js';
+const DRAFT_STATE = 'src/node/requests/evaluation/draft-state.js';
+const FOREIGN_ENTRIES = 'state.appliedIndex < this.#boot.agreement.foreignIndex';
+/** Few scenarios of a general campaign have this mode. */
+const common = { source: 'docs/reference/definitions.md', testOnly: true } as const;
+
+/** Each of these bugs breaks one rule on which the safety of `replicate: 'writes'` rests. */
+export const writesMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'writes-are-not-activated',
+    description: "A definition with `replicate: 'writes'` still replicates its commands.",
+    file: 'src/definition/machine.js',
+    edits: [{ find: 'writes === null ? manifestOf(', plant: 'true ? manifestOf(' }],
+  },
+  {
+    ...common,
+    name: 'draft-is-copied-early',
+    description: 'A leader copies its draft before it has applied its whole log.',
+    file: EVALUATOR,
+    edits: [
+      { find: FOREIGN_ENTRIES, plant: 'false' },
+      { find: 'readableIndex !== state.log.lastIndex', plant: 'readableIndex === null' },
+    ],
+  },
+  {
+    ...common,
+    name: 'calls-follow-the-changeover',
+    description: 'A leader appends calls until it has applied the activation that changes the mode.',
+    file: EVALUATOR,
+    edits: [{ find: FOREIGN_ENTRIES, plant: 'false' }],
+  },
+  {
+    ...common,
+    name: 'draft-misses-writes-in-flight',
+    description: 'Each batch of handlers begins with the applied tables.',
+    file: EVALUATOR,
+    edits: [{ find: 'reports.begin();', plant: 'reports.begin(); draft.reset();' }],
+  },
+  {
+    ...common,
+    name: 'draft-asks-applied-sessions',
+    description: 'The applied sessions decide whether a handler runs, so it runs for a duplicate in flight.',
+    file: DRAFT_STATE,
+    edits: [
+      {
+        find: 'this.#sessions = sessions;',
+        plant: 'this.#sessions = sessions; this.applied = source.sessions;',
+      },
+      {
+        find: 'this.#sessions.apply(this.index + 1, record)',
+        plant:
+          "{ kind: record.kind === 'command' && this.applied.table.wouldExecute(record) && 'execute', keep() {} }",
+      },
+    ],
+  },
+  {
+    ...common,
+    name: 'draft-misses-session-timestamps',
+    description: 'A handler runs for a session that a timestamp has expired.',
+    file: DRAFT_STATE,
+    edits: [{ find: 'this.#sessions.apply(entry.index, parseSessionRecord(entry.payload));', plant: '' }],
+  },
+  {
+    ...common,
+    name: 'draft-outlives-its-term',
+    description: 'A leader that is elected again keeps a draft with the writes of truncated entries.',
+    file: EVALUATOR,
+    edits: [
+      {
+        find: "state.role !== 'leader' || this.#draft?.follow(state) === false",
+        plant:
+          "state.role === 'leader' && this.#draft?.follow({ log: state.log, hardState: this.#draft }) === false",
+      },
+    ],
+  },
+  {
+    ...common,
+    name: 'reads-see-the-draft',
+    description: 'The draft writes to the applied tables.',
+    file: 'src/definition/tables/database.js',
+    edits: [{ find: '.content = store.freeze();', plant: '.content = store.content;' }],
+  },
+  {
+    ...common,
+    name: 'refusal-keeps-its-sequences',
+    description: 'The events of a refused handler use up sequence numbers in the draft.',
+    file: 'src/definition/writes/draft-meta.js',
+    edits: [{ find: 'this.#advance(change[0], -1)', plant: '' }],
+  },
+];

@@ -1,0 +1,65 @@
+import { expect, it } from 'vitest';
+import * as lab from '../../../lab/index.ts';
+import { writesMutants } from '../../../lab/zoo/mutants/services/writes.ts';
+import { firstViolation } from './first-violation.ts';
+import { mutatedBuild } from './mutated-build.ts';
+
+const CLUSTER = 'election-timeout: 150ms..300ms, heartbeat: 40ms';
+const WORKLOAD = 'clients: 1, keys: 1, operations-per-second: 5, timeout: 300ms';
+const SEEDS = 4;
+
+const scenarios = {
+  // Members with different editions could not agree on their commands.
+  alone: `
+duration: 1s
+cluster: {${CLUSTER}, replicas: 1}
+workload: {${WORKLOAD}, definition: {replicate: writes}}`,
+  busy: `
+duration: 2s
+cluster: {${CLUSTER}, slices: {steps: 2}}
+workload: {${WORKLOAD}, sessions: true, bursts: {every: 500ms}, definition: {replicate: writes}}`,
+  changeover: `
+duration: 3s
+cluster: {${CLUSTER}}
+network: {latency: 20ms..30ms}
+workload: {${WORKLOAD}, bursts: {every: 1s}, definition: {replicate: changeover}}
+timeline: [{at: 0ms, upgrade: {on: all, do: deploy, version: 2}}, {at: 2s, upgrade: {on: leader, do: activate, version: 2}}]`,
+  expiry: `
+duration: 4s
+cluster: {${CLUSTER}, sessions: {timeout: 1s}, options: {node: {sessionTimeStepMaxMs: 20}}}
+workload: {${WORKLOAD}, sessions: true, definition: {replicate: writes}}`,
+  // The cut-off leader appends more entries than its successor, so only the term shows that its draft is outdated.
+  reelection: `
+duration: 3s
+cluster: {${CLUSTER}}
+workload: {${WORKLOAD}, definition: {replicate: writes}}
+timeline:
+  - {at: 0ms, transfer-leadership: n1}
+  - {at: 500ms, for: 600ms, partition: n1}
+  - {at: 510ms, for: 1ms, burst: 100, disk: {on: n1, latency: 0ms..1ms}}
+  - {at: 1400ms, transfer-leadership: n1}`,
+};
+
+const WRONG_DRAFT = /but the (draft had|model has)/;
+const UNRUN_CALL = /a call that its leader has not run/;
+const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
+  'writes-are-not-activated': ['alone', UNRUN_CALL],
+  'draft-is-copied-early': ['changeover', /but the (draft had|model has)|has not run/],
+  'calls-follow-the-changeover': ['changeover', UNRUN_CALL],
+  'draft-misses-writes-in-flight': ['busy', WRONG_DRAFT],
+  'draft-asks-applied-sessions': ['busy', WRONG_DRAFT],
+  'draft-misses-session-timestamps': ['expiry', WRONG_DRAFT],
+  'draft-outlives-its-term': ['reelection', WRONG_DRAFT],
+  'reads-see-the-draft': ['busy', WRONG_DRAFT],
+  'refusal-keeps-its-sequences': ['busy', /but the model has/],
+};
+
+it.each(Object.entries(scenarios))('the scenario %s passes without a mutant', async (_, scenario) => {
+  expect((await firstViolation(lab, scenario, 1))?.violation).toBeUndefined();
+});
+
+it.each(writesMutants.map(({ name }) => name))('the mutant %s is caught', async (mutant) => {
+  const [scenario, message] = cases[mutant] ?? expect.unreachable();
+  const run = await firstViolation(await mutatedBuild(mutant), scenarios[scenario], SEEDS);
+  expect(run?.violation?.message).toMatch(message);
+});
