@@ -1,4 +1,4 @@
-import { hasStep, type ScenarioDocument } from '../../../generators/document.ts';
+import { hasStep, type ScenarioDocument, type StepDocument } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { Feature } from '../../contract.ts';
@@ -43,7 +43,7 @@ export const writesFeature: Feature = {
 
 /** Bursts and short slices are frequent here, because only both together divide a batch. */
 function vary(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  const { cluster, workload, expect } = document;
+  const { cluster, workload, timeline, expect } = document;
   if (!('definition' in workload) || !random.chance(PER_MILLE.writes)) return document;
   const changesOver = hasStep(document, 'upgrade') && random.chance(PER_MILLE.changeover);
   const definition = { ...Object(workload.definition), replicate: changesOver ? 'changeover' : 'writes' };
@@ -52,5 +52,16 @@ function vary(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocu
     ...document,
     cluster: { ...cluster, ...(random.chance(600) && { slices: { steps: pick(random, [1, 2, 4]) } }) },
     workload: { ...workload, definition, ...(hasBursts && { bursts: { every: '2s' } }) },
+    timeline: changesOver && random.chance(600) ? [...earlyRollout(random, document), ...timeline] : timeline,
   };
+}
+
+/** Most other rollouts succeed only after the faults, when the ledger gets no more calls. */
+function earlyRollout(random: SimulatedRandom, { cluster, duration }: ScenarioDocument): StepDocument[] {
+  const version = (Object(cluster.hooks)['first-version'] ?? 1) + 1;
+  const activations = Array.from({ length: 3 }, () => ({
+    at: random.integer(500, duration * 750),
+    fault: { upgrade: { on: 'leader', do: 'activate', version } },
+  }));
+  return [{ at: 0, fault: { upgrade: { on: 'all', do: 'deploy', version } } }, ...activations];
 }
