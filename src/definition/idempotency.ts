@@ -62,7 +62,7 @@ export class IdempotentCalls {
       if (earlier[1] !== hash) throw keyReused();
       return settle(earlier[3]);
     }
-    this.#expire(time, EXPIRED_PER_RECORD);
+    this.expire(time, EXPIRED_PER_RECORD);
     // The difference of two times in the log can exceed the true interval by one step.
     const head = [key.toWellFormed(), hash, time + keepMs + TIME_STEP_MS] as const;
     try {
@@ -93,7 +93,7 @@ export class IdempotentCalls {
 
   onTimer(meta: TimedMeta): void {
     this.#timer.clear(this.#database.undo);
-    this.#expire(meta.time, EXPIRED_PER_TIMER);
+    this.expire(meta.time, EXPIRED_PER_TIMER);
     this.startTimer(meta);
   }
 
@@ -109,7 +109,7 @@ export class IdempotentCalls {
   }
 
   /** Deletes at most `countMax` records, and stops early once they add up to the size of the largest. */
-  #expire(time: number, countMax: number): void {
+  expire(time: number, countMax: number): void {
     const keys: string[] = [];
     let bytes = 0;
     for (const row of this.#records.treeOf('until').values('', this.#records.sortKeyOf(time + 1))) {

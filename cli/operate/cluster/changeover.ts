@@ -19,8 +19,11 @@ export async function changeoverAt(
   // Slow members must not cause an activation without the check.
   if (members.every(({ status }) => status === null)) members = await membersOf(admin, context, undefined);
   const statuses = members.flatMap(({ status }) => status ?? []);
-  if (statuses.some(({ definition }) => definition?.replicate === 'writes'))
-    return replayingAmong(members).length > 0 ? 'continues' : null;
+  const changed = statuses.find(({ definition }) => definition?.replicate === 'writes');
+  if (changed !== undefined) {
+    const isLatest = changed.definition?.changeoverIndex === changed.versions.active.index;
+    return isLatest && replayingAmong(members).length > 0 ? 'continues' : null;
+  }
   const begins = statuses.some(
     ({ definition, versions }) => definition?.awaitsActivation && version > versions.active.stateMachine,
   );

@@ -103,6 +103,8 @@ export interface DefinitionStatus {
   readonly replicate: 'writes' | 'commands';
   /** Present if this replica's code has `replicate: 'writes'`, and the next activation will change the mode. */
   readonly awaitsActivation?: true;
+  /** The index of the activation that changed the mode. Absent if the cluster has never changed it. */
+  readonly changeoverIndex?: Index;
   /** Whether a restart of this replica would run no old command. Handlers may change once that holds for every member. */
   readonly handlersMayChange: boolean;
   /** Where this replica's code and its state disagree, and what to do. */

@@ -26,6 +26,7 @@ interface Head {
   readonly codec: CommandCodec<unknown>;
 }
 
+const EXPIRED_WHILE_SHORT = 100;
 const DONE: Outcome = [1, undefined];
 /** The node copies an entry into its session record, so this codec uses short-lived memory. */
 const sessionCodec = untrustedMsgpackCodec();
@@ -77,6 +78,9 @@ export class TableDraft implements Draft {
       return this.#end(head, this.#encode(head, refusalOutcome(call)));
     }
     const head = { handler: call[1], hash, codec };
+    // A refusal cannot start the timer that deletes its record, so failing commands must end such a shortage.
+    if (this.#context.shortage() !== null)
+      this.#handlers.idempotent.expire(this.#meta.time, EXPIRED_WHILE_SHORT);
     try {
       return this.#end(
         head,
@@ -102,7 +106,8 @@ export class TableDraft implements Draft {
         this.#attempt(head, () => this.#timer(head.handler, name)),
       );
     } catch (thrown) {
-      if (thrown instanceof CommandRefused) {
+      // An invalid value is a bug of the handler, because a timer has no caller whose input it could be.
+      if (thrown instanceof CommandRefused && Object(thrown.details).reason !== 'invalid-value') {
         this.#meta.timers.cancel(name);
         this.#retries.forget(name);
         return { ...this.#end(head, this.#encode(head, DONE)), refusal: thrown };

@@ -94,9 +94,16 @@ function definitionOf({ evaluation }: DefinedHooks, state: RaftState | null): De
   if (evaluation === undefined) return replayed;
   const warnings = evaluation.warnings();
   if (!evaluation.isActive()) return { ...replayed, awaitsActivation: true, warnings };
-  const handlersMayChange = (state?.snapshot?.index ?? 0) >= evaluation.changeoverIndex();
+  const changeoverIndex = evaluation.changeoverIndex();
+  const handlersMayChange = (state?.snapshot?.index ?? 0) >= changeoverIndex;
   const failingTimers = evaluation.failingTimers();
-  return { replicate: 'writes', handlersMayChange, warnings, ...(failingTimers && { failingTimers }) };
+  return {
+    replicate: 'writes',
+    ...(changeoverIndex > 0 && { changeoverIndex }),
+    handlersMayChange,
+    warnings,
+    ...(failingTimers && { failingTimers }),
+  };
 }
 
 function peersOf(state: RaftState, now: number): PeerStatus[] {

@@ -143,6 +143,16 @@ describe('a timer', () => {
       expect(cluster.leader.status().timers.pending).toBe(1);
     }));
 
+  it('that writes an invalid row is retried', () =>
+    withCluster(shop({ timers: { charge: (db) => db.items.put({ idd: 1 }) } }), async (cluster) => {
+      await shop().bind(cluster.leader).later(['charge', '', 0]);
+      await cluster.sleep(2000);
+      expect(failingOn(cluster.leader).example).toMatchObject({
+        attempts: 2,
+        message: expect.stringContaining('items.key'),
+      });
+    }));
+
   it('that refuses ends', () => {
     const charge = (db) => {
       db.total.set(1);

@@ -67,3 +67,15 @@ it('with replayed commands, a shortage is reported, and fails nothing', () => {
     });
   });
 });
+
+it('a shortage that only refusals have caused ends once their records have expired', () => {
+  const definition = shop({ idempotencyMs: 1000 });
+  return withCluster(definition, async (cluster) => {
+    const { api } = await nearlyFill(cluster, definition);
+    for (let at = 0; at < 8; at += 1)
+      await expect(api.refuse(text.slice(0, 100_000), { idempotencyKey: `${at}` })).rejects.toThrow('no');
+    await cluster.sleep(2000);
+    await expect(api.put({ id: 6, text })).rejects.toMatchObject(failure('short-of-memory'));
+    expect((await api.put({ id: 6, text })).id).toBe(6);
+  });
+});

@@ -63,3 +63,16 @@ it('upgrade succeeds only once every member has its snapshot, and status names e
     await cluster.sleep(500);
     expect(await status()).toContain('One timer fails. Attempt 1 of "bug:\\u001b[2J"');
   }));
+
+it('a member that is down does not hold up a repeated upgrade that has changed no mode', () =>
+  Operator.play(
+    async (operator) => {
+      await next.bind(operator.cluster.leader).add(1);
+      await operator.cluster.stop(operator.followers[0]);
+      expect(await operator.run(upgradeCommand, { version: '2' })).toMatchObject({
+        code: 0,
+        out: 'Version 2 is active.\n',
+      });
+    },
+    () => ({ stateMachine: next.create() }),
+  ));
