@@ -34,16 +34,16 @@ const snapshotAll = async (cluster: VirtualCluster) => {
 
 describe('a new command', () => {
   it.each([
-    ['is listed', v2],
-    ['is not listed', unlisted],
-  ])('that %s is refused alike by old and new replicas, also in a replay', (_, next) =>
+    ['is listed', v2, '`kontiki upgrade 2`'],
+    ['is not listed', unlisted, "`versions: { 2: { commands: ['double'] } }`"],
+  ])('that %s is refused alike by old and new replicas, also in a replay', (_, next, advice) =>
     withCluster(v1, async (cluster) => {
       await v1.bind(cluster.leader).add(3);
       for (const id of cluster.ids) {
         await deploy(cluster, next, [id]);
         for (const node of cluster.nodes)
           await expect(next.bind(node).double()).rejects.toMatchObject({
-            message: expect.stringContaining('`kontiki upgrade 2`'),
+            message: expect.stringContaining(advice),
             details: { reason: 'unknown-command' },
           });
         expect(await verdictOf(cluster)).toBe('agreed');
