@@ -368,9 +368,12 @@ async function freeAddress(): Promise<string> {
 }
 
 async function activateHighest(
-  node: Pick<RaftNode<never, unknown, never, unknown>, 'ready' | 'status' | 'activateVersion'>,
+  node: Pick<RaftNode<never, unknown, never, unknown>, 'ready' | 'status' | 'activateVersion' | 'snapshot'>,
 ): Promise<void> {
   const timeoutMs = 2 ** 30;
   await node.ready({ timeoutMs });
   await node.activateVersion(node.status().versions.supported.stateMachine.max, { timeoutMs });
+  // The next start may have edited handlers, and must not replay the commands from before `replicate: 'writes'`.
+  const { definition } = node.status();
+  if (definition?.replicate === 'writes' && !definition.handlersMayChange) await node.snapshot();
 }

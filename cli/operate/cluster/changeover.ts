@@ -9,12 +9,15 @@ import { STATUS_TIMEOUT_MS } from './status.ts';
 
 const POLL_MS = 500;
 
-/** Returns whether activating `version` begins a changeover, continues one that was interrupted, or is none. */
+/**
+ * Returns the first step that activating `version` needs, or null if that is no changeover. An interrupted changeover needs
+ * only the wait for snapshots, and so does a sole member, which has no other to be compared with.
+ */
 export async function changeoverAt(
   version: number,
   admin: Admin,
   context: ClusterContext,
-): Promise<'begins' | 'continues' | null> {
+): Promise<'check' | 'wait' | null> {
   let members = await membersOf(admin, context, STATUS_TIMEOUT_MS);
   // Slow members must not cause an activation without the check.
   if (members.every(({ status }) => status === null)) members = await membersOf(admin, context, undefined);
@@ -22,12 +25,13 @@ export async function changeoverAt(
   const changed = statuses.find(({ definition }) => definition?.replicate === 'writes');
   if (changed !== undefined) {
     const isLatest = changed.definition?.changeoverIndex === changed.versions.active.index;
-    return isLatest && replayingAmong(members).length > 0 ? 'continues' : null;
+    return isLatest && replayingAmong(members).length > 0 ? 'wait' : null;
   }
   const begins = statuses.some(
     ({ definition, versions }) => definition?.awaitsActivation && version > versions.active.stateMachine,
   );
-  return begins ? 'begins' : null;
+  if (!begins) return null;
+  return members.length > 1 ? 'check' : 'wait';
 }
 
 /** The snapshots after a changeover would make a difference permanent that a restart with the earlier code can still undo. */

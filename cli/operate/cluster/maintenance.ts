@@ -173,7 +173,7 @@ async function activateVersion(
 ): Promise<ExitCode> {
   const { output, signal } = context;
   const changeover = await changeoverAt(version, admin, context);
-  const checked = changeover === 'begins' ? await checkAgreement(admin, context) : exitCode.ok;
+  const checked = changeover === 'check' ? await checkAgreement(admin, context) : exitCode.ok;
   if (checked !== exitCode.ok) return checked;
   output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
   await admin.activateVersion(version, { signal, dryRun, stamps });

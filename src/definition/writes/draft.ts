@@ -181,14 +181,15 @@ export class TableDraft implements Draft {
     }
   }
 
-  /** A command that frees memory passes even if its idempotency record takes more, because that record will expire. */
+  /** A command that frees memory passes even if its idempotency record or a timer takes more, because those will end. */
   #withoutGrowth(call: Envelope, shortage: string): Outcome {
     const { idempotent } = this.#handlers;
     const before = { all: this.#database.memoryBytes(), records: idempotent.memoryBytes };
     const outcome = this.#outcomeOf(call);
-    const growth = this.#database.memoryBytes() - before.all + this.#meta.timerGrowth();
-    const recordGrowth = idempotent.memoryBytes - before.records;
-    if (growth <= 0 || growth < recordGrowth) return outcome;
+    const records = idempotent.memoryBytes - before.records;
+    const rows = this.#database.memoryBytes() - before.all - records;
+    const timers = this.#meta.timerGrowth();
+    if (rows < 0 || rows + timers < 0 || rows + timers + records <= 0) return outcome;
     throw new CommandFailed(shortage, { reason: 'short-of-memory' });
   }
 

@@ -38,6 +38,17 @@ it('the option changes nothing until it is activated, and the status names the s
     expect(await replayed.bind(cluster.leader).add(1)).toBe(6);
   }));
 
+it('automatic activation leaves the changeover to the operator, but not the later versions', () =>
+  withCluster(replayed, async (cluster) => {
+    await replayed.bind(cluster.leader).add(5);
+    cluster.options.versionActivation = 'automatic';
+    await deploy(cluster, shop({ versions: { ...versions, 3: {} } }));
+    await cluster.sleep(5000);
+    expect(statusOf(cluster.leader).replicate).toBe('commands');
+    await cluster.leader.activateVersion(2);
+    await cluster.until(() => cluster.leader.status().versions.active.stateMachine === 3);
+  }));
+
 it('commands, timers and idempotency records pass through the activation under load', () =>
   withCluster(replayed, async (cluster) => {
     await deploy(cluster, shop({ versions }));
@@ -104,10 +115,18 @@ it('an older backup is changed over before any command or timer runs', async () 
   await pipeline(await old.backup(), createWriteStream(backup));
   await restoreBackup({ backup, out, members });
 
+  const storage = () => fileStorage({ directory: join(out, 'a') });
+  const withoutVersion = await open(shop(), storage());
+  await withoutVersion.ready();
+  await expect(replayed.bind(withoutVersion).add(1, { timeoutMs: 200 })).rejects.toThrow(
+    'lacks the empty version `2: {}`',
+  );
+  await withoutVersion.close();
+
   const seen = [];
   const note = (_db, _input, { version }) => seen.push(version);
   const current = shop({ versions: { ...versions, 3: {} }, commands: { add: note }, timers: { bump: note } });
-  const restored = await open(current, fileStorage({ directory: join(out, 'a') }));
+  const restored = await open(current, storage());
   await current.bind(restored).add(1);
   await vi.waitUntil(() => seen.length === 2, 60_000);
   expect(seen).toEqual([2, 2]);

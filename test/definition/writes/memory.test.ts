@@ -79,3 +79,15 @@ it('a shortage that only refusals have caused ends once their records have expir
     expect((await api.put({ id: 6, text })).id).toBe(6);
   });
 });
+
+it('a command that deletes a small row may set the timer that deletes the others', () => {
+  const definition = shop({
+    commands: { sweep: (db, id, { timers }) => [db.items.delete(id), timers.set('bump', id, 0)][0] },
+  });
+  return withCluster(definition, async (cluster) => {
+    const { api } = await nearlyFill(cluster, definition);
+    for (const item of [{ id: 'a' }, { id: 6, text }]) await api.put(item);
+    await expect(api.sweep('absent')).rejects.toMatchObject(failure('short-of-memory'));
+    expect(await api.sweep('a')).toBe(true);
+  });
+});

@@ -87,3 +87,18 @@ it("a backlog of high priority does not starve the leader's other calls", () =>
     expect(await api.work(5)).toBeLessThan(10);
     await urgent;
   }));
+
+it('one long pause delays a failover for a minute, even if shorter ones follow', () =>
+  withBusyCluster({ define }, async (cluster, bind) => {
+    const { leader } = cluster;
+    await Promise.allSettled([bind(leader).work(20_000)]);
+    await cluster.settle();
+    if (cluster.leader !== leader) await cluster.leader.transferLeadership(leader.id);
+    for (const _ of [1, 2])
+      await bind(leader)
+        .work(260)
+        .then(() => cluster.sleep(35_000));
+    cluster.isolate(leader.id);
+    await cluster.sleep(8000);
+    expect(cluster.leader).not.toBe(leader);
+  }));

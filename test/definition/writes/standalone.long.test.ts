@@ -21,6 +21,18 @@ it('a standalone service activates versions by itself, except with allowStandalo
   expect(await totalWith(tenfold)).toBe(21);
 });
 
+it('a standalone service has replaced its old commands once it has started', async () => {
+  const directory = temporaryFolder();
+  const start = (machine) => started({ directory, thread: 'main', module: { machine } });
+  const first = await start(shop({ replicate: 'commands' }));
+  await shop().bind(first.machine()).add(5);
+  await first.close();
+  const versions = { 2: {} };
+  await (await start(shop({ versions }))).close();
+  const edited = await start(shop({ versions, commands: { add: (db) => db.total.set(500) } }));
+  expect(await shop().bind(edited.machine()).total()).toBe(5);
+});
+
 it.each([
   ['', 1],
   ["replicate: 'commands',", 0],

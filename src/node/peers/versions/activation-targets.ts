@@ -73,14 +73,25 @@ export class ActivationTargets {
    * being deterministic, so the leader activates the next version by itself.
    */
   get needsChangeover(): boolean {
-    const versions = this.#versions;
-    if (versions.defined?.evaluation?.isActive() !== false || !this.#isRestored()) return false;
-    return versions.support.stateMachine.max > versions.active.stateMachine;
+    return this.#wouldChangeOver && this.#isRestored();
   }
 
   /** Whether commands and timers wait for that. They do not while a member runs code without the option. */
   get awaitsChangeover(): boolean {
-    return this.needsChangeover && (this.#versions.hasFailedTrial || this.unasked() !== null);
+    return this.needsChangeover && (this.whyNoChangeover !== null || this.unasked() !== null);
+  }
+
+  /** What the next deploy must correct before a restored cluster can change over, if anything. */
+  get whyNoChangeover(): string | null {
+    const { support, active, hasFailedTrial, failedTrial } = this.#versions;
+    if (support.stateMachine.max === active.stateMachine)
+      return `\`versions\` lacks the empty version \`${active.stateMachine + 1}: {}\` for that`;
+    return hasFailedTrial ? failedTrial.message : null;
+  }
+
+  get #wouldChangeOver(): boolean {
+    const { defined, active } = this.#versions;
+    return defined?.evaluation?.isActive() === false && active.index > 0;
   }
 
   /** A cheap test of whether `unasked` can return a target. */
@@ -213,7 +224,9 @@ export class ActivationTargets {
     const available =
       plan === undefined ? max : plan.applied + (plan.obstacle === null ? plan.pending.length : 0);
     if (hasFailedTrial) return Math.min(available, min, failedTrial.version - 1);
-    if (this.needsChangeover) return this.#versions.active.stateMachine + 1;
+    if (this.needsChangeover) return Math.min(available, this.#versions.active.stateMachine + 1);
+    // Any other changeover is the operator's step, because the replicas must be compared first.
+    if (this.#wouldChangeOver) return min;
     return this.#activatesByItself || wantsHighest ? available : Math.min(available, min);
   }
 }

@@ -226,8 +226,7 @@ export class VersionAgreement implements BootService {
   get whyProposalsAreHeld(): string | null {
     const { versions } = this.#parts;
     if (this.#trial !== null) return `the leader is trying the migration to version ${this.#trial.version}`;
-    if (this.#targets.awaitsChangeover)
-      return `a restored cluster takes commands once all members run, and \`replicate: 'writes'\` is active${versions.hasFailedTrial ? `, but ${versions.failedTrial.message}` : this.#absentMembers()}`;
+    if (this.#targets.awaitsChangeover) return this.#describeChangeover();
     if (versions.wantsStamps && versions.defined !== undefined)
       return `a new cluster takes commands once all members run, and have the same commands${this.#absentMembers()}`;
     if (versions.wantsStamps && versions.stampMode === 'required')
@@ -242,6 +241,12 @@ export class VersionAgreement implements BootService {
       'the state machine uses time, timers or events, so commands wait until every member has reported support for them' +
       (names === '' ? '' : `, and ${names} may be down or run earlier code`)
     );
+  }
+
+  #describeChangeover(): string {
+    const why = this.#targets.whyNoChangeover;
+    const obstacle = why === null ? this.#absentMembers() : `, but ${why}`;
+    return `a restored cluster takes commands once all members run, and \`replicate: 'writes'\` is active${obstacle}`;
   }
 
   #absentMembers(): string {

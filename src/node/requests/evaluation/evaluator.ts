@@ -185,8 +185,8 @@ export class Evaluator implements Appender {
       version: versions.active.stateMachine,
       entryBytesMax: queue.limits.commandBytesMax,
       newStamp: () => newStamp(settings),
-      // Every timer already waits one step longer than its delay (see `TimeKeeper`).
-      lagMs: () => Math.max(0, Math.ceil(clock.now() - this.#recordedAt) - TIME_STEP_MS),
+      // Every timer already waits one step longer than its delay, and a record leaves out up to 1 ms (see `TimeKeeper`).
+      lagMs: () => Math.max(0, Math.ceil(clock.now() - this.#recordedAt) + 1 - TIME_STEP_MS),
       shortage: () => this.#shortage,
     };
     return { hooks: this.#hooks, sessions: sessions.applied, timed, reports, context };

@@ -26,7 +26,8 @@ export class SlowHandlerNotices implements BootService {
   readonly #clock: Clock;
   readonly #parts: NoticeParts;
   readonly #actions: BootActions;
-  #blocked: { readonly forMs: number; readonly at: number } | null = null;
+  /** The recent pauses. Each expires by itself, so that short ones do not keep the longest in effect. */
+  #pauses: { readonly forMs: number; readonly at: number }[] = [];
   #sentAt = Number.NEGATIVE_INFINITY;
 
   constructor(state: RaftState, clock: Clock, parts: NoticeParts, actions: BootActions) {
@@ -38,21 +39,21 @@ export class SlowHandlerNotices implements BootService {
 
   onBlocked(forMs: number): void {
     if (forMs <= this.#state.options.electionTimeoutMinMs / 2) return;
-    this.#blocked = { forMs: Math.max(forMs, this.#blocked?.forMs ?? 0), at: this.#clock.now() };
+    this.#pauses.push({ forMs, at: this.#clock.now() });
     this.#actions.schedule(this);
   }
 
   afterDrain({ role, options }: RaftState): boolean {
-    if (this.#blocked === null) return false;
+    if (this.#pauses.length === 0) return false;
     // A trial sends notices of its own.
     if (this.#parts.agreement.isTrying) return true;
     const now = this.#clock.now();
-    if (now - this.#blocked.at > NOTICES_MS) {
-      this.#blocked = null;
+    this.#pauses = this.#pauses.filter(({ at }) => Math.abs(now - at) <= NOTICES_MS);
+    if (this.#pauses.length === 0) {
       this.#actions.input((at, core) => core.expectPauses(at, false));
     } else if (role === 'leader' && Math.abs(now - this.#sentAt) >= options.heartbeatIntervalMs) {
       this.#sentAt = now;
-      this.#send(2 * (options.electionTimeoutMaxMs + this.#blocked.forMs));
+      this.#send(2 * (options.electionTimeoutMaxMs + Math.max(...this.#pauses.map(({ forMs }) => forMs))));
     }
     return true;
   }

@@ -76,3 +76,14 @@ it('a member that is down does not hold up a repeated upgrade that has changed n
     },
     () => ({ stateMachine: next.create() }),
   ));
+
+it('a sole member changes over without a comparison', () =>
+  beforeChangeover(async ({ cluster, upgrade }) => {
+    const { leader, followers } = cluster;
+    await leader.changeMembership({ remove: followers.map(({ id }) => id) });
+    for (const { id } of followers) await cluster.stop(id);
+    expect(await upgrade()).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('Handlers may now change'),
+    });
+  }));
