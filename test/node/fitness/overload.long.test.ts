@@ -121,3 +121,11 @@ it('a follower that takes over during its own surge does not fill the log with i
   const answered = groups.slice(0, 3).reduce((sum, { completed }) => sum + completed, 0);
   expect(answered / appliedCommands).toBeGreaterThan(0.6);
 });
+
+it('an overload by calls that have only a signal still answers most of the applied commands', async () => {
+  // In this workload, 602 callers on the leader abort each call after 3 s.
+  const { groups, appliedCommands } = await runWorkload(drawWorkload(810_073), [
+    await loadBuild(packageFolder),
+  ]);
+  expect(groups.reduce((sum, { completed }) => sum + completed, 0) / appliedCommands).toBeGreaterThan(0.8);
+});

@@ -17,6 +17,7 @@ import { OutgoingProposals } from './outgoing-proposals.ts';
 import { ProposalList } from './proposal-list.ts';
 import { CountedProposal, type ProposalTally, type TallyParts } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
+import { SignalDeadlines } from './signal-deadlines.ts';
 
 export interface ProposalLimits {
   readonly timeoutMs: number;
@@ -65,6 +66,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
   /** Takes the new proposals of normal priority while the gate is closed. */
   hold: ((proposal: QueuedProposal) => void) | null = null;
   readonly #timers: SharedTimer;
+  readonly #deadlines: SignalDeadlines;
   readonly #codec: CommandCodec<Command>;
   /** The batch that `takeBatch` has removed from the front of the queue. */
   #taken: readonly QueuedProposal[] = [];
@@ -75,6 +77,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     this.batcher = new Batcher(clock, limits.batchBytesMax, this.held);
     this.#codec = codec;
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
+    this.#deadlines = new SignalDeadlines(clock);
     this.limits = limits;
     this.outgoing = new OutgoingProposals(this.batcher, pending, instruments, this.queued);
   }
@@ -179,7 +182,8 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
       return caller;
     }
     const limits = { timeoutMs: options.timeoutMs ?? this.limits.timeoutMs, signal: options.signal };
-    const request = new Request(this.#timers, limits, new CountedProposal(this, kind, caller));
+    const watched = this.#watchSignal(options, caller);
+    const request = new Request(this.#timers, limits, new CountedProposal(this, kind, watched ?? caller));
     const forwards = options.forward ?? this.limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // List the fields explicitly: an object spread would take longer than the rest of this method.
@@ -187,7 +191,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
       kind,
       payload,
       begunAt: this.parts.clock.now(),
-      timeoutMs: limits.timeoutMs,
+      timeoutMs: watched === null ? limits.timeoutMs : Math.min(limits.timeoutMs, this.#deadlines.timeoutMs),
       waitsForLeader: waits,
       forwards,
       isHighPriority,
@@ -197,6 +201,15 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     if (this.hold !== null && !isHighPriority) this.hold(proposal);
     else this.queued.add(proposal);
     return caller;
+  }
+
+  /** Only a call that the gate will hold needs an estimate of its deadline. */
+  #watchSignal(
+    { signal, timeoutMs, priority }: ProposeOptions,
+    caller: Caller<unknown>,
+  ): Caller<unknown> | null {
+    if (this.hold === null || !signal || timeoutMs !== undefined || priority === 'high') return null;
+    return this.#deadlines.watch(signal, caller);
   }
 
   /** Lets the first `count` held proposals wait for `flush`. */
