@@ -14,8 +14,8 @@ export interface MemoryHooks {
   capacity(): number;
   /** Whether a command, which may be malformed, must be refused while a member is short of memory. */
   grows?(command: unknown): boolean;
-  /** Says what happens during a shortage, and what to delete. */
-  remedy(): string;
+  /** Says what happens during a shortage, and what to delete. The default is the text for a store of keys. */
+  remedy?(): string;
 }
 
 /** The memory that a member needs with an empty state. */

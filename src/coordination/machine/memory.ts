@@ -24,7 +24,6 @@ export function memoryOf(
       const history = bytes === 0 ? historyBytes : (historyBytes * memoryBytes) / bytes;
       return capacityOf(heap(), size(), history);
     },
-    remedy: () => 'Puts are refused until you delete keys',
     grows(command) {
       if (!Array.isArray(command)) return false;
       if (command[0] === 'transaction') return command.slice(2).flat().some(isUsersPut);

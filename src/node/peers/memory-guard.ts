@@ -99,9 +99,10 @@ export class MemoryGuard implements BootService {
 
   #description(): string {
     const { id, capacity } = this.#smallest;
+    const remedy = this.#memory.remedy?.() ?? 'Puts are refused until you delete keys';
     return (
       `member ${id} is short of memory: the store takes about ${Math.ceil(this.#memory.size() / MIB)} MiB, and there is room for ` +
-      `${Math.floor(capacity / MIB)} MiB. ${this.#memory.remedy()}, or restart it with a larger heap (--max-old-space-size)`
+      `${Math.floor(capacity / MIB)} MiB. ${remedy}, or restart it with a larger heap (--max-old-space-size)`
     );
   }
 }
