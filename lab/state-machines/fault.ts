@@ -4,7 +4,7 @@ export interface Fault {
   readonly message: string;
   /** Replaces the rule of `kind`, whose words assume that every replica runs the commands. */
   readonly rule?: string;
-  /** What has happened in a test case without a cluster, if that is more than its commands. */
+  /** The steps of a test case without a cluster, if it has more steps than its commands. */
   readonly steps?: readonly string[];
 }
 

@@ -24,7 +24,7 @@ export interface ModelState {
 
 export type Emitted = readonly [stream: string, sequence: number, event: unknown];
 
-/** What a handler throws when it imitates a bug. */
+/** The error that a handler throws when it imitates a bug. */
 export class PlannedFailure extends Error {}
 
 const FAILED: Outcome = { refusal: 'handler-failed' };

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { print, printedAsCall } from '../instance/print.ts';
 
-/** What the schema of each definition makes of one input: a call, or a `CommandRefused`. */
+/** The result of each definition's schema for one input: a call, or a `CommandRefused`. */
 export interface CallsOfBoth {
   readonly current: unknown;
   readonly previous: unknown;

@@ -38,7 +38,7 @@ export interface Write {
   readonly row: Encoded | undefined;
 }
 
-/** What the tables of one database share. */
+/** The state that the tables of one database share. */
 export interface Shared {
   /** True with `replicate: 'writes'`. Other code may then have written a row, and a replica cannot refuse it. */
   trustsLog: boolean;

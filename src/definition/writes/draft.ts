@@ -19,7 +19,7 @@ import { PARTS_TABLE } from './logged-migrations.ts';
 import { encodeWrites } from './row-writes.ts';
 import { TimerRetries } from './timer-retries.ts';
 
-/** What an entry has besides the results of its handler. */
+/** The fields of an entry other than the results of its handler. */
 interface Head {
   readonly handler: string;
   readonly hash: number;

@@ -150,7 +150,7 @@ describe('injected network faults (toxics)', () => {
   });
 
   it.each(['PATCH', 'DELETE'])(
-    'a reset that is under way is completed despite a %s of its toxic',
+    'a reset that is in progress is completed despite a %s of its toxic',
     async (method) => {
       const { ask: request, client } = await greetedUnderReset(1);
       client.socket.write('x');

@@ -12,7 +12,7 @@ import { isForeignCommand } from '../../../workload/kv.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import { type Draw, type DrawSource, ENTRY_BYTES_MAX } from './erratic-ledger.ts';
 
-/** What a leader's draft was given for one entry, and its digest afterwards. */
+/** The input of a leader's draft for one entry, and its digest afterwards. */
 export interface HandlerRun {
   /** A call, or the name of a timer. */
   readonly cause: Envelope | string;

@@ -25,7 +25,7 @@ export interface HeldCommands {
   readonly all: readonly HeldCall[];
 }
 
-/** What a follower has seen of a handicapped leader, during one unbroken series of its reports. */
+/** A follower's observations of a handicapped leader, during one unbroken series of its reports. */
 interface HandicappedLeader {
   readonly term: Term;
   readonly reportedAt: number;

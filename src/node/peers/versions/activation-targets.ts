@@ -81,7 +81,7 @@ export class ActivationTargets {
     return this.needsChangeover && (this.whyNoChangeover !== null || this.unasked() !== null);
   }
 
-  /** What the next deploy must correct before a restored cluster can change over, if anything. */
+  /** The obstacle that the next deploy must remove before a restored cluster can change over, if any. */
   get whyNoChangeover(): string | null {
     const { support, active, hasFailedTrial, failedTrial } = this.#versions;
     if (support.stateMachine.max === active.stateMachine)
