@@ -11,6 +11,7 @@ import {
   type TimedMeta,
 } from '../node/base/state-machine.ts';
 import type { Index } from '../raft/log/entry.ts';
+import { readRows } from './admin/read-rows.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
 import type { DefinedCall, Outcome } from './envelope.ts';
@@ -136,6 +137,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
           ? tableWarnings(this.#handlers)
           : [changeoverAdvice(this.#plan, this.#version)],
       failingTimers: () => writes.retries.status(),
+      inspect: (call) => readRows(this.#handlers, call),
     };
   }
 

@@ -56,6 +56,7 @@ function wrapDraft(draft: Draft, plan: Plan, { code, environment, onFault }: Lea
   return {
     reset: () => draft.reset(),
     digest: () => draft.digest(),
+    correct: (call, index) => forNode(draft.correct(call, index), TIMER_OPERATION),
     run(sent, index, isInSession) {
       const call = userBytes(sent);
       const evaluated = withEnvironment(environment, () => draft.run(call, index, isInSession));

@@ -13,7 +13,8 @@ export const ADMIN_CHANNEL: GroupId = 'kontiki.admin';
 /** The number of `data` answers of one call that may be unacknowledged. */
 export const DATA_WINDOW = 4;
 
-export const ARGUMENT_BYTES_MAX = 512 * 1024;
+/** This leaves room for the largest row of a definition. */
+export const ARGUMENT_BYTES_MAX = 1536 * 1024;
 
 export interface CallRequest {
   readonly kind: 'call';

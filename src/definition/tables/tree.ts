@@ -72,8 +72,8 @@ export class Tree {
     return valuesIn(this.#root, this.#height, from, to, isReversed);
   }
 
-  keys(): Generator<string> {
-    return keysIn(this.#root, this.#height);
+  keys(from = ''): Generator<string> {
+    return keysIn(this.#root, this.#height, from);
   }
 
   #swapIn(node: TreeNode, level: number, key: string, value: string | undefined): string | undefined {
@@ -146,9 +146,12 @@ function floorOf({ keys }: TreeNode, key: string): number {
   return low - 1;
 }
 
-function* keysIn(node: TreeNode, level: number): Generator<string> {
-  if (level === 0) yield* node.keys;
-  else for (const child of node.items) yield* keysIn(child as TreeNode, level - 1);
+function* keysIn(node: TreeNode, level: number, from: string): Generator<string> {
+  const first = floorOf(node, from);
+  if (level === 0) yield* node.keys.slice(node.keys[first] === from ? first : first + 1);
+  else
+    for (const child of node.items.slice(Math.max(0, first)))
+      yield* keysIn(child as TreeNode, level - 1, from);
 }
 
 function* valuesIn(

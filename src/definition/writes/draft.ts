@@ -1,8 +1,9 @@
 import { type CommandCodec, logCodec, untrustedMsgpackCodec } from '../../common/codec/command-codec.ts';
 import { CommandFailed, CommandRefused } from '../../common/errors.ts';
-import type { Draft, DraftContext, Evaluated } from '../../node/base/evaluation.ts';
+import type { Draft, DraftContext, Evaluated, OperatorCall } from '../../node/base/evaluation.ts';
 import { asError } from '../../platform/thrown-value.ts';
 import type { Index } from '../../raft/log/entry.ts';
+import { CORRECTION, correctRow, refusalOfCorrection } from '../admin/corrections.ts';
 import { type Envelope, NAME_PATTERN, type Outcome, openEnvelope, refusalOutcome } from '../envelope.ts';
 import { parseTimerName } from '../handler-meta.ts';
 import { Handlers } from '../handlers.ts';
@@ -118,6 +119,17 @@ export class TableDraft implements Draft {
     }
   }
 
+  correct(call: OperatorCall, index: Index): Evaluated {
+    this.#begin(index);
+    const head = { handler: CORRECTION, hash: 0, codec: this.#codec };
+    try {
+      const entry = this.#attempt(head, () => [1, correctRow(this.#handlers, call)]);
+      return this.#end(head, entry);
+    } catch (error) {
+      return this.#end(head, this.#encode(head, refusalOutcome(refusalOfCorrection(error))));
+    }
+  }
+
   #begin(index: Index): void {
     this.#writes = [];
     this.#meta.begin(index);
@@ -153,6 +165,10 @@ export class TableDraft implements Draft {
         const entry = this.#encode(head, outcome);
         // The expiry of records has a bound of its own, and must proceed under any limit.
         if (entry.length <= entryBytesMax || head.handler === EXPIRY_TIMER) return entry;
+        if (head.handler === CORRECTION)
+          throw new RangeError(
+            `it takes ${entry.length} bytes, more than commandBytesMax (${entryBytesMax})`,
+          );
         throw new RangeError(
           `the handler ${head.handler} wrote ${entry.length} bytes, more than commandBytesMax (${entryBytesMax}). ` +
             'Divide the work between several calls or timers',

@@ -22,6 +22,14 @@ export interface EvaluationHooks {
   /** Describes where this code and the applied state disagree. A text stays the same while its cause lasts. */
   warnings(): string[];
   failingTimers(): FailingTimers | null;
+  /** Answers an operator from the state as it is now. Each value is made in a short step, when it is read. */
+  inspect(call: OperatorCall): Iterable<unknown>;
+}
+
+/** The arguments of an admin call for the state machine. The audit log shows `request`, but not `data`. */
+export interface OperatorCall {
+  readonly request: object;
+  readonly data?: Uint8Array | undefined;
 }
 
 /** The leader's copy of the state. A call changes it, and returns the entry that makes the same change. */
@@ -31,6 +39,8 @@ export interface Draft {
   run(call: Uint8Array, index: Index, isInSession: boolean): Evaluated;
   /** The entry cancels the timer, or sets it again. */
   fire(timer: string, index: Index): Evaluated;
+  /** Makes an operator's correction. If that is impossible, the entry holds a refusal. */
+  correct(call: OperatorCall, index: Index): Evaluated;
   /** Returns the `digest` that a replica has once it has applied the entries so far. */
   digest(): string;
 }

@@ -161,9 +161,14 @@ export class ReadQueue<Query, Answer> {
 
   /** Like `barrier`, but makes only one attempt. */
   tryBarrier(signal: AbortSignal, timeoutMs?: number): Promise<unknown> {
-    const read = this.#read(NO_QUERY as Query, 'linearizable', { signal, timeoutMs });
+    return this.inspect(() => undefined, { signal, timeoutMs });
+  }
+
+  /** Makes a linearizable read that calls `work` in the place of `query`, and so between two commands. */
+  inspect<Result>(work: () => Result, options: ReadOptions): Promise<Result> {
+    const read: Promise<unknown> = this.#read(new Inspection(work) as Query, 'linearizable', options);
     this.#replica.wake();
-    return read;
+    return read as Promise<Result>;
   }
 
   #read(query: Query, consistency: ReadConsistency, options: ServedReadOptions): Promise<Answer> {
@@ -459,14 +464,21 @@ export class ReadQueue<Query, Answer> {
   }
 
   #query(read: QueuedRead<Query, Answer>): Answer | Promise<Answer> {
-    if (read.query === NO_QUERY) return undefined as Answer;
+    if (read.query instanceof Inspection) return read.query.work() as Answer;
     if (!this.#passesContext) return this.#stateMachine.query(read.query);
     read.queryContext = new LazyQueryContext();
     return this.#stateMachine.query(read.query, read.queryContext);
   }
 }
 
-const NO_QUERY: unknown = Symbol('barrier');
+class Inspection {
+  readonly work: () => unknown;
+
+  constructor(work: () => unknown) {
+    this.work = work;
+  }
+}
+
 const BARRIER_TIMEOUT_MAX_MS = 60_000;
 
 const notStartedError: GiveUp = (_inLog, why, interruption) =>

@@ -80,6 +80,7 @@ export class HandlerRuns {
       reset: () => draft.reset(),
       digest: () => draft.digest(),
       fire: (timer, index) => record(timer, index, () => draft.fire(timer, index)),
+      correct: (call, index) => draft.correct(call, index),
       run(bytes, index, isInSession) {
         const command = codec.decode(bytes);
         if (!isForeignCommand(command)) return { entry: bytes, handler: 'kv', rowsRead: 0, rowsWritten: 0 };

@@ -15,6 +15,7 @@ import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { SessionTable } from '../../sessions/session-table.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
 import { TimerTable } from '../../state/time/timer-table.ts';
+import { correctionFor } from './correction-tokens.ts';
 import type { HandlerReports } from './handler-reports.ts';
 
 export interface DraftSource {
@@ -111,6 +112,9 @@ export class DraftState {
 
   /** A duplicate, or a command of a session that is gone, stays as it is. Every replica then skips it (6.3). */
   run({ kind, payload }: CommandProposal): CommandProposal {
+    const correction = correctionFor(payload);
+    if (correction !== undefined)
+      return this.#entry(kind, this.#draft.correct(correction, this.index + 1).entry);
     if (kind === 'command') return this.#entry(kind, this.#evaluate(payload, false));
     const record = parseSessionRecord(payload);
     const verdict = this.#sessions.apply(this.index + 1, record);

@@ -106,6 +106,18 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     }
   }
 
+  /** Like `propose`, for a payload that must reach the leader's stages as the same object. */
+  async proposeEncoded(payload: Uint8Array, options: ProposeOptions): Promise<unknown> {
+    this.parts.replica.refuseWhenStopped('proposal');
+    const { promise } = this.#submit(
+      { kind: 'command', payload, message: null },
+      options,
+      new AwaitingCaller(),
+    );
+    this.parts.replica.wake();
+    return promise;
+  }
+
   /**
    * Queues a client-session entry (open, command or close), and reports its outcome to `caller`. An immediate
    * refusal is reported before this method returns, unless the tracing channel for proposals has subscribers.

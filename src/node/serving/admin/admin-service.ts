@@ -183,9 +183,10 @@ export class AdminService {
     const operation = this.#admit(request.operation);
     const call = new AdminCall(request, argumentsOf(request, operation), channel, this.#clock);
     const event = { call: this.counts.calls, operation: request.operation, group: request.group, caller };
+    // The application's data does not belong in a log.
+    const { data: _, ...logged } = call.arguments;
     const audit = (phase: AdminCallEvent['phase'], error: string | null = null): void => {
-      if (operation.isAudited)
-        this.#emit('admin-call', { ...event, phase, arguments: call.arguments, error });
+      if (operation.isAudited) this.#emit('admin-call', { ...event, phase, arguments: logged, error });
     };
     calls.set(request.id, call);
     this.#running.set(call, operation);
@@ -221,7 +222,7 @@ export class AdminService {
     if (pinning.length < PINNING_CALLS_MAX) return operation;
     throw new Overloaded(
       'pending-requests',
-      `this server is already running ${PINNING_CALLS_MAX} backups or repairs`,
+      `this server is already running ${PINNING_CALLS_MAX} backups, exports or repairs`,
     );
   }
 }

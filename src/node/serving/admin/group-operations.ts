@@ -7,6 +7,7 @@ import { activateVersion } from './activation-operation.ts';
 import type { AdminCall, AdminOperations } from './admin-call.ts';
 import type { AdminTarget } from './admin-target.ts';
 import { abortMembershipChange, changeMembership } from './membership-operations.ts';
+import { correctState, readState } from './state-operations.ts';
 
 /**
  * The admin operations on one group. Most arguments are passed to the node's public methods, which validate them.
@@ -63,6 +64,17 @@ export function groupOperations(targetOf: (call: AdminCall) => AdminTarget): Adm
       pinsSnapshot: true,
       parameters: ['from'],
       run: (call) => repairState(targetOf(call), call),
+    },
+    readState: {
+      isAudited: true,
+      pinsSnapshot: true,
+      parameters: ['request', 'data'],
+      run: (call) => readState(targetOf(call).parts, call),
+    },
+    correctState: {
+      isAudited: true,
+      parameters: ['request', 'data'],
+      run: (call) => correctState(targetOf(call).parts, call),
     },
   };
 }

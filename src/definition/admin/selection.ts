@@ -1,0 +1,53 @@
+// Finds the tables and rows that an operator names. A running member and the reader of a backup share these rules.
+import { spellingHint } from '../../common/did-you-mean.ts';
+import { InvalidOptions } from '../../common/errors.ts';
+import { PREFIX_END, sortKey } from '../tables/sort-key.ts';
+import type { KeyParts, Selection, TableSummary } from './protocol.ts';
+
+export const CELL_KEY = sortKey(0) as string;
+
+export function unknownTable(name: unknown, names: readonly string[], place: string): InvalidOptions {
+  const hint = spellingHint(String(name), names) || '; `kontiki rows` lists the tables';
+  return new InvalidOptions([`${place} has no table ${String(name)}${hint}`]);
+}
+
+/** Returns the selected sort keys, from `from` up to `to`, exclusive. @throws InvalidOptions */
+export function rangeOf(
+  { table, key, prefix }: Selection,
+  kind: TableSummary['kind'],
+): { readonly from: string; readonly to: string } {
+  const parts = key ?? prefix;
+  if (kind === 'cell' && parts !== undefined)
+    throw new InvalidOptions([`${table} is a cell, which has no keys`]);
+  const from = sortKey(parts ?? []);
+  if (from === null || (from === '' && key !== undefined))
+    throw new InvalidOptions(['a key must be a string, a number or a list of those']);
+  return { from, to: from + (key === undefined ? PREFIX_END : '\x00') };
+}
+
+/** Reverses `sortKey`. */
+export function partsOf(key: string): KeyParts {
+  const parts: (string | number)[] = [];
+  for (let at = 0; at < key.length; ) {
+    const isNumber = key[at] === '\x01';
+    const end = isNumber ? at + 9 : endOfString(key, at);
+    const text = key.slice(at + 1, end);
+    parts.push(
+      isNumber ? numberIn(text) : Buffer.from(text.replaceAll('\x00\xff', '\x00'), 'latin1').toString(),
+    );
+    at = isNumber ? end : end + 1;
+  }
+  return parts;
+}
+
+function endOfString(key: string, from: number): number {
+  let at = from;
+  while (at < key.length && (key[at] !== '\x00' || key[at + 1] === '\xff')) at += 1;
+  return at;
+}
+
+function numberIn(text: string): number {
+  const bytes = Buffer.from(text, 'latin1');
+  const isNegative = text.charCodeAt(0) < 0x80;
+  return isNegative ? Buffer.from(bytes.map((byte) => ~byte)).readDoubleBE() : -bytes.readDoubleBE();
+}

@@ -1,0 +1,31 @@
+import type { Handlers } from '../handlers.ts';
+import type { Store } from '../tables/store.ts';
+import type { TableSummary } from './protocol.ts';
+import { unknownTable } from './selection.ts';
+
+export type Tables = Pick<Handlers, 'plan' | 'database'>;
+
+/** Lists the tables that an operator may see: the declared ones, and those that other code has filled. None is internal. */
+export function visibleTables({ plan, database }: Tables): TableSummary[] {
+  const filled = database.filled().flatMap(({ name, isInternal }) => (isInternal ? [] : name));
+  return [...new Set([...plan.tables.keys(), ...filled])].sort().map((name) => {
+    const { size, keyBytes, valueBytes } = (database.store(name) as Store).content.rows;
+    const kind = plan.tables.get(name)?.kind === 'cell' ? 'cell' : 'table';
+    return { name, kind, rows: size, bytes: keyBytes + valueBytes };
+  });
+}
+
+/** @throws InvalidOptions unless the table is visible. */
+export function findTable(
+  tables: Tables,
+  name: string,
+): { readonly summary: TableSummary; readonly store: Store } {
+  const visible = visibleTables(tables);
+  const summary = visible.find((one) => one.name === name);
+  if (summary !== undefined) return { summary, store: tables.database.store(name) as Store };
+  throw unknownTable(
+    name,
+    visible.map((one) => one.name),
+    'the state machine',
+  );
+}
