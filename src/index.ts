@@ -73,7 +73,7 @@ export type {
   Subscription,
 } from './common/subscriptions/subscription.ts';
 export type { IdempotencyOptions } from './definition/calls.ts';
-export { type Definition, defineStateMachine } from './definition/define.ts';
+export { type Definition, defineStateMachine, type Handlers } from './definition/define.ts';
 export type { DefinedCall } from './definition/envelope.ts';
 export type { HandlerMeta } from './definition/handler-meta.ts';
 export {
@@ -88,6 +88,7 @@ export {
   type TableDeclaration,
   type Tables,
   table,
+  unique,
 } from './definition/tables/declarations.ts';
 export type { GroupOptions, RaftHostOptions } from './host/host-options.ts';
 export { type HostedNode, RaftHost, type RaftHostEvents } from './host/raft-host.ts';

@@ -78,3 +78,20 @@ it('`machine()` takes its types from the type of the module', () => {
   };
   expect(typeErrors(files)).toBe('');
 });
+
+it('a date or a boolean in a key gives one error, which says what to write', () => {
+  const code = `import { type Tables, table, unique } from 'kontiki';
+    interface Task { id: string; due: Date; isDone: boolean }
+    const tables = {
+      a: table((task: Task) => task.due),
+      b: table((task: Task) => [task.id, task.isDone]),
+      c: table((task: Task) => task.id, { id: (task) => task.id, due: (task) => task.due }),
+      d: table((task: Task) => task.id, { done: (task) => [task.isDone, task.id] }),
+      e: table((task: Task) => task.id, { done: unique((task) => task.isDone) }),
+    };
+    export const read = (db: Tables<typeof tables>) => [db.c.list({ index: 'id' }), db.d.list({ index: 'done', prefix: [true] })];
+    export const generic = <Key extends string>(key: (task: Task) => Key) => table(key, { key });`;
+  expect(typeErrors({ 'keys.mts': code }).match(/^keys.*/gm)).toEqual(
+    [4, 5, 6, 7, 8].map((line) => expect.stringMatching(`^keys.mts.${line},.*write Number.value.`)),
+  );
+});

@@ -1,8 +1,10 @@
 // The caller's side of a definition. It needs no replica, so it also runs in a client's process.
 
-import { CommandRefused } from '../common/errors.ts';
-import type { RequestOptions } from '../common/requests/request.ts';
+import { CommandRefused, ReadFailed } from '../common/errors.ts';
+import { type GiveUp, giveUpProposal, type RequestOptions, refusalOf } from '../common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
+import { onAbort } from '../platform/on-abort.ts';
+import { isPromiseLike } from '../platform/promise-like.ts';
 import { isInstance } from '../platform/thrown-value.ts';
 import { asData, copyData } from './data.ts';
 import {
@@ -14,8 +16,8 @@ import {
   settle,
 } from './envelope.ts';
 import type { Plan } from './plan.ts';
-import { inactiveCommand, invalidValue, unknownCommand } from './refusals.ts';
-import { validated } from './standard-schema.ts';
+import { inactiveCommand, invalidValue, unknownCommand, withDateAdvice } from './refusals.ts';
+import { outputOf } from './standard-schema.ts';
 import { hashData } from './tables/row-writer.ts';
 import { failureIn } from './writes/entry.ts';
 
@@ -38,15 +40,42 @@ export interface IdempotencyOptions {
  * Returns a command or query as it travels. The schema runs here, and the log holds its output. In `apply`, a
  * stricter schema would change how old commands replay.
  *
+ * @returns a promise only if the schema does, so that all other calls are sent in the order in which they were made.
  * @throws CommandRefused if the input or the key is invalid.
  */
-export function callOf(plan: Plan, name: string, given: unknown, key?: string): DefinedCall {
+export function callOf(
+  plan: Plan,
+  name: string,
+  given: unknown,
+  key?: string,
+): DefinedCall | Promise<DefinedCall> {
   const schema = plan.inputs.get(name);
-  const input = copyData(schema === undefined ? given : validated(schema, name, given), 'input');
+  if (schema === undefined) return envelopeOf(plan, name, given, key, null);
+  const result = schema['~standard'].validate(given);
+  const hash = key === undefined ? null : hashOfGiven(name, given);
+  if (!isPromiseLike(result)) return envelopeOf(plan, name, outputOf(result), key, hash);
+  return Promise.resolve(result).then((later) => envelopeOf(plan, name, outputOf(later), key, hash));
+}
+
+/** @param hash - If it is null, the call is recognized by `output`. */
+function envelopeOf(
+  plan: Plan,
+  name: string,
+  output: unknown,
+  key: string | undefined,
+  hash: number | null,
+): DefinedCall {
+  const input = copyData(output, 'input');
   if (key === undefined) return asCall([FORMAT, name, input]);
   checkIdempotencyKey(key);
-  const hash = hashData([name, schema === undefined ? input : dataOr(given, input)]);
-  return asCall([FORMAT, name, input, copyData(key, 'idempotencyKey'), hash, plan.idempotencyMs]);
+  return asCall([
+    FORMAT,
+    name,
+    input,
+    copyData(key, 'idempotencyKey'),
+    hash ?? hashData([name, input]),
+    plan.idempotencyMs,
+  ]);
 }
 
 function asCall(envelope: Envelope): DefinedCall {
@@ -55,16 +84,33 @@ function asCall(envelope: Envelope): DefinedCall {
 
 /**
  * A retry is recognized by what the caller gave, because a schema can add a random default, or change in a
- * deploy.
+ * deploy. Returns null if that is not data.
  */
-function dataOr(given: unknown, output: unknown): unknown {
+function hashOfGiven(name: string, given: unknown): number | null {
   try {
-    return asData(given, 'input');
+    return hashData([name, asData(given, 'input')]);
   } catch (error) {
-    if (error instanceof CommandRefused) return output;
+    if (error instanceof CommandRefused) return null;
     throw error;
   }
 }
+
+/** Waits for an asynchronous schema. The target has not seen the call yet, so it cannot watch the signal. */
+function unlessAborted(
+  call: Promise<DefinedCall>,
+  options: RequestOptions,
+  giveUp: GiveUp,
+): Promise<DefinedCall> {
+  return new Promise((resolve, reject) => {
+    const ended = call.then(resolve, reject);
+    const refusal = refusalOf(options, giveUp);
+    if (refusal !== null) reject(refusal);
+    else void ended.then(onAbort(options.signal, () => reject(refusalOf(options, giveUp))));
+  });
+}
+
+const giveUpRead: GiveUp = (_inLog, why, interruption) =>
+  new ReadFailed(`the read was not started: ${why}`, interruption);
 
 const OPTION_NAMES = ['idempotencyKey', 'timeoutMs', 'signal', 'forward', 'whenNoLeader', 'priority', 'pin'];
 
@@ -93,7 +139,8 @@ function keyOf(input: unknown, options: IdempotencyOptions | undefined): string 
 function withAdvice(plan: Plan, name: string, refusal: CommandRefused): CommandRefused {
   const since = plan.commands.get(name)?.since ?? 0;
   const active = Number(/^version (\d+)/.exec(refusal.message)?.[1]);
-  if (!(active < since) || refusal.message !== unknownCommand(name, active).message) return refusal;
+  if (!(active < since) || refusal.message !== unknownCommand(name, active).message)
+    return withDateAdvice(refusal);
   const message = `${inactiveCommand(name, active, since)}. A refusal uses up its idempotency key`;
   return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }
@@ -109,15 +156,24 @@ export function bind(plan: Plan, target: CallTarget): object {
     };
     return (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
       try {
-        const result = target.propose(callOf(plan, name, input, keyOf(input, options)), options);
+        const call = callOf(plan, name, input, keyOf(input, options));
+        const result =
+          call instanceof Promise
+            ? unlessAborted(call, options ?? {}, giveUpProposal).then((valid) =>
+                target.propose(valid, options),
+              )
+            : target.propose(call, options);
         return Promise.resolve(result).catch(onRejected);
       } catch (error) {
         return Promise.reject(error);
       }
     };
   };
-  const reader = (name: string) => async (input: unknown, options?: RequestOptions) =>
-    settle((await target.read(callOf(plan, name, input), options)) as Outcome);
+  const reader = (name: string) => async (input: unknown, options?: RequestOptions) => {
+    const call = callOf(plan, name, input);
+    const valid = call instanceof Promise ? await unlessAborted(call, options ?? {}, giveUpRead) : call;
+    return settle((await target.read(valid, options)) as Outcome);
+  };
   const subscriber = (name: string) => ({
     subscribe: (options?: SubscribeOptions) => target.subscribe(name, options),
   });

@@ -7,7 +7,13 @@ import type { EventOf, HandlerMeta } from './handler-meta.ts';
 import { DefinedMachine } from './machine.ts';
 import { type Options, type Plan, planOf } from './plan.ts';
 import type { InputOf, OutputOf, Schema } from './standard-schema.ts';
-import type { MigratingTables, ReadonlyTables, StreamDeclaration, Tables } from './tables/declarations.ts';
+import type {
+  MigratingTables,
+  NoInference,
+  ReadonlyTables,
+  StreamDeclaration,
+  Tables,
+} from './tables/declarations.ts';
 
 /** The result of `defineStateMachine`. Its type parameters are the types of the options with those names. */
 export interface Definition<
@@ -50,11 +56,11 @@ type CallInput<Name, Handler, Inputs> = Name extends keyof Inputs
       : Rest[0]
     : never;
 
-type Methods<Handlers, Inputs, CallOptions> = {
-  readonly [Name in keyof Handlers]: Method<
-    CallInput<Name, Handlers[Name], Inputs>,
+type Methods<Functions, Inputs, CallOptions> = {
+  readonly [Name in keyof Functions]: Method<
+    CallInput<Name, Functions[Name], Inputs>,
     Fields<CallOptions>,
-    Handlers[Name] extends (...parameters: never) => infer Result ? Result : never
+    Functions[Name] extends (...parameters: never) => infer Result ? Result : never
   >;
 };
 
@@ -65,14 +71,40 @@ type Method<Input, CallOptions, Result> = undefined extends Input
   ? (input?: Input, options?: CallOptions) => Promise<Result>
   : (input: Input, options?: CallOptions) => Promise<Result>;
 
-/** Like `NoInfer`, which TypeScript has only since 5.4. */
-type NoInference<Type> = [Type][Type extends unknown ? 0 : never];
-
 /** A handler with a schema gets the type of its input from that. Any other declares it. */
-type Handlers<State, Inputs, Rest extends unknown[]> = {
+type Section<State, Inputs, Rest extends unknown[]> = {
   [Name in keyof Inputs]?: (db: State, input: OutputOf<Inputs[Name]>, ...rest: Rest) => unknown;
   // biome-ignore lint/suspicious/noExplicitAny: with `never`, it would take the place of the schema's type.
 } & Record<string, (db: State, input: any, ...rest: Rest) => unknown>;
+
+type OptionOf<Shared, Name> = Name extends keyof Shared ? Shared[Name] : Record<never, never>;
+
+/**
+ * Types all handlers of one file, as in `{ commands, queries, timers } satisfies Handlers<typeof shared>`.
+ *
+ * @typeParam Shared - The type of an object with the definition's `tables`, and with its `inputs` and `events` if it has any.
+ * @typeParam TimerName - The timers that these handlers set or cancel.
+ */
+export interface Handlers<Shared extends { readonly tables: object }, TimerName extends string = never> {
+  readonly commands?: Section<
+    Tables<Shared['tables']>,
+    OptionOf<Shared, 'inputs'>,
+    [meta: HandlerMeta<TimerName, OptionOf<Shared, 'events'>>]
+  >;
+  readonly queries?: Section<
+    ReadonlyTables<Shared['tables']>,
+    OptionOf<Shared, 'inputs'>,
+    [meta: Pick<HandlerMeta, 'version'>]
+  >;
+  readonly timers?: Record<
+    string,
+    (
+      db: Tables<Shared['tables']>,
+      id: string,
+      meta: HandlerMeta<TimerName, OptionOf<Shared, 'events'>>,
+    ) => void
+  >;
+}
 
 /**
  * Defines a state machine as handlers over tables. See docs/guide/state-machine.md.
@@ -92,8 +124,8 @@ type Handlers<State, Inputs, Rest extends unknown[]> = {
  */
 export function defineStateMachine<
   Declared extends Record<string, { readonly kind: 'table' | 'cell' }>,
-  Commands extends Handlers<Tables<Declared>, Inputs, [meta: HandlerMeta<TimerName, Streams>]>,
-  Queries extends Handlers<ReadonlyTables<Declared>, Inputs, [meta: Pick<HandlerMeta, 'version'>]>,
+  Commands extends Section<Tables<Declared>, Inputs, [meta: HandlerMeta<TimerName, Streams>]>,
+  Queries extends Section<ReadonlyTables<Declared>, Inputs, [meta: Pick<HandlerMeta, 'version'>]>,
   Inputs extends Record<string, Schema> = Record<never, never>,
   Streams extends Record<string, StreamDeclaration<unknown>> = Record<never, never>,
   TimerName extends string = never,

@@ -1,8 +1,9 @@
+import { types } from 'node:util';
 import type { TimedMeta } from '../node/base/state-machine.ts';
 import type { Index } from '../raft/log/entry.ts';
 import type { Stamp } from '../storage/library-format.ts';
 import { copyData } from './data.ts';
-import { invalidValue } from './refusals.ts';
+import { invalidDelay, invalidValue } from './refusals.ts';
 import type { StreamDeclaration } from './tables/declarations.ts';
 import { KEY_BYTES_MAX } from './tables/sort-key.ts';
 
@@ -24,10 +25,12 @@ export interface HandlerMeta<TimerName extends string = never, Streams = Record<
   readonly stamp: Stamp;
   readonly timers: {
     /**
-     * Calls the timer's handler with `id` once, no earlier than `delayMs` from now. It replaces a pending
-     * call with that id.
+     * Calls the timer's handler with `id` once. It replaces a pending call with that id.
+     *
+     * @param when - The least delay in milliseconds, which does not pass while all members are down. Or, with
+     *   `replicate: 'writes'`, a date that the leader's wall clock must reach.
      */
-    set(timer: TimerName, id: string, delayMs: number): void;
+    set(timer: TimerName, id: string, when: number | Date): void;
     cancel(timer: TimerName, id: string): void;
   };
   /**
@@ -46,6 +49,11 @@ export type EventOf<Stream> = Stream extends StreamDeclaration<infer Event> ? Ev
 
 export type AnyHandlerMeta = HandlerMeta<string, Record<string, StreamDeclaration<unknown>>>;
 
+/** The `meta` of the node, or that of the leader's draft. Only the latter takes dates. */
+export interface CallMeta extends TimedMeta {
+  setDate?(timer: string, dateMs: number): void;
+}
+
 const DELAY_MS_MAX = 2 ** 51;
 
 /** Returns the handler and the id in the name of a timer of the node. */
@@ -61,7 +69,7 @@ export function parseTimerName(name: string): readonly [timer: string, id: strin
  * An invalid value is refused, because every replica gets the same one. An undeclared name is an error,
  * because other replicas may run code that declares it.
  */
-export function handlerMeta(current: () => TimedMeta, isTimer: (name: string) => boolean): AnyHandlerMeta {
+export function handlerMeta(current: () => CallMeta, isTimer: (name: string) => boolean): AnyHandlerMeta {
   const nameOf = (timer: string, id: string): string => {
     if (!isTimer(timer)) throw new TypeError(`the timer ${String(timer)} is not declared in \`timers\``);
     return `${timer}:${keptText(id, `${timer}.id`)}`;
@@ -86,11 +94,13 @@ export function handlerMeta(current: () => TimedMeta, isTimer: (name: string) =>
       };
     },
     timers: Object.freeze({
-      set(timer: string, id: string, delayMs: number): void {
+      set(timer: string, id: string, when: number | Date): void {
         const name = nameOf(timer, id);
-        if (typeof delayMs !== 'number' || !(Math.abs(delayMs) <= DELAY_MS_MAX))
-          throw invalidValue(`${timer}.delayMs`, 'must be a number of milliseconds');
-        current().timers.set(name, delayMs);
+        const meta = current();
+        if (typeof when === 'number' && Math.abs(when) <= DELAY_MS_MAX) meta.timers.set(name, when);
+        else if (meta.setDate === undefined) throw invalidDelay(timer);
+        else if (types.isDate(when) && !Number.isNaN(when.getTime())) meta.setDate(name, when.getTime());
+        else throw invalidValue(`${timer}.delayMs`, 'must be a number of milliseconds, or a valid Date');
       },
       cancel: (timer: string, id: string): void => current().timers.cancel(nameOf(timer, id)),
     }),

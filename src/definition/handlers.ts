@@ -24,7 +24,7 @@ export class Handlers {
 
   constructor(plan: Plan) {
     this.plan = plan;
-    this.database = new Database(plan.tables);
+    this.database = new Database(plan.tables, plan.treeEntriesMax);
     this.idempotent = new IdempotentCalls(this.database);
     this.#meta = handlerMeta(
       () => this.#current ?? outsideHandler(),

@@ -23,7 +23,7 @@ import type { Store } from './tables/store.ts';
 import { TableDraft } from './writes/draft.ts';
 import { isEntryOf, WRITES_MANIFEST } from './writes/entry.ts';
 import { LoggedWrites } from './writes/logged-writes.ts';
-import { changeoverAdvice, tableWarnings } from './writes/warnings.ts';
+import { changeoverWarnings, tableWarnings } from './writes/warnings.ts';
 
 /** The hooks of a defined state machine, with what the lab reads. */
 export interface MachineInternals extends DefinedHooks {
@@ -129,13 +129,14 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       isActive: () => this.#mode === writes,
       changeoverIndex: () => this.#changeoverIndex,
       draft: (context) => new TableDraft(this.#handlers, context),
+      dates: writes.dates,
       isEntryOf,
       takeMigration: () => writes.migrations.takeRecords(),
       storePart: (part) => writes.migrations.store(part),
       warnings: () =>
         this.#replayed === null
           ? tableWarnings(this.#handlers)
-          : [changeoverAdvice(this.#plan, this.#version)],
+          : changeoverWarnings(this.#plan, this.#version),
       failingTimers: () => writes.retries.status(),
       inspect: (call) => readRows(this.#handlers, call),
     };

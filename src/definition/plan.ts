@@ -20,7 +20,7 @@ import { VERSION_MAX } from '../storage/library-format.ts';
 import { KEEP_MS_MAX, NAME_PATTERN } from './envelope.ts';
 import { isSchema, type Schema } from './standard-schema.ts';
 import type { Declaration } from './tables/database.ts';
-import type { StreamDeclaration } from './tables/declarations.ts';
+import { type StreamDeclaration, uniqueFunctionOf } from './tables/declarations.ts';
 
 export type Handler = (tables: object, input?: unknown, meta?: unknown) => unknown;
 
@@ -61,6 +61,8 @@ export interface Plan {
   /** The migrations, by the version that they lead to. */
   readonly migrations: ReadonlyMap<number, Handler | undefined>;
   readonly idempotencyMs: number;
+  /** Only the lab sets this, so that a few rows fill a tree of several levels. */
+  readonly treeEntriesMax?: number | undefined;
   /** The options as they were given. */
   readonly options: Options;
 }
@@ -89,7 +91,10 @@ const RESERVED = [
 /** @throws InvalidOptions listing every problem. */
 export function planOf(options: Options): Plan {
   const shape = validateOptions(options, optionTable);
-  const problems = shape.length > 0 ? shape : [...nameProblems(options), ...versionProblems(options)];
+  const problems =
+    shape.length > 0
+      ? shape
+      : [...nameProblems(options), ...versionProblems(options), ...modeProblems(options)];
   if (problems.length > 0) throw new InvalidOptions(problems);
   const min = options.minVersion ?? 1;
   const steps = Object.entries(options.versions ?? {}).map(
@@ -116,6 +121,15 @@ export function planOf(options: Options): Plan {
     idempotencyMs: options.idempotencyMs ?? DAY_MS,
     options,
   };
+}
+
+/** Returns names such as `users.email`. */
+export function uniqueIndexesOf({ tables }: Options): string[] {
+  return Object.entries(tables).flatMap(([table, declared]) =>
+    Object.entries(declared.kind === 'table' ? declared.indexes : {})
+      .filter(([, index]) => uniqueFunctionOf(index) !== undefined)
+      .map(([name]) => `${table}.${name}`),
+  );
 }
 
 function handlersOf(section: Section<Handler> = {}): Map<string, Handler> {
@@ -154,13 +168,15 @@ function sectionOf(check: Check, checkName: Check = aName): Check {
   };
 }
 
+const anIndex: Check = (path, value) => aHandler(path, uniqueFunctionOf(value) ?? value, undefined);
+
 const aDeclaration: Check = (path, value) => {
   const { kind, key, indexes } = Object(value);
   if (kind === 'cell') return [];
   if (kind !== 'table') return [`${path}: expected table() or cell(), found ${formatValue(value)}`];
   return [
     ...aHandler(`${path}.key`, key, undefined),
-    ...sectionOf(aHandler)(`${path}.indexes`, indexes, undefined),
+    ...sectionOf(anIndex)(`${path}.indexes`, indexes, undefined),
   ];
 };
 
@@ -223,6 +239,14 @@ function versionProblems({ commands, versions = {}, minVersion = 1 }: Options): 
     ...[...repeatedIn(added), ...repeatedIn(retired)].map((name) => `versions: ${name} is listed twice`),
     ...early.map((name) => `versions: ${name} must be retired after the version that adds it`),
   ];
+}
+
+/** In a replay, a new unique index would refuse commands that were acknowledged. */
+function modeProblems(options: Options): string[] {
+  if (options.replicate === 'writes') return [];
+  return uniqueIndexesOf(options).map(
+    (name) => `tables: the unique index ${name} needs \`replicate: 'writes'\``,
+  );
 }
 
 function repeatedIn(names: readonly string[]): string[] {

@@ -33,6 +33,28 @@ export function unknownQuery(name: string): CommandRefused {
   });
 }
 
+/** The message leaves out the key, because a caller may have no right to see it. */
+export function duplicateKey(table: string, index: string): CommandRefused {
+  return new CommandRefused(`another row has this key in the unique index ${table}.${index}`, {
+    reason: 'duplicate-key',
+    table,
+    index,
+  });
+}
+
+/** With replayed commands, this is also the refusal of a date. */
+export function invalidDelay(timer: string): CommandRefused {
+  return invalidValue(`${timer}.delayMs`, 'must be a number of milliseconds');
+}
+
+/** Explains an `invalidDelay`. The caller must not store the result, because its message is not part of the format. */
+export function withDateAdvice(refusal: CommandRefused): CommandRefused {
+  const [timer = ''] = refusal.message.split('.delayMs ', 1);
+  if (timer === refusal.message || refusal.message !== invalidDelay(timer).message) return refusal;
+  const message = `${refusal.message}. A Date needs \`replicate: 'writes'\` to be active`;
+  return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
+}
+
 export function keyReused(): CommandRefused {
   return new CommandRefused('the idempotency key was already used for another command or input', {
     reason: 'key-reused',

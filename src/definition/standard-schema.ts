@@ -1,5 +1,4 @@
 import { CommandRefused } from '../common/errors.ts';
-import { isPromiseLike } from '../platform/promise-like.ts';
 import { fieldOf } from './refusals.ts';
 
 /**
@@ -31,13 +30,7 @@ export function isSchema(value: unknown): value is Schema {
 }
 
 /** Returns the schema's output. @throws CommandRefused if the input is invalid. */
-export function validated(schema: Schema, name: string, input: unknown): unknown {
-  const result = schema['~standard'].validate(input);
-  if (isPromiseLike(result)) {
-    result.then(undefined, () => {});
-    // Zod also returns a promise if a refinement or transform has thrown.
-    throw new TypeError(`the schema of ${name} must be synchronous, and must not throw`);
-  }
+export function outputOf(result: Validation): unknown {
   if (!result.issues) return result.value;
   const issues = Array.from(result.issues, ({ message, path = [] }) => ({
     field: fieldOf('input', Array.from(path, stepOf)),

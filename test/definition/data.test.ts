@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { asData, copyData, DEPTH_MAX } from '../../src/definition/data.ts';
 import { KEEP_MS_MAX, openEnvelope } from '../../src/definition/envelope.ts';
 import { fieldOf } from '../../src/definition/refusals.ts';
-import { validated } from '../../src/definition/standard-schema.ts';
+import { outputOf } from '../../src/definition/standard-schema.ts';
 import { refusalOf } from './lone-replica.ts';
 
 const nested = (levels: number): unknown => (levels === 0 ? 0 : { a: nested(levels - 1) });
@@ -59,15 +59,7 @@ it('a replica checks the key and the lifetime of a call, which may be 1 ms to te
   expect(refusalOf(open('', 1)).field).toBe('idempotencyKey');
 });
 
-describe('a schema', () => {
-  const validateWith = (result) => () => validated({ '~standard': { validate: () => result } }, 'add', 1);
-
-  it('may give the steps of a path as keys or as objects', () => {
-    const issues = [{ message: 'is wrong', path: ['a', { key: 'b' }, { key: 2 }, 3] }];
-    expect(refusalOf(validateWith({ issues })).field).toBe('input.a.b[2][3]');
-  });
-
-  it('must be synchronous', () => {
-    expect(validateWith(Promise.reject(new Error('late')))).toThrow('the schema of add must be synchronous');
-  });
+it('a schema may give the steps of a path as keys or as objects', () => {
+  const issues = [{ message: 'is wrong', path: ['a', { key: 'b' }, { key: 2 }, 3] }];
+  expect(refusalOf(() => outputOf({ issues })).field).toBe('input.a.b[2][3]');
 });

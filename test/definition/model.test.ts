@@ -1,8 +1,9 @@
 import { deepStrictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
-import { CommandRefused, cell, decodeItems, defineStateMachine, encodeItems, table } from 'kontiki';
+import { CommandRefused, cell, decodeItems, defineStateMachine, encodeItems, table, unique } from 'kontiki';
 import { expect, it } from 'vitest';
 import { asData, copyData } from '../../src/definition/data.ts';
+import { Database } from '../../src/definition/tables/database.ts';
 import { finish, mix } from '../../src/definition/tables/hash.ts';
 import { decodeRow } from '../../src/definition/tables/row-reader.ts';
 import { encodeRow, hashData, hashOf, itemOf } from '../../src/definition/tables/row-writer.ts';
@@ -87,8 +88,10 @@ const range = fc.record({
 function expectModel({ db }: LoneReplica, { rows, count }, ranges): void {
   expect([db.rows.size, db.count.get()]).toEqual([rows.length, count]);
   for (const row of rows) expect(db.rows.get(row.key)).toEqual(row);
-  for (const one of [{}, { index: 'tag' }, ...ranges])
+  for (const one of [{}, { index: 'tag' }, ...ranges]) {
     expect(db.rows.list(one)).toEqual(modelList(rows, one));
+    expect(db.rows.count(one)).toBe(modelList(rows, one).length);
+  }
 }
 
 it('tables, indexes, undo and snapshots behave as a plain model does', async () => {
@@ -125,6 +128,97 @@ it('tables, indexes, undo and snapshots behave as a plain model does', async () 
   await fc.assert(property, { numRuns: runs(60) });
 });
 
+/** Returns a table with a unique index, in trees whose nodes hold three entries. It checks only a leader's writes. */
+function smallTable() {
+  const database = new Database(
+    new Map([['rows', table((row) => row.key, { tag: unique((row) => row.tag) })]]),
+    3,
+  );
+  const { rows } = database.tables;
+  const write = ({ kind, key, tag }, isLeader = false) => {
+    Object.assign(database.shared, { trustsLog: true, journal: isLeader ? [] : null });
+    if (kind !== 'count') rows[kind](kind === 'put' ? { key, tag } : key);
+  };
+  return { database, rows, write };
+}
+
+const manySteps = fc.array(step, { maxLength: 80, size: 'max' });
+
+it('in both directions, each page continues after the last row of the previous one, whatever is written between them', () => {
+  const later = fc.array(fc.array(step, { maxLength: 3 }));
+  const wide = fc.oneof(
+    range,
+    range.map(({ index, reverse }) => ({ index, reverse })),
+  );
+  let continued = 0;
+  const property = fc.property(
+    manySteps,
+    later,
+    wide,
+    fc.integer({ min: 1, max: 4 }),
+    (first, between, one, limit) => {
+      const { database, rows, write } = smallTable();
+      const whole = { ...one, limit: undefined };
+      const compare = (a, b) => (one.index && compareKeys(a.tag, b.tag)) || compareKeys(a.key, b.key);
+      const isAfter = (row, last) => last === undefined || compare(row, last) * (one.reverse ? -1 : 1) > 0;
+      let model = { rows: [], count: 0 };
+      let page = { rows: [], cursor: undefined };
+      for (let at = 0; page.cursor !== null; at += 1) {
+        const steps = [first, ...between][at] ?? [];
+        for (const each of steps) database.atomically(() => write(each));
+        model = steps.reduce(modelStep, model);
+        const all = modelList(model.rows, whole);
+        const rest = all.filter((row) => isAfter(row, page.rows.at(-1)));
+        page = rows.page({ ...one, limit, cursor: page.cursor });
+        expect(page).toEqual({
+          rows: rest.slice(0, limit),
+          cursor: rest.length > limit ? expect.stringMatching(/^[\w-]+$/) : null,
+        });
+        expect(rows.count(whole)).toBe(all.length);
+        continued += Math.sign(at);
+      }
+    },
+  );
+  fc.assert(property, { numRuns: runs(100) });
+  expect(continued).toBeGreaterThan(0);
+});
+
+it('a unique index refuses exactly the rows that gain a key of another, and counts the earlier duplicates', () => {
+  const isSame = (a, b) => a !== undefined && b !== undefined && compareKeys(a, b) === 0;
+  let refused = 0;
+  const property = fc.property(manySteps, fc.array(command), (earlier, commands) => {
+    const { database, rows, write } = smallTable();
+    const checkedStep = (model, each) => {
+      const holders = model.rows.filter(({ tag }) => isSame(tag, each.tag));
+      if (holders.length === 0 || holders.some((row) => isSame(row.key, each.key))) {
+        write(each, true);
+        return modelStep(model, each);
+      }
+      expect(() => write(each, true)).toThrow('the unique index rows.tag');
+      refused += 1;
+      return model;
+    };
+    for (const each of earlier) database.atomically(() => write(each));
+    let model = earlier.reduce(modelStep, { rows: [], count: 0 });
+    for (const { steps, isRefused } of commands) {
+      const run = () =>
+        database.atomically(() => {
+          const next = steps.reduce(checkedStep, model);
+          if (isRefused) throw new CommandRefused('undone');
+          return next;
+        });
+      if (isRefused) expect(run).toThrow('undone');
+      else model = run();
+      const listed = modelList(model.rows, { index: 'tag' });
+      expect([rows.list(), rows.list({ index: 'tag' })]).toEqual([modelList(model.rows, {}), listed]);
+      const repeated = listed.filter((row, at) => isSame(row.tag, listed[at - 1]?.tag));
+      expect(database.store('rows').content.indexes[0].duplicates).toBe(repeated.length);
+    }
+  });
+  fc.assert(property, { numRuns: runs(60) });
+  expect(refused).toBeGreaterThan(0);
+});
+
 it('a tree of three levels equals a Map while it grows and shrinks, and its clones do not change', () => {
   const tree = new Tree();
   const model = new Map<string, string>();
@@ -156,6 +250,10 @@ it('a tree of three levels equals a Map while it grows and shrinks, and its clon
       if (count % 3000 !== 0) continue;
       const [from, to] = [keyOf(next()), keyOf(next())];
       expect([...tree.values(from, to, true)].join()).toBe(sorted(from, to).reverse().join());
+      expect([tree.count(from, to), tree.first(from, to)]).toEqual([
+        sorted(from, to).length,
+        sorted(from, to)[0],
+      ]);
       expect(tree.size).toBe(model.size);
       clones.push([tree.clone(), sorted()]);
     }

@@ -4,12 +4,14 @@ import {
   type Definition,
   defineStateMachine,
   type HandlerMeta,
+  type Handlers,
   type RaftHost,
   RaftNode,
   type ReadonlyTables,
   stream,
   type Tables,
   table,
+  unique,
 } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { type DefinitionUnderFaultsOptions, fc, underFaults } from 'kontiki/lab';
@@ -162,6 +164,48 @@ defineStateMachine({
   },
   versions: { 2: { migrate: (db) => db.users.delete(0) } },
 });
+
+const shared = {
+  tables: {
+    users: table((user: { id: number; team: string; email?: string }) => user.id, {
+      email: unique((user) => user.email),
+      seat: unique((user) => [user.team, user.id]),
+    }),
+  },
+  inputs: { join: z.object({ id: z.int(), team: z.string() }), team: z.string() },
+  events,
+};
+const joining = {
+  commands: {
+    join(db, user, { timers }) {
+      expectTypeOf(user).toEqualTypeOf<{ id: number; team: string }>();
+      timers.set('greet', '', new Date());
+      return db.users.put(user).team;
+    },
+  },
+  timers: { greet: (db, id) => db.users.delete(Number(id)) },
+} satisfies Handlers<typeof shared, 'greet'>;
+const teams = {
+  commands: { leave: (db, id: number) => db.users.delete(id) },
+  queries: {
+    team: (db, team) => db.users.page({ index: 'seat', prefix: [team], limit: 1, cursor: null }).cursor,
+    // @ts-expect-error A page needs a limit.
+    all: (db) => db.users.page({}),
+    // @ts-expect-error The key of this index is a string.
+    known: (db) => db.users.count({ index: 'email', prefix: [1] }),
+  },
+} satisfies Handlers<typeof shared>;
+
+void async function severalFiles(): Promise<void> {
+  const commands = { ...joining.commands, ...teams.commands };
+  const club = defineStateMachine({ ...shared, commands, queries: teams.queries, timers: joining.timers });
+  const api = club.bind(connect('localhost:7001'));
+  expectTypeOf(await api.join({ id: 1, team: 'a' })).toEqualTypeOf<string>();
+  expectTypeOf(await api.leave(1)).toEqualTypeOf<boolean>();
+  expectTypeOf(await api.team('a')).toEqualTypeOf<string | null>();
+  // @ts-expect-error The id is a number.
+  api.leave('1');
+};
 
 void function mistakes(): void {
   // @ts-expect-error There is no such command.

@@ -54,6 +54,7 @@ export function leaderHooks(
 /** An entry gets the operation number of its call, by which the checks find the call in the log. */
 function wrapDraft(draft: Draft, plan: Plan, { code, environment, onFault }: LeaderSurroundings): Draft {
   return {
+    dates: draft.dates,
     reset: () => draft.reset(),
     digest: () => draft.digest(),
     correct: (call, index) => forNode(draft.correct(call, index), TIMER_OPERATION),

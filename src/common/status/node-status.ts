@@ -205,7 +205,7 @@ export interface TimerStatus {
   /** The log's time in milliseconds. It does not advance while there are no commands and no pending timers. */
   readonly time: number;
   readonly pending: number;
-  /** The `dueAt` of the next timer, or null if none is pending. */
+  /** The `dueAt` of the next timer with a delay, or null if none is pending. Timers with a date count only in `pending`. */
   readonly nextDueAt: number | null;
 }
 

@@ -1,11 +1,11 @@
-import { StateMachineFailed } from '../../common/errors.ts';
+import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
 import { withRemedy } from '../../node/base/defined-hooks.ts';
 import type { Migration, TimedMeta } from '../../node/base/state-machine.ts';
 import { NAME_PATTERN, openEnvelope } from '../envelope.ts';
 import { parseTimerName } from '../handler-meta.ts';
 import { type Handlers, HandlerThrew } from '../handlers.ts';
 import type { Handler } from '../plan.ts';
-import { malformedCall, unknownCommand } from '../refusals.ts';
+import { malformedCall, unknownCommand, withDateAdvice } from '../refusals.ts';
 
 /**
  * The mode `replicate: 'commands'`, for one version. The log holds the calls, and every replica runs the handlers that the
@@ -36,7 +36,7 @@ export class ReplayedCommands {
     try {
       this.#handlers.timer(name, meta);
     } catch (error) {
-      throw explained(error);
+      throw error instanceof CommandRefused ? withDateAdvice(error) : explained(error);
     }
   }
 

@@ -1,9 +1,11 @@
 import { asData, copyData } from '../data.ts';
-import { fieldOf, invalidValue } from '../refusals.ts';
-import type { Cell, CellDeclaration, Table, TableDeclaration, TableRange } from './declarations.ts';
+import { invalidValue } from '../refusals.ts';
+import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
+import type { Undo } from './indexes.ts';
+import { type AnyRange, count, list, page } from './ranges.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
-import { type Keys, type Shared, Store, type Undo } from './store.ts';
+import { type Keys, type Shared, Store } from './store.ts';
 
 export type Declaration =
   | TableDeclaration<never, unknown, Record<string, unknown>>
@@ -15,21 +17,18 @@ export type Pause = () => Promise<void> | undefined;
 /** A cell is a table whose only row is a list of its value. */
 export const CELL: Keys = { key: () => 0, indexes: {} };
 
-type AnyRange = TableRange<unknown> & { readonly index?: string | undefined };
-
-const RANGE_FIELDS = ['index', 'prefix', 'from', 'to', 'reverse', 'limit'];
-
 /** All tables of one state machine. It decides when they may change, and takes changes back. */
 export class Database {
   /** The first argument of every handler. */
   readonly tables: object;
   pause: Pause = () => undefined;
-  readonly shared: Shared = { trustsLog: false, journal: null, rowsRead: 0, indexFailure: null };
+  readonly shared: Shared;
   readonly #stores = new Map<string, Store>();
   #mode: 'reading' | 'command' | 'migration' = 'reading';
   #undo: Undo | null = null;
 
-  constructor(declared: ReadonlyMap<string, Declaration>) {
+  constructor(declared: ReadonlyMap<string, Declaration>, treeEntriesMax?: number) {
+    this.shared = { trustsLog: false, journal: null, rowsRead: 0, indexFailure: null, treeEntriesMax };
     const handles = [...declared].map(([name, one]) => [
       name,
       one.kind === 'cell' ? this.#cell(this.add(name, CELL), one.initial) : this.#table(this.add(name, one)),
@@ -139,6 +138,12 @@ export class Database {
         this.shared.rowsRead += rows.length;
         return rows;
       },
+      page: (range?: AnyRange) => {
+        const found = page(store, range ?? {});
+        this.shared.rowsRead += found.rows.length;
+        return found;
+      },
+      count: (range?: AnyRange) => count(store, range ?? {}),
       put: (row: unknown) => {
         const undo = this.#undoFor(store);
         if (typeof row !== 'object' || row === null)
@@ -172,29 +177,4 @@ export class Database {
       if (pause !== undefined) await pause;
     }
   }
-}
-
-/** If a misspelled condition were ignored, the range would select every row. */
-function checkRange(table: string, range: unknown): void {
-  if (typeof range !== 'object') throw invalidValue(`${table}.list`, 'takes an object, such as { prefix }');
-  for (const name in range)
-    if (!RANGE_FIELDS.includes(name))
-      throw invalidValue(fieldOf(table, [name]), 'is not one of index, prefix, from, to, reverse and limit');
-}
-
-function list(store: Store, range: AnyRange): unknown[] {
-  checkRange(store.name, range);
-  const { index, prefix, from, to, reverse, limit = Infinity } = range;
-  if (!(Number.isInteger(limit) || limit === Infinity) || limit < 0)
-    throw invalidValue(`${store.name}.limit`, 'must be an integer that is not negative');
-  const start = prefix === undefined ? '' : store.sortKeyOf(prefix, 'prefix');
-  const end = start + PREFIX_END;
-  const low = from === undefined ? start : store.sortKeyOf(from, 'from');
-  const high = to === undefined ? end : store.sortKeyOf(to, 'to');
-  const rows: unknown[] = [];
-  for (const row of store.treeOf(index).values(low > start ? low : start, high < end ? high : end, reverse)) {
-    if (rows.length === limit) break;
-    rows.push(decodeRow(row));
-  }
-  return rows;
 }

@@ -27,9 +27,18 @@ export interface TableRange<Of> {
   readonly limit?: number | undefined;
 }
 
+interface PageRange<Of> extends TableRange<Of> {
+  /** The most rows in the page, at least 1. */
+  readonly limit: number;
+  /** The `cursor` of the previous page. Without one, the page is the first. */
+  readonly cursor?: string | null | undefined;
+}
+
 /** A table as a query sees it. Every row that it returns is a copy. */
 export interface ReadonlyTable<Row, RowKey, IndexKeys> {
+  /** The number of rows. */
   readonly size: number;
+  /** Returns the row with this key, or undefined if there is none. A change to it takes effect only through `put`. */
   get(key: RowKey): Row | undefined;
   /**
    * Returns rows in the order of their keys. It reads them all in one go, so give a large table a `limit`.
@@ -37,11 +46,29 @@ export interface ReadonlyTable<Row, RowKey, IndexKeys> {
   list(range?: TableRange<RowKey> & { readonly index?: undefined }): Row[];
   /** Returns rows in the order of an index, and then of their own keys. */
   list<Name extends keyof IndexKeys>(range: { readonly index: Name } & TableRange<IndexKeys[Name]>): Row[];
+  /**
+   * Returns the next `limit` rows of a range. The cursor is safe in a URL, and null on the last page. It stays valid on every
+   * member, also after its row has been deleted.
+   *
+   * @throws CommandRefused if the cursor is malformed, or belongs to another table or index.
+   */
+  page(range: PageRange<RowKey> & { readonly index?: undefined }): { rows: Row[]; cursor: string | null };
+  page<Name extends keyof IndexKeys>(
+    range: { readonly index: Name } & PageRange<IndexKeys[Name]>,
+  ): { rows: Row[]; cursor: string | null };
+  /** Returns the number of rows that `list` would, without decoding any. */
+  count(range?: TableRange<RowKey> & { readonly index?: undefined }): number;
+  count<Name extends keyof IndexKeys>(range: { readonly index: Name } & TableRange<IndexKeys[Name]>): number;
 }
 
 /** A table as a command, timer or migration sees it. */
 export interface Table<Row, RowKey, IndexKeys> extends ReadonlyTable<Row, RowKey, IndexKeys> {
-  /** Stores a copy of the row, in place of any row with the same key, and returns `row`. */
+  /**
+   * Stores a copy of the row, in place of any row with the same key, and returns `row`.
+   *
+   * @throws CommandRefused if the row is not data or exceeds 1 MiB, if its key is invalid or exceeds 1,024 bytes, or if
+   *   another row has its key in a unique index. The table is then unchanged.
+   */
   put(row: Row): Row;
   /** Returns whether there was such a row. */
   delete(key: RowKey): boolean;
@@ -125,29 +152,74 @@ type OnlyData<Value> = [Value] extends [Data<Value>]
   ? unknown
   : 'expected plain objects, arrays, primitives, dates and bytes';
 
+/** This alternative to a function exists only so that the compiler prints it, if the function returns no key. */
+type Advice = 'a key holds strings and numbers: write Number(value) for a date or a boolean';
+
 /**
  * Declares a table, which holds plain objects in the order of their keys.
+ *
+ * @param key - Returns the key of a row. It cannot change once the table has rows.
+ */
+export function table<
+  Row extends object,
+  RowKey extends Key,
+  IndexKeys extends Record<string, Key> = Record<never, never>,
+>(key: (((row: Row) => RowKey) & OnlyData<Row>) | Advice): TableDeclaration<Row, RowKey, IndexKeys>;
+/**
+ * Declares a table with indexes.
  *
  * ```ts
  * table((booking: Booking) => booking.id, { byRoom: (booking) => [booking.room, booking.from] })
  * ```
  *
  * @param key - Returns the key of a row. It cannot change once the table has rows.
- * @param indexes - Each function returns the key of a row in one index. Several rows may have the same one. A
- *   row for which it returns no key, such as `null` or `undefined`, is left out of the index.
+ * @param indexes - Each function returns the key of a row in one index. Several rows may have the same one, unless the index
+ *   is `unique`. A row for which it returns no key, such as `null` or `undefined`, is left out of the index.
  */
 export function table<
   Row extends object,
   RowKey extends Key,
-  IndexKeys extends Record<string, Key> = Record<never, never>,
+  // biome-ignore lint/suspicious/noExplicitAny: the compiler uses this after an error in one index, and then reports no more.
+  IndexKeys extends Record<string, Key> = Record<string, any>,
 >(
-  key: ((row: Row) => RowKey) & OnlyData<Row>,
-  indexes?: { readonly [Name in keyof IndexKeys]: (row: Row) => IndexKeys[Name] | null | undefined } & Record<
-    string,
-    (row: Row) => Key | null | undefined
-  >,
-): TableDeclaration<Row, RowKey, IndexKeys> {
-  return { kind: 'table', key, indexes: indexes ?? ({} as never) };
+  key: (((row: Row) => RowKey) & OnlyData<Row>) | Advice,
+  indexes:
+    | undefined
+    | ({
+        readonly [Name in keyof IndexKeys]: ((row: Row) => IndexKeys[Name] | null | undefined) | Advice;
+      } & Record<string, ((row: Row) => Key | null | undefined) | Advice>),
+): TableDeclaration<Row, RowKey, IndexKeys>;
+export function table(key: unknown, indexes?: object): object {
+  return { kind: 'table', key, indexes: indexes ?? {} };
+}
+
+/** Like `NoInfer`, which TypeScript has only since 5.4. */
+export type NoInference<Type> = [Type][Type extends unknown ? 0 : never];
+
+/** This symbol is registered, because a program can load both the CommonJS and the ES module of the library. */
+const UNIQUE = Symbol.for('kontiki.unique');
+
+/**
+ * Makes `put` refuse a row that would gain the key of another row in this index. It needs `replicate: 'writes'`.
+ *
+ * ```ts
+ * table((user: User) => user.id, { email: unique((user) => user.email.toLowerCase()) })
+ * ```
+ *
+ * @throws InvalidOptions if `index` is not a function.
+ */
+export function unique<Row, IndexKey extends Key>(
+  index: ((row: Row) => IndexKey | null | undefined) | Advice,
+): (row: Row) => NoInference<IndexKey> | null | undefined {
+  if (typeof index !== 'function')
+    throw new InvalidOptions(['unique: expected the function of an index, as in unique((row) => row.email)']);
+  // The same function may also serve an index that is not unique, so the mark goes on a copy.
+  return Object.assign((row: Row) => index(row), { [UNIQUE]: index });
+}
+
+/** Returns the function that was passed to `unique`, or undefined for any other value. */
+export function uniqueFunctionOf(index: unknown): unknown {
+  return Reflect.get(Object(index), UNIQUE);
 }
 
 /**

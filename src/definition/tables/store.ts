@@ -1,6 +1,6 @@
-import { messageOf } from '../../platform/thrown-value.ts';
 import { invalidValue } from '../refusals.ts';
 import { finish, hashKey, mix } from './hash.ts';
+import { hasUnindexedRow, type IndexContent, type IndexContext, TableIndex, type Undo } from './indexes.ts';
 import { KeyCheck } from './key-check.ts';
 import { decodeRow } from './row-reader.ts';
 import { type Encoded, encodeRow, hashOf, ROW_BYTES_MAX } from './row-writer.ts';
@@ -15,16 +15,11 @@ export interface Keys {
   readonly indexed?: (row: Encoded) => unknown;
 }
 
-/**
- * The steps that take back a handler's writes, when they are called in reverse order. They call no code of
- * the user.
- */
-export type Undo = (() => void)[];
-
-/** All that a table holds. Each tree maps sort keys to encoded rows. */
+/** All that a table holds. */
 export interface Content {
+  /** Maps sort keys to encoded rows. */
   readonly rows: Tree;
-  readonly indexes: readonly Tree[];
+  readonly indexes: readonly IndexContent[];
   /**
    * The sum of the rows' hashes, as a signed 32-bit integer. It does not depend on the order of the writes.
    */
@@ -39,19 +34,13 @@ export interface Write {
 }
 
 /** The state that the tables of one database share. */
-export interface Shared {
-  /** True with `replicate: 'writes'`. Other code may then have written a row, and a replica cannot refuse it. */
-  trustsLog: boolean;
+export interface Shared extends IndexContext {
   /** Gets every write, while handlers or migrations run on the leader. */
   journal: { push(write: Write): void } | null;
   rowsRead: number;
-  /** The first error that an index has thrown in the middle of a write. */
-  indexFailure: Error | null;
+  readonly treeEntriesMax: number | undefined;
 }
 
-/** An index lists a row from the log under this prefix if it fails for that row. The prefix is beyond all ranges. */
-const UNINDEXED = '\x04';
-const UNINDEXED_END = '\x05';
 /** The memory that a key or a row takes besides its text: the header of a string, its padding, and a place in a leaf. */
 const STRING_BYTES = 36;
 
@@ -61,7 +50,7 @@ export class Store {
   readonly keyCheck: KeyCheck;
   content: Content;
   readonly #keys: Keys;
-  readonly #indexNames: readonly string[];
+  readonly #indexes: readonly TableIndex[];
   readonly #shared: Shared;
 
   constructor(name: string, keys: Keys, shared: Shared) {
@@ -69,7 +58,9 @@ export class Store {
     this.keyCheck = new KeyCheck((row) => keys.key(row));
     this.name = name;
     this.#keys = keys;
-    this.#indexNames = Object.keys(keys.indexes);
+    this.#indexes = Object.keys(keys.indexes).map(
+      (index) => new TableIndex({ table: name, name: index }, keys.indexes, shared),
+    );
     this.content = this.#empty();
   }
 
@@ -85,18 +76,20 @@ export class Store {
   get memoryBytes(): number {
     const { rows, indexes } = this.content;
     let bytes = rows.keyBytes + rows.valueBytes + 2 * STRING_BYTES * rows.size;
-    for (const index of indexes) bytes += index.keyBytes + STRING_BYTES * index.size;
+    for (const { entries } of indexes) bytes += entries.keyBytes + STRING_BYTES * entries.size;
     return bytes;
   }
 
-  get failedIndexes(): string[] {
-    return this.#indexNames.filter((_, at) => hasUnindexedRow(this.content.indexes[at] as Tree));
+  /** Returns the names of the indexes whose content meets a condition. */
+  indexesWhere(condition: (content: IndexContent) => boolean): string[] {
+    return this.#indexes.filter((_, at) => condition(this.#indexAt(at))).map(({ name }) => name);
   }
 
   /** Returns a copy that later writes do not affect, in a time that does not depend on the number of rows. */
   freeze(): Content {
     const { rows, indexes, hash } = this.content;
-    return { rows: rows.clone(), indexes: indexes.map((index) => index.clone()), hash };
+    const copies = indexes.map(({ entries, duplicates }) => ({ entries: entries.clone(), duplicates }));
+    return { rows: rows.clone(), indexes: copies, hash };
   }
 
   /** @throws CommandRefused if `key` is not a key. */
@@ -115,22 +108,23 @@ export class Store {
   /** Returns the tree of an index, or that of the rows. */
   treeOf(index: string | undefined): Tree {
     const { rows, indexes } = this.content;
-    const tree = index === undefined ? rows : indexes[this.#indexNames.indexOf(index)];
+    if (index === undefined) return rows;
+    const content = indexes[this.#indexes.findIndex(({ name }) => name === index)];
     // This is no refusal, because other replicas may run code that has the index.
-    if (tree === undefined) throw new TypeError(`the table ${this.name} has no index ${String(index)}`);
+    if (content === undefined) throw new TypeError(`the table ${this.name} has no index ${String(index)}`);
     // A list would silently lack that row.
-    if (this.#shared.trustsLog && tree !== rows && !this.isInternal && hasUnindexedRow(tree))
+    if (this.#shared.trustsLog && !this.isInternal && hasUnindexedRow(content))
       throw new TypeError(
         `the index ${this.name}.${index} cannot be read, because it fails for a stored row`,
       );
-    return tree;
+    return content.entries;
   }
 
   /**
    * Stores a row. Nothing has changed if this throws a refusal, so a handler may catch one.
    *
    * @param row - A result of `asData` or of decoding. Its key is then the one that a restore computes.
-   * @throws CommandRefused if the row or its key is too large, or its key is invalid.
+   * @throws CommandRefused if the row or its key is too large, its key is invalid, or a unique index has its key.
    */
   put(row: unknown, undo: Undo | null): void {
     const encoded = encodeRow(row);
@@ -139,6 +133,9 @@ export class Store {
     const key = this.sortKeyOf(this.#keys.key(row as never));
     if (key.length > KEY_BYTES_MAX)
       throw invalidValue(`${this.name}.key`, `has more than ${KEY_BYTES_MAX} bytes`);
+    // Only the leader checks, because a replica's code must not decide whether it takes a row.
+    if (this.#shared.journal !== null)
+      for (const [at, index] of this.#indexes.entries()) index.checkUnique(this.#indexAt(at), row, key);
     this.write(key, encoded, undo);
   }
 
@@ -156,7 +153,9 @@ export class Store {
   }
 
   #empty(): Content {
-    return { rows: new Tree(), indexes: this.#indexNames.map(() => new Tree()), hash: 0 };
+    const { treeEntriesMax } = this.#shared;
+    const indexes = this.#indexes.map(() => ({ entries: new Tree(treeEntriesMax), duplicates: 0 }));
+    return { rows: new Tree(treeEntriesMax), indexes, hash: 0 };
   }
 
   /** Stores or deletes a row under a sort key, and returns whether that key had a row. */
@@ -179,77 +178,15 @@ export class Store {
   /** The functions of the indexes get the same decoded row when it is added and when it is removed. */
   #reindex(key: string, before: Encoded | undefined, encoded: Encoded | undefined, undo: Undo | null): void {
     const { indexed = decodeRow } = this.#keys;
-    const [oldRow, row] = [before && indexed(before), encoded && indexed(encoded)];
-    const { trustsLog, journal } = this.#shared;
-    const isLogged = trustsLog && journal === null;
-    for (const [at, tree] of this.content.indexes.entries()) {
-      const name = this.#indexNames[at] as string;
-      const from = oldRow === undefined ? null : this.#indexKey(name, oldRow, key, trustsLog);
-      const to = row === undefined ? null : this.#indexKey(name, row, key, isLogged);
-      if (from !== null && from !== to && swap(tree, from, undefined, undo) === undefined)
-        this.#onSecondKey(name, tree, isLogged);
-      if (to !== null) swap(tree, to, encoded, undo);
-    }
+    const change = { key, oldRow: before && indexed(before), row: encoded && indexed(encoded), encoded };
+    for (const [at, index] of this.#indexes.entries()) index.update(this.#indexAt(at), change, undo);
   }
 
-  /** The row's earlier entry cannot be found, so the index stays unreadable until a restart builds it again. */
-  #onSecondKey(name: string, tree: Tree, isLogged: boolean): void {
-    if (isLogged) tree.swap(UNINDEXED, '');
-    else this.#failIndex(name, 'gave one row two keys. It may depend only on the row');
+  #indexAt(position: number): IndexContent {
+    return this.content.indexes[position] as IndexContent;
   }
-
-  /**
-   * An index needs no version, so one replica may have it while another does not. It must therefore never
-   * cause a refusal: its keys have no limit, and a row without a valid one is left out.
-   */
-  #indexKey(name: string, row: unknown, rowKey: string, isLogged: boolean): string | null {
-    let key: unknown;
-    try {
-      key = this.#keys.indexes[name]?.(row as never);
-    } catch (cause) {
-      if (isLogged) return UNINDEXED + rowKey;
-      const remedy = 'Make it return undefined for such a row, which may be from before a migration';
-      this.#failIndex(name, `threw: ${messageOf(cause)}. ${remedy}`, { cause });
-    }
-    const text = sortKey(key, rowKey);
-    if (text === null && key) warnOfInvalidKey(`${this.name}.${name}`, key);
-    return text;
-  }
-
-  #failIndex(name: string, problem: string, options?: ErrorOptions): never {
-    const error = new Error(`the index ${this.name}.${name} ${problem}`, options);
-    this.#shared.indexFailure ??= error;
-    throw error;
-  }
-}
-
-const warnedIndexes = new Set<string>();
-
-/**
- * A falsy part causes no warning, because an index such as `row.isOpen && row.id` means to leave rows out.
- */
-function warnOfInvalidKey(index: string, key: unknown): void {
-  const parts: readonly unknown[] = Array.isArray(key) ? key : [key];
-  const isInvalid = parts.some((part) => part && typeof part !== 'string' && typeof part !== 'number');
-  if (!isInvalid || warnedIndexes.has(index)) return;
-  warnedIndexes.add(index);
-  process.emitWarning(
-    `the index ${index} leaves out a row, because its key is not a string, a number or a list of those. ` +
-      'Convert a date or a boolean with Number()',
-    { type: 'KontikiWarning', code: 'KONTIKI_INDEX_KEY_INVALID' },
-  );
-}
-
-function hasUnindexedRow(index: Tree): boolean {
-  return index.values(UNINDEXED, UNINDEXED_END).next().done !== true;
 }
 
 function hashRow(keyHash: number, row: Encoded | undefined): number {
   return row === undefined ? 0 : finish(mix(keyHash, hashOf(row)));
-}
-
-function swap(tree: Tree, key: string, value: Encoded | undefined, undo: Undo | null): Encoded | undefined {
-  const before = tree.swap(key, value);
-  undo?.push(() => tree.swap(key, before));
-  return before;
 }

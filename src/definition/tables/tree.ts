@@ -2,12 +2,7 @@
 // needs a second search to return the value that a write replaces, and two comparisons for each step.
 // Searches are most of a command's cost.
 
-/**
- * A node is split once it has more entries than this, and merged with a neighbor once it has fewer than a
- * quarter.
- */
 const ENTRIES_MAX = 64;
-const ENTRIES_MIN = ENTRIES_MAX / 4;
 
 /**
  * In a leaf, `items` are the values of `keys`. In an inner node they are its children, and child i holds the
@@ -20,6 +15,13 @@ interface TreeNode {
   readonly owner: object;
 }
 
+/** The items of a node that lie in a range. Both positions are inclusive. */
+interface Span {
+  readonly node: TreeNode;
+  readonly first: number;
+  readonly last: number;
+}
+
 export class Tree {
   size = 0;
   /** The total lengths of the keys and of the values. */
@@ -29,10 +31,21 @@ export class Tree {
   #root: TreeNode = { keys: [], items: [], owner: this.#token };
   /** The number of inner nodes above each leaf. */
   #height = 0;
+  readonly #entriesMax: number;
+  readonly #entriesMin: number;
+
+  /**
+   * @param entriesMax - A node is split once it has more entries than this, and merged with a neighbor once it has fewer
+   *   than a quarter. It is at least 3, and has no effect on any result.
+   */
+  constructor(entriesMax = ENTRIES_MAX) {
+    this.#entriesMax = entriesMax;
+    this.#entriesMin = Math.max(2, entriesMax >> 2);
+  }
 
   /** Takes constant time. Both trees get a new token, so neither owns the nodes that they share. */
   clone(): Tree {
-    const clone = new Tree();
+    const clone = new Tree(this.#entriesMax);
     clone.size = this.size;
     clone.keyBytes = this.keyBytes;
     clone.valueBytes = this.valueBytes;
@@ -53,7 +66,7 @@ export class Tree {
   swap(key: string, value: string | undefined): string | undefined {
     let root = this.#own(this.#root);
     const before = this.#swapIn(root, this.#height, key, value);
-    if (root.keys.length > ENTRIES_MAX) {
+    if (root.keys.length > this.#entriesMax) {
       root = { keys: [''], items: [root], owner: this.#token };
       this.#height += 1;
       this.#split(root, 0, key);
@@ -68,8 +81,29 @@ export class Tree {
   /**
    * Yields the values whose keys lie from `from` up to `to`, exclusive. The tree must not change meanwhile.
    */
-  values(from: string, to: string, isReversed = false): Generator<string> {
-    return valuesIn(this.#root, this.#height, from, to, isReversed);
+  *values(from: string, to: string, isReversed = false): Generator<string> {
+    for (const { node, first, last } of spansIn(this.#root, this.#height, { from, to, isReversed }))
+      for (let step = 0; step <= last - first; step += 1)
+        yield node.items[isReversed ? last - step : first + step] as string;
+  }
+
+  /** Like `values`, with the keys. */
+  *entries(from: string, to: string, isReversed = false): Generator<readonly [key: string, value: string]> {
+    for (const { node, first, last } of spansIn(this.#root, this.#height, { from, to, isReversed }))
+      for (let step = 0; step <= last - first; step += 1) {
+        const at = isReversed ? last - step : first + step;
+        yield [node.keys[at] as string, node.items[at] as string];
+      }
+  }
+
+  /** Returns the first of `values`, with a single search. */
+  first(from: string, to: string): string | undefined {
+    return firstIn(this.#root, this.#height, from, to);
+  }
+
+  /** Returns the number of `values`. It takes one step for each leaf in the range. */
+  count(from: string, to: string): number {
+    return countIn(this.#root, this.#height, from, to);
   }
 
   keys(from = ''): Generator<string> {
@@ -82,8 +116,8 @@ export class Tree {
     const child = this.#own(node.items[at] as TreeNode);
     node.items[at] = child;
     const before = this.#swapIn(child, level - 1, key, value);
-    if (child.keys.length > ENTRIES_MAX) this.#split(node, at, key);
-    else if (child.keys.length < ENTRIES_MIN) this.#merge(node, Math.max(0, at - 1));
+    if (child.keys.length > this.#entriesMax) this.#split(node, at, key);
+    else if (child.keys.length < this.#entriesMin) this.#merge(node, Math.max(0, at - 1));
     return before;
   }
 
@@ -111,7 +145,7 @@ export class Tree {
    */
   #split(parent: TreeNode, at: number, newKey = ''): void {
     const { keys, items } = parent.items[at] as TreeNode;
-    const cut = newKey >= (keys.at(-1) as string) ? keys.length - ENTRIES_MIN : keys.length >> 1;
+    const cut = newKey >= (keys.at(-1) as string) ? keys.length - this.#entriesMin : keys.length >> 1;
     const owner = this.#token;
     const left = { keys: keys.slice(0, cut), items: items.slice(0, cut), owner };
     const right = { keys: keys.slice(cut), items: items.slice(cut), owner };
@@ -125,7 +159,7 @@ export class Tree {
     const keys = left.keys.concat(right.keys);
     parent.keys.splice(at + 1, 1);
     parent.items.splice(at, 2, { keys, items: left.items.concat(right.items), owner: this.#token });
-    if (keys.length > ENTRIES_MAX) this.#split(parent, at);
+    if (keys.length > this.#entriesMax) this.#split(parent, at);
   }
 
   #own(node: TreeNode): TreeNode {
@@ -154,19 +188,53 @@ function* keysIn(node: TreeNode, level: number, from: string): Generator<string>
       yield* keysIn(child as TreeNode, level - 1, from);
 }
 
-function* valuesIn(
+function spanOf(node: TreeNode, level: number, from: string, to: string): Span {
+  const last = floorOf(node, to);
+  return { node, first: startOf(node, level, from), last: node.keys[last] === to ? last - 1 : last };
+}
+
+/** Returns the position of the first item that can hold `from` or a greater key. */
+function startOf(node: TreeNode, level: number, from: string): number {
+  const at = floorOf(node, from);
+  return at < 0 || (level === 0 && node.keys[at] !== from) ? at + 1 : at;
+}
+
+/** Yields the spans of the leaves. */
+function* spansIn(
   node: TreeNode,
   level: number,
-  from: string,
-  to: string,
-  isReversed: boolean,
-): Generator<string> {
-  let [first, last] = [floorOf(node, from), floorOf(node, to)];
-  if (first < 0 || (level === 0 && node.keys[first] !== from)) first += 1;
-  if (node.keys[last] === to) last -= 1;
-  for (let step = 0; step <= last - first; step += 1) {
-    const item = node.items[isReversed ? last - step : first + step];
-    if (level === 0) yield item as string;
-    else yield* valuesIn(item as TreeNode, level - 1, from, to, isReversed);
+  range: { readonly from: string; readonly to: string; readonly isReversed: boolean },
+): Generator<Span> {
+  const span = spanOf(node, level, range.from, range.to);
+  const { first, last } = span;
+  if (level === 0) yield span;
+  else
+    for (let step = 0; step <= last - first; step += 1)
+      yield* spansIn(node.items[range.isReversed ? last - step : first + step] as TreeNode, level - 1, range);
+}
+
+function firstIn(node: TreeNode, level: number, from: string, to: string): string | undefined {
+  const { keys, items } = node;
+  for (let at = startOf(node, level, from); at < keys.length && (keys[at] as string) < to; at += 1) {
+    const found = level === 0 ? (items[at] as string) : firstIn(items[at] as TreeNode, level - 1, from, to);
+    if (found !== undefined) return found;
   }
+}
+
+function countIn(node: TreeNode, level: number, from: string, to: string): number {
+  const { first, last } = spanOf(node, level, from, to);
+  if (level === 0) return Math.max(0, last + 1 - first);
+  let count = 0;
+  for (let at = first; at <= last; at += 1) {
+    const child = node.items[at] as TreeNode;
+    count += at === first || at === last ? countIn(child, level - 1, from, to) : sizeOf(child, level - 1);
+  }
+  return count;
+}
+
+function sizeOf({ items }: TreeNode, level: number): number {
+  if (level === 0) return items.length;
+  let size = 0;
+  for (const child of items) size += sizeOf(child as TreeNode, level - 1);
+  return size;
 }

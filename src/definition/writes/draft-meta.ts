@@ -3,19 +3,24 @@ import type { TimedMeta } from '../../node/base/state-machine.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { Stamp } from '../../storage/library-format.ts';
 import { copyData } from '../data.ts';
+import type { CallMeta } from '../handler-meta.ts';
+import type { DatedTimers } from './dated-timers.ts';
 import type { Change } from './entry.ts';
 
 /** The `meta` of the handlers on a draft. It collects one handler's timers and events, until they are kept or dropped. */
-export class DraftMeta implements TimedMeta {
+export class DraftMeta implements CallMeta {
   index: Index = 0;
   /** Handlers do not see the term. */
   readonly term = 0;
   readonly version: number;
   changes: Change[] = [];
   readonly #context: DraftContext;
+  readonly #dates: DatedTimers;
   #stamp: Stamp | null = null;
+  #isTimer = false;
 
-  constructor(context: DraftContext) {
+  constructor(context: DraftContext, dates: DatedTimers) {
+    this.#dates = dates;
     this.#context = context;
     this.version = context.version;
   }
@@ -30,10 +35,24 @@ export class DraftMeta implements TimedMeta {
   }
 
   readonly timers: TimedMeta['timers'] = {
-    set: (name, delayMs) =>
-      void this.changes.push([name, Math.max(0, Math.ceil(delayMs)) + this.#context.lagMs()]),
-    cancel: (name) => void this.changes.push([name]),
+    set: (name, delayMs) => {
+      this.#dates.cancel(name);
+      this.changes.push([name, Math.max(0, Math.ceil(delayMs)) + this.#context.lagMs()]);
+    },
+    cancel: (name) => {
+      this.#dates.cancel(name);
+      this.changes.push([name]);
+    },
   };
+
+  setDate(name: string, dateMs: number): void {
+    // A timer that kept setting a past date would always be the first that is due, and so hold up all others.
+    if (this.#isTimer && dateMs <= this.stamp.time) this.timers.set(name, 0);
+    else {
+      this.changes.push([name]);
+      this.#dates.set(name, dateMs);
+    }
+  }
 
   readonly emit: TimedMeta['emit'] = (stream, event, options) => {
     if (!this.#context.sequences.has(stream))
@@ -42,7 +61,8 @@ export class DraftMeta implements TimedMeta {
     return this.#advance(stream, 1);
   };
 
-  begin(index: Index): void {
+  begin(index: Index, isTimer: boolean): void {
+    this.#isTimer = isTimer;
     this.index = index;
     this.changes = [];
     this.#stamp = null;

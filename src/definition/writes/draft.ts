@@ -14,6 +14,7 @@ import type { Database } from '../tables/database.ts';
 import { hashData } from '../tables/row-writer.ts';
 import { digestOf } from '../tables/snapshot.ts';
 import type { Store, Write } from '../tables/store.ts';
+import { DatedTimers } from './dated-timers.ts';
 import { DraftMeta } from './draft-meta.ts';
 import { ENTRY_FORMAT, failureOutcome, type WritesEntry } from './entry.ts';
 import { PARTS_TABLE } from './logged-migrations.ts';
@@ -40,6 +41,7 @@ const sessionCodec = untrustedMsgpackCodec();
  * - It **fails**. That says only that this attempt did nothing, so no record remains, and a timer is set again.
  */
 export class TableDraft implements Draft {
+  readonly dates: DatedTimers;
   readonly #applied: Database;
   readonly #context: DraftContext;
   readonly #handlers: Handlers;
@@ -57,7 +59,8 @@ export class TableDraft implements Draft {
     this.#database = this.#handlers.database;
     this.#retries = new TimerRetries(this.#database);
     this.#parts = this.#database.storeOrUndeclared(PARTS_TABLE);
-    this.#meta = new DraftMeta(context);
+    this.dates = new DatedTimers(this.#database);
+    this.#meta = new DraftMeta(context, this.dates);
     this.#database.shared.trustsLog = true;
     this.#database.shared.journal = { push: (write) => this.#record(write) };
   }
@@ -95,7 +98,7 @@ export class TableDraft implements Draft {
   }
 
   fire(name: string, index: Index): Evaluated {
-    this.#begin(index);
+    this.#begin(index, { isTimer: true });
     const head = {
       handler: name === EXPIRY_TIMER ? name : parseTimerName(name)[0],
       hash: 0,
@@ -130,9 +133,9 @@ export class TableDraft implements Draft {
     }
   }
 
-  #begin(index: Index): void {
+  #begin(index: Index, { isTimer } = { isTimer: false }): void {
     this.#writes = [];
-    this.#meta.begin(index);
+    this.#meta.begin(index, isTimer);
     this.#database.shared.rowsRead = 0;
     // The parts of a migration belong to the activation that directly follows them, so these are a deposed leader's.
     if (this.#parts.size > 0) this.#parts.clear(null);
@@ -200,11 +203,16 @@ export class TableDraft implements Draft {
   /** A command that frees memory passes even if its idempotency record or a timer takes more, because those will end. */
   #withoutGrowth(call: Envelope, shortage: string): Outcome {
     const { idempotent } = this.#handlers;
-    const before = { all: this.#database.memoryBytes(), records: idempotent.memoryBytes };
+    const before = {
+      all: this.#database.memoryBytes(),
+      records: idempotent.memoryBytes,
+      dates: this.dates.memoryBytes,
+    };
     const outcome = this.#outcomeOf(call);
     const records = idempotent.memoryBytes - before.records;
-    const rows = this.#database.memoryBytes() - before.all - records;
-    const timers = this.#meta.timerGrowth();
+    const dates = this.dates.memoryBytes - before.dates;
+    const rows = this.#database.memoryBytes() - before.all - records - dates;
+    const timers = this.#meta.timerGrowth() + dates;
     if (rows < 0 || rows + timers < 0 || rows + timers + records <= 0) return outcome;
     throw new CommandFailed(shortage, { reason: 'short-of-memory' });
   }

@@ -3,6 +3,7 @@ import { settle } from '../envelope.ts';
 import type { Handlers } from '../handlers.ts';
 import { malformedCall } from '../refusals.ts';
 import type { Database } from '../tables/database.ts';
+import { DatedTimers } from './dated-timers.ts';
 import { isWritesEntry, type WritesEntry } from './entry.ts';
 import { LoggedMigrations } from './logged-migrations.ts';
 import { applyWrites } from './row-writes.ts';
@@ -16,11 +17,13 @@ import { TimerRetries } from './timer-retries.ts';
 export class LoggedWrites {
   readonly migrations: LoggedMigrations;
   readonly retries: TimerRetries;
+  readonly dates: DatedTimers;
   readonly #database: Database;
 
   constructor(handlers: Handlers) {
     this.migrations = new LoggedMigrations(handlers);
     this.retries = new TimerRetries(handlers.database);
+    this.dates = new DatedTimers(handlers.database);
     this.#database = handlers.database;
   }
 

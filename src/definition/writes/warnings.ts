@@ -1,9 +1,17 @@
 import type { Handlers } from '../handlers.ts';
-import type { Plan } from '../plan.ts';
+import { type Plan, uniqueIndexesOf } from '../plan.ts';
+import { hasUnindexedRow } from '../tables/indexes.ts';
 import type { Store } from '../tables/store.ts';
 
-/** Names the step that a cluster must take while its code has the option, but its log still holds commands. */
-export function changeoverAdvice({ versions }: Plan, active: number): string {
+/** Returns the warnings of a cluster whose code has the option, but whose log still holds commands. */
+export function changeoverWarnings(plan: Plan, active: number): string[] {
+  const unchecked = uniqueIndexesOf(plan.options).map(
+    (name) => `the unique index ${name} refuses no row until \`replicate: 'writes'\` is active`,
+  );
+  return [changeoverAdvice(plan, active), ...unchecked];
+}
+
+function changeoverAdvice({ versions }: Plan, active: number): string {
   const next = active + 1;
   const step =
     versions.max >= next
@@ -27,11 +35,18 @@ function undeclared({ name }: Store): string {
 }
 
 function disagreementsOf(store: Store): string[] {
-  const warnings = store.failedIndexes.map(
-    (index) =>
-      `the index ${store.name}.${index} cannot be read, because it throws for a stored row, or gives one row two keys. ` +
-      'Deploy an index that depends only on the row, and returns undefined for a row that it cannot take',
-  );
+  const warnings = store
+    .indexesWhere(hasUnindexedRow)
+    .map(
+      (index) =>
+        `the index ${store.name}.${index} cannot be read, because it throws for a stored row, or gives one row two keys. ` +
+        'Deploy an index that depends only on the row, and returns undefined for a row that it cannot take',
+    );
+  for (const index of store.indexesWhere(({ duplicates }) => duplicates > 0))
+    warnings.push(
+      `the unique index ${store.name}.${index} has rows with equal keys, which code without that index wrote. They stay ` +
+        'usable, and no further row can gain their key. Correct or delete them with `kontiki rows` or a migration',
+    );
   if (store.keyCheck.hasMisplacedRow(store.content.rows))
     warnings.push(
       `the table ${store.name} gives stored rows other keys than they have, so \`get\` misses them, and \`put\` adds a second ` +

@@ -12,6 +12,7 @@ export interface EvaluationHooks {
   isActive(): boolean;
   /** The index of the activation that ended the other mode, or 0 if the log has had no such change. */
   changeoverIndex(): Index;
+  readonly dates: PendingDates;
   draft(context: DraftContext): Draft;
   /** Whether a decoded entry of a session is the result of a decoded call. */
   isEntryOf(entry: unknown, call: unknown): boolean;
@@ -34,6 +35,7 @@ export interface OperatorCall {
 
 /** The leader's copy of the state. A call changes it, and returns the entry that makes the same change. */
 export interface Draft {
+  readonly dates: PendingDates;
   /** Makes the copy equal to the applied state, in constant time. */
   reset(): void;
   run(call: Uint8Array, index: Index, isInSession: boolean): Evaluated;
@@ -43,6 +45,15 @@ export interface Draft {
   correct(call: OperatorCall, index: Index): Evaluated;
   /** Returns the `digest` that a replica has once it has applied the entries so far. */
   digest(): string;
+}
+
+/** The timers that wait for the leader's wall clock. The state machine stores them, and `Draft.fire` runs them. */
+export interface PendingDates {
+  readonly size: number;
+  /** Returns the earliest date in milliseconds since the Unix epoch, or infinity if there is none. */
+  nextDateMs(): number;
+  /** Returns the name of the timer with that date. */
+  nextDatedTimer(): string | undefined;
 }
 
 export interface Evaluated {

@@ -146,7 +146,7 @@ export function metricsOf(
     raft_sessions_evicted_total: sessions.counts.evicted,
     raft_sessions_expired_total: sessions.counts.expired,
 
-    raft_timers_pending: timed.timers.size,
+    raft_timers_pending: timed.status.pending,
     raft_timers_fired_total: timed.counts.fired,
     raft_events_emitted_total: timed.counts.emitted,
     raft_event_history_bytes: timed.events.bytes,

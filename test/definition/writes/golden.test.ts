@@ -118,3 +118,26 @@ it('the parts of a migration that a deposed leader has left are not applied by t
   await migrate(replica, await tried());
   expect(replica.db.items.size).toBe(0);
 });
+
+it('a timer with a date is written as in its golden file, and comes back from the entry and from the snapshot', async () => {
+  const replica = await LoneReplica.start(shop());
+  const draft = replica.internals.evaluation.draft({
+    version: 1,
+    entryBytesMax: 1000,
+    timers: new TimerTable(),
+    shortage: () => null,
+  });
+  draft.reset();
+  const { entry } = draft.run(replica.encode('later', ['bump', 'é', new Date(2e12)]), 1, false);
+  replica.apply(entry);
+  const written = { entry: hex(entry), snapshot: hex(Buffer.concat([...replica.machine.snapshot()])) };
+  const file = await goldenFile(
+    'definition/dates-1.json',
+    async () => `${JSON.stringify(written, null, 2)}\n`,
+  );
+  expect(written).toEqual(JSON.parse(String(file)));
+  for (const { internals } of [replica, await new LoneReplica(shop()).restore(replica)]) {
+    const { dates } = internals.evaluation;
+    expect([dates.nextDatedTimer(), dates.nextDateMs()]).toEqual(['bump:é', 2e12]);
+  }
+});

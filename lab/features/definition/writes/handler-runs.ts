@@ -77,6 +77,7 @@ export class HandlerRuns {
       return { ...evaluated, entry: codec.encode({ call, sentAtMs: 0 }) };
     };
     return {
+      dates: draft.dates,
       reset: () => draft.reset(),
       digest: () => draft.digest(),
       fire: (timer, index) => record(timer, index, () => draft.fire(timer, index)),

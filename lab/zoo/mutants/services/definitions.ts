@@ -17,7 +17,7 @@ export const definitionMutants: readonly Mutant[] = [
     name: 'undo-forgets-the-index',
     description: 'The rows of a refused handler stay in an index.',
     source: SOURCE,
-    file: STORE,
+    file: 'src/definition/tables/indexes.js',
     edits: [{ find: 'undo?.push(() => tree.swap(key, before));', plant: '' }],
   },
   {

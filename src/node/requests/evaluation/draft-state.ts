@@ -4,6 +4,7 @@ import {
   isTimestampOnly,
   parseSessionRecord,
 } from '../../../common/sessions/session-record.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import type { Steps } from '../../../platform/steps.ts';
 import type { Index, Position, Term } from '../../../raft/log/entry.ts';
 import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
@@ -11,6 +12,7 @@ import { cachedEntry } from '../../../raft/log/log.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { Draft, DraftContext, EvaluationHooks } from '../../base/evaluation.ts';
+import type { Timer } from '../../base/timed-hooks.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { SessionTable } from '../../sessions/session-table.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
@@ -22,6 +24,7 @@ export interface DraftSource {
   readonly hooks: EvaluationHooks;
   readonly sessions: AppliedSessions;
   readonly timed: TimedState;
+  readonly clock: Pick<Clock, 'wall'>;
   readonly reports: HandlerReports;
   readonly context: Omit<DraftContext, 'timers' | 'sequences'>;
 }
@@ -43,6 +46,7 @@ export class DraftState {
   readonly #timers: TimerTable;
   readonly #draft: Draft;
   readonly #reports: HandlerReports;
+  readonly #clock: DraftSource['clock'];
   readonly #allocate = logMemory();
 
   /** Copies the applied state. No entry may be applied until the last step. */
@@ -68,13 +72,20 @@ export class DraftState {
     this.index = index;
     this.#sessions = sessions;
     this.#timers = timers;
+    this.#clock = source.clock;
     this.#reports = source.reports;
     this.#draft = source.hooks.draft({ ...source.context, timers, sequences });
     this.reset();
   }
 
-  get hasDueTimer(): boolean {
-    return this.#timers.untilNextMs === 0;
+  /** Returns the timer that has been due for the longest time, so that neither dates nor delays hold up the other kind. */
+  dueTimer(): Timer | undefined {
+    const { dates } = this.#draft;
+    const delayed = this.#timers.untilNextMs === 0 ? this.#timers.first : undefined;
+    const lateMs = dates.size === 0 ? -1 : Math.floor(this.#clock.wall()) - dates.nextDateMs();
+    const dueAt = this.#timers.timeMs - lateMs;
+    if (lateMs < 0 || (delayed !== undefined && delayed.dueAt <= dueAt)) return delayed;
+    return { name: dates.nextDatedTimer() as string, dueAt: Math.max(0, dueAt) };
   }
 
   /** Shares the memory of the applied state again. That state must be at `index`. */
@@ -101,9 +112,7 @@ export class DraftState {
     return this.#entry('session', record.payload);
   }
 
-  /** Runs the timer that is due first. */
-  fire(): CommandProposal {
-    const { name, dueAt } = this.#timers.first as NonNullable<TimerTable['first']>;
+  fire({ name, dueAt }: Timer): CommandProposal {
     const index = this.index + 1;
     const evaluated = this.#draft.fire(name, index);
     this.#reports.onTimer(evaluated, { name, dueAt, index });

@@ -83,7 +83,7 @@ export class Evaluator implements Appender {
   }
 
   get hasDueTimer(): boolean {
-    return this.#draft?.hasDueTimer === true;
+    return this.#draft?.dueTimer() !== undefined;
   }
 
   /**
@@ -137,7 +137,7 @@ export class Evaluator implements Appender {
     const entries: CommandProposal[] = [];
     if (elapsedMs !== null) entries.push(draft.advanceTime(proposals[0] as CommandProposal, elapsedMs));
     const first = entries.length;
-    if (elapsedMs !== null && draft.hasDueTimer) entries.push(...this.#fireDue(draft));
+    if (elapsedMs !== null) entries.push(...this.#fireDue(draft));
     const fired = entries.length - first;
     for (let at = first; at < proposals.length; at += 1) {
       entries.push(draft.run(proposals[at] as CommandProposal));
@@ -149,9 +149,13 @@ export class Evaluator implements Appender {
   /** The timers have a slice of their own. */
   #fireDue(draft: DraftState): CommandProposal[] {
     const entries: CommandProposal[] = [];
+    let timer = draft.dueTimer();
+    if (timer === undefined) return entries;
     this.slices.begin();
-    do entries.push(draft.fire());
-    while (draft.hasDueTimer && entries.length < FIRINGS_MAX && !this.#mustStop(draft));
+    do {
+      entries.push(draft.fire(timer));
+      timer = draft.dueTimer();
+    } while (timer !== undefined && entries.length < FIRINGS_MAX && !this.#mustStop(draft));
     this.slices.begin();
     return entries;
   }
@@ -189,7 +193,7 @@ export class Evaluator implements Appender {
       lagMs: () => Math.max(0, Math.ceil(clock.now() - this.#recordedAt) + 1 - TIME_STEP_MS),
       shortage: () => this.#shortage,
     };
-    return { hooks: this.#hooks, sessions: sessions.applied, timed, reports, context };
+    return { hooks: this.#hooks, sessions: sessions.applied, timed, clock, reports, context };
   }
 }
 

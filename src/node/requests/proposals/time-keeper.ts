@@ -22,6 +22,8 @@ const CHECKPOINT_MIN_MS = 250;
 const CHECKPOINT_MAX_MS = 60_000;
 /** The pause after the Raft core has refused a time record. */
 const RETRY_MS = 50;
+/** The wall clock can jump, so a leader that waits for a date reads it again after this time. */
+const DATE_CHECK_MS = 1000;
 
 /**
  * Measures time on this replica's monotonic clock and, on the leader, appends it to the log as time records. The
@@ -40,7 +42,7 @@ const RETRY_MS = 50;
  *   first record covers only time after all of those entries were appended.
  *
  * With `replicate: 'writes'`, the leader runs the timers after their record, and a handler can run long after the last
- * record. The `Evaluator` adds that lag to the delays.
+ * record. The `Evaluator` adds that lag to the delays. A timer with a date needs no record until that date.
  *
  * Because followers count too, elections lose no time. A restart loses the time since the last record, if the
  * restarted replica leads before it has received another. While timers are pending, the leader therefore appends
@@ -153,6 +155,7 @@ export class TimeKeeper implements BootService {
       return null;
     const isPaused = now >= this.#refusedAt && now < this.#refusedAt + RETRY_MS;
     const earliest = isPaused ? this.#refusedAt + RETRY_MS : now;
+    if (this.#untilDateMs() <= 0) return earliest;
     const isFirst = this.#recordTerm !== hardState.term;
     const remainingMs = this.#timed.timers.untilNextMs;
     if (isFirst && (remainingMs !== null || !this.#timed.hasOwnSettings(clusterId))) return earliest;
@@ -169,9 +172,22 @@ export class TimeKeeper implements BootService {
     return this.#recordTerm === this.#state.hardState.term ? this.#recordIndex : 0;
   }
 
+  /** Returns infinity unless this replica leads, and a timer has a date. */
+  #untilDateMs(): number {
+    const dateMs = this.#state.role === 'leader' ? this.#timed.nextDateMs : Infinity;
+    return dateMs === Infinity ? dateMs : dateMs - Math.floor(this.#clock.wall());
+  }
+
   #arm(at: number | null): void {
+    const untilDateMs = this.#untilDateMs();
     if (at !== null) this.#timer.arm(at);
-    else if (this.#state.role !== 'leader' || this.#timed.timers.size === 0) this.#timer.disarm();
+    // A date that is due has set `at`, unless the leader cannot append now, or the clock has only just reached it.
+    if (untilDateMs !== Infinity)
+      this.#timer.arm(
+        this.#clock.now() + (untilDateMs > 0 ? Math.min(untilDateMs, DATE_CHECK_MS) : RETRY_MS),
+      );
+    else if (at === null && (this.#state.role !== 'leader' || this.#timed.timers.size === 0))
+      this.#timer.disarm();
   }
 
   #recordIfDue(): void {

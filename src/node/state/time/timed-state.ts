@@ -76,7 +76,16 @@ export class TimedState {
 
   get status(): TimerStatus {
     const { timeMs, size, first } = this.timers;
-    return { time: timeMs, pending: size, nextDueAt: first?.dueAt ?? null };
+    return {
+      time: timeMs,
+      pending: size + (this.#evaluation?.dates.size ?? 0),
+      nextDueAt: first?.dueAt ?? null,
+    };
+  }
+
+  /** The earliest date of a definition's timers, or infinity if none has a date. */
+  get nextDateMs(): number {
+    return this.#evaluation?.dates.nextDateMs() ?? Infinity;
   }
 
   /** Whether the settings in the tables are those that this replica would record as the leader. */

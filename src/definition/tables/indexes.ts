@@ -1,0 +1,160 @@
+import { messageOf } from '../../platform/thrown-value.ts';
+import { duplicateKey } from '../refusals.ts';
+import { uniqueFunctionOf } from './declarations.ts';
+import type { Encoded } from './row-writer.ts';
+import { PREFIX_END, sortKey } from './sort-key.ts';
+import type { Tree } from './tree.ts';
+
+/**
+ * The steps that take back a handler's writes, when they are called in reverse order. They call no code of
+ * the user.
+ */
+export type Undo = (() => void)[];
+
+export interface IndexContent {
+  /** Maps a row's key in the index, followed by its own key, to the row. */
+  readonly entries: Tree;
+  /** For a unique index, the number of entries less the number of their distinct keys. Otherwise 0. */
+  duplicates: number;
+}
+
+/** One write to a table. The rows are decoded, and undefined where there is none. */
+export interface RowChange {
+  readonly key: string;
+  readonly oldRow: unknown;
+  readonly row: unknown;
+  readonly encoded: Encoded | undefined;
+}
+
+/** The part of a database's state that its indexes use. */
+export interface IndexContext {
+  /** True with `replicate: 'writes'`. Other code may then have written a row, and a replica cannot refuse it. */
+  trustsLog: boolean;
+  /** Present while handlers or migrations run on the leader. */
+  readonly journal: object | null;
+  /** The first error that an index has thrown in the middle of a write. */
+  indexFailure: Error | null;
+}
+
+/** An index lists a row from the log under this prefix if it fails for that row. The prefix is beyond all ranges. */
+const UNINDEXED = '\x04';
+const UNINDEXED_END = '\x05';
+
+/** Keeps one index in step with its table. An index is not replicated state, so each replica follows its own code. */
+export class TableIndex {
+  readonly name: string;
+  readonly #table: string;
+  readonly #keyOf: (row: never) => unknown;
+  readonly #isUnique: boolean;
+  readonly #context: IndexContext;
+
+  /** @param functions - The user's functions of all indexes of the table. They may return anything. */
+  constructor(
+    { table, name }: { readonly table: string; readonly name: string },
+    functions: Readonly<Record<string, (row: never) => unknown>>,
+    context: IndexContext,
+  ) {
+    const keyOf = functions[name] as (row: never) => unknown;
+    this.name = name;
+    this.#table = table;
+    this.#keyOf = keyOf.bind(functions);
+    this.#isUnique = uniqueFunctionOf(keyOf) !== undefined;
+    this.#context = context;
+  }
+
+  /**
+   * Only a row that gains a key is checked, so rows that were duplicates before the index existed can still be changed.
+   *
+   * @throws CommandRefused if the index is unique, and another row has the key.
+   */
+  checkUnique({ entries }: IndexContent, row: unknown, rowKey: string): void {
+    const entry = this.#isUnique ? this.#entryOf(row, rowKey, false) : null;
+    if (entry !== null && entries.get(entry) === undefined && isTaken(entries, entry, rowKey))
+      throw duplicateKey(this.#table, this.name);
+  }
+
+  update(content: IndexContent, { key, oldRow, row, encoded }: RowChange, undo: Undo | null): void {
+    const { trustsLog, journal } = this.#context;
+    const isLogged = trustsLog && journal === null;
+    const from = oldRow === undefined ? null : this.#entryOf(oldRow, key, trustsLog);
+    const to = row === undefined ? null : this.#entryOf(row, key, isLogged);
+    if (from !== null && from !== to) {
+      if (swap(content.entries, from, undefined, undo) === undefined) this.#onSecondKey(content, isLogged);
+      else if (this.#isUnique && isTaken(content.entries, from, key)) countDuplicates(content, -1, undo);
+    }
+    if (to === null) return;
+    if (this.#isUnique && to !== from && isTaken(content.entries, to, key)) countDuplicates(content, 1, undo);
+    swap(content.entries, to, encoded, undo);
+  }
+
+  /** The row's earlier entry cannot be found, so the index stays unreadable until a restart builds it again. */
+  #onSecondKey({ entries }: IndexContent, isLogged: boolean): void {
+    if (isLogged) entries.swap(UNINDEXED, '');
+    else this.#fail('gave one row two keys. It may depend only on the row');
+  }
+
+  /**
+   * An index needs no version, so one replica may have it while another does not. Applying must therefore never
+   * cause a refusal: its keys have no limit, and a row without a valid one is left out.
+   */
+  #entryOf(row: unknown, rowKey: string, isLogged: boolean): string | null {
+    let key: unknown;
+    try {
+      key = this.#keyOf(row as never);
+    } catch (cause) {
+      if (isLogged) return UNINDEXED + rowKey;
+      const remedy = 'Make it return undefined for such a row, which may be from before a migration';
+      this.#fail(`threw: ${messageOf(cause)}. ${remedy}`, { cause });
+    }
+    const text = sortKey(key, rowKey);
+    // A falsy key causes no warning, because an index such as `row.isOpen && row.id` means to leave rows out.
+    if (text === null && key) warnOfInvalidKey(`${this.#table}.${this.name}`, key);
+    return text;
+  }
+
+  #fail(problem: string, options?: ErrorOptions): never {
+    const error = new Error(`the index ${this.#table}.${this.name} ${problem}`, options);
+    this.#context.indexFailure ??= error;
+    throw error;
+  }
+}
+
+export function hasUnindexedRow({ entries }: IndexContent): boolean {
+  return entries.first(UNINDEXED, UNINDEXED_END) !== undefined;
+}
+
+/** Whether any row has the same key in the index as this entry, which is itself not in the tree. */
+function isTaken(entries: Tree, entry: string, rowKey: string): boolean {
+  const prefix = entry.slice(0, -rowKey.length);
+  return prefix !== UNINDEXED && entries.first(prefix, prefix + PREFIX_END) !== undefined;
+}
+
+function countDuplicates(content: IndexContent, change: number, undo: Undo | null): void {
+  content.duplicates += change;
+  undo?.push(() => {
+    content.duplicates -= change;
+  });
+}
+
+function swap(tree: Tree, key: string, value: Encoded | undefined, undo: Undo | null): Encoded | undefined {
+  const before = tree.swap(key, value);
+  undo?.push(() => tree.swap(key, before));
+  return before;
+}
+
+const warnedIndexes = new Set<string>();
+
+/** A part that is null or undefined causes no warning, because it comes from an optional field. */
+function warnOfInvalidKey(index: string, key: unknown): void {
+  const parts: readonly unknown[] = Array.isArray(key) ? key : [key];
+  const isInvalid = parts.some(
+    (part) => part !== null && !['string', 'number', 'undefined'].includes(typeof part),
+  );
+  if (!isInvalid || warnedIndexes.has(index)) return;
+  warnedIndexes.add(index);
+  process.emitWarning(
+    `the index ${index} leaves out a row, because its key is not a string, a number or a list of those. ` +
+      'Convert a date or a boolean with Number()',
+    { type: 'KontikiWarning', code: 'KONTIKI_INDEX_KEY_INVALID' },
+  );
+}

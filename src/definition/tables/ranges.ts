@@ -1,0 +1,93 @@
+// Reads the rows in a range of a table or of one of its indexes.
+import { fieldOf, invalidValue } from '../refusals.ts';
+import { decodeCursor, encodeCursor } from './cursor.ts';
+import type { TableRange } from './declarations.ts';
+import { decodeRow } from './row-reader.ts';
+import { PREFIX_END } from './sort-key.ts';
+import type { Store } from './store.ts';
+
+export interface AnyRange extends TableRange<unknown> {
+  readonly index?: string | undefined;
+  readonly cursor?: unknown;
+}
+
+/** Sort keys. `low` is inclusive, and `high` is exclusive. */
+interface Bounds {
+  readonly low: string;
+  readonly high: string;
+}
+
+const RANGE_FIELDS = ['index', 'prefix', 'from', 'to', 'reverse', 'limit'];
+const FIELDS = { list: RANGE_FIELDS, count: RANGE_FIELDS, page: [...RANGE_FIELDS, 'cursor'] };
+
+export function list(store: Store, range: AnyRange): unknown[] {
+  checkFields(store, 'list', range);
+  const limit = limitOf(store, range);
+  const { low, high } = boundsOf(store, range);
+  const rows: unknown[] = [];
+  for (const row of store.treeOf(range.index).values(low, high, range.reverse)) {
+    if (rows.length === limit) break;
+    rows.push(decodeRow(row));
+  }
+  return rows;
+}
+
+export function count(store: Store, range: AnyRange): number {
+  checkFields(store, 'count', range);
+  const limit = limitOf(store, range);
+  const { low, high } = boundsOf(store, range);
+  return Math.min(limit, store.treeOf(range.index).count(low, high));
+}
+
+export function page(store: Store, range: AnyRange): { rows: unknown[]; cursor: string | null } {
+  checkFields(store, 'page', range);
+  const { index, reverse, limit = 0, cursor = null } = range;
+  if (!Number.isInteger(limit) || limit < 1)
+    throw invalidValue(`${store.name}.limit`, 'must be a positive integer');
+  const order = { table: store.name, index };
+  const whole = boundsOf(store, range);
+  const { low, high } = cursor === null ? whole : after(whole, decodeCursor(order, cursor), reverse);
+  const rows: unknown[] = [];
+  let lastKey = '';
+  for (const [key, row] of store.treeOf(index).entries(low, high, reverse)) {
+    if (rows.length === limit) return { rows, cursor: encodeCursor(order, lastKey) };
+    rows.push(decodeRow(row));
+    lastKey = key;
+  }
+  return { rows, cursor: null };
+}
+
+/** A cursor comes from a caller, so it may only narrow the range. */
+function after(bounds: Bounds, key: string, isReversed = false): Bounds {
+  return intersection(bounds, isReversed ? { ...bounds, high: key } : { ...bounds, low: `${key}\0` });
+}
+
+/** If a misspelled condition were ignored, the range would select every row. */
+function checkFields({ name }: Store, method: keyof typeof FIELDS, range: unknown): void {
+  const fields = FIELDS[method];
+  if (typeof range !== 'object')
+    throw invalidValue(`${name}.${method}`, 'takes an object, such as { prefix }');
+  for (const field in range)
+    if (!fields.includes(field))
+      throw invalidValue(
+        fieldOf(name, [field]),
+        `is not one of ${fields.slice(0, -1).join(', ')} and ${fields.at(-1)}`,
+      );
+}
+
+function limitOf({ name }: Store, { limit = Infinity }: AnyRange): number {
+  if ((Number.isInteger(limit) || limit === Infinity) && limit >= 0) return limit;
+  throw invalidValue(`${name}.limit`, 'must be an integer that is not negative');
+}
+
+function boundsOf(store: Store, { prefix, from, to }: AnyRange): Bounds {
+  const start = prefix === undefined ? '' : store.sortKeyOf(prefix, 'prefix');
+  const end = start + PREFIX_END;
+  const low = from === undefined ? start : store.sortKeyOf(from, 'from');
+  const high = to === undefined ? end : store.sortKeyOf(to, 'to');
+  return intersection({ low: start, high: end }, { low, high });
+}
+
+function intersection(a: Bounds, b: Bounds): Bounds {
+  return { low: a.low > b.low ? a.low : b.low, high: a.high < b.high ? a.high : b.high };
+}
