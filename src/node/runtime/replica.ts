@@ -394,7 +394,12 @@ export class Replica implements ReplicaHandle {
       this.#parts.lifecycle.stop(error);
       return;
     }
-    this.#settings.observer?.({ kind: 'step', state: core.state, proposals: this.#parts.queue });
+    this.#settings.observer?.({
+      kind: 'step',
+      state: core.state,
+      proposals: this.#parts.queue,
+      timed: this.#parts.timed,
+    });
     // A requested stop is deferred to the end of the event-loop turn, so that the last messages are sent and
     // peers learn that they must continue without this replica.
     const cause = this.stopAfterDrain;

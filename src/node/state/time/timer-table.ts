@@ -56,6 +56,11 @@ export class TimerTable implements LibraryTable {
     return this.#queue.first;
   }
 
+  /** Returns the pending timers in no particular order. */
+  list(): PendingTimer[] {
+    return this.#queue.list();
+  }
+
   /** How far the time must advance for the next timer to fire, or null if none is pending. */
   get untilNextMs(): number | null {
     const { first } = this.#queue;
