@@ -85,3 +85,36 @@ it('the invariant also holds while only the previous code runs', async () => {
   await adding(4);
   await expect(adding(5)).rejects.toThrow('the invariant is broken');
 });
+
+it('a full disk on the leader, and then on a majority, loses no command and no timer', async () => {
+  const stateMachine = shop();
+  const report = await simulate({ ...limits, stateMachine, runs: 3 }, async (cluster) => {
+    const calls = stateMachine.bind(cluster.client());
+    const ids = [0, 1, 2, 3];
+    const put = (id) => calls.put({ id }, { idempotencyKey: `put ${id}`, timeoutMs: 5000 });
+    await put(0);
+    const first = await cluster.leader();
+    const ofLeader = cluster.inject({ disk: { on: 'leader', full: true } });
+    await put(1);
+    await cluster.sleep(2000);
+    expect(await cluster.leader()).not.toBe(first);
+    await put(2);
+    await calls.later(['bump', '', 1000]);
+    const ofMajority = cluster.inject({ disk: { on: 'leader', full: true } });
+    const add = () => calls.add(10, { idempotencyKey: 'add', timeoutMs: 5000 });
+    await expect(add()).rejects.toThrow();
+    await cluster.sleep(2000);
+    ofLeader.heal();
+    ofMajority.heal();
+    await cluster.sleep(5000);
+    await add();
+    await put(3);
+    cluster.inject({ crash: { on: 'all', power: true }, for: '100ms' });
+    await cluster.sleep(2000);
+    for (const node of cluster.nodes) {
+      expect(await stateMachine.bind(node).items()).toEqual(ids.map((id) => ({ id })));
+      expect(await stateMachine.bind(node).total()).toBe(11);
+    }
+  });
+  expect(report.faults).toBe(9);
+});

@@ -242,6 +242,29 @@ describe('a leader whose voters with free disk space are not a quorum', () => {
     expect(cluster.propose(leader, 'x')).toMatchObject({ accepted: false, bound: 'disk-nearly-full' });
   });
 
+  test.each([
+    ['are still nearly full', 1_000, 1_000],
+    ['have space again', 0, null],
+  ])('sends its no-op again to followers that missed it and %s', (_, spareBefore, spareAfter) => {
+    const cluster = clusterWithLeader();
+    for (const id of ['n2', 'n3']) cluster.diskSpace(id, spareBefore);
+    cluster.run(200);
+    cluster.crash('n1');
+    cluster.start('n1');
+    // A follower without spare bytes drops the entry itself. Otherwise the network loses it.
+    cluster.run(3_000, ({ message }) => spareBefore === 0 || message.kind !== 'AppendEntries');
+    expect(leaderIds(cluster)).toEqual(['n1']);
+    const noOp = lastOf(cluster, 'n1');
+    expect([lastOf(cluster, 'n2'), lastOf(cluster, 'n3')]).toEqual([noOp - 1, noOp - 1]);
+    for (const id of ['n2', 'n3']) cluster.diskSpace(id, spareAfter);
+    cluster.run(300);
+    expect([lastOf(cluster, 'n2'), lastOf(cluster, 'n3'), commitOf(cluster, 'n1')]).toEqual([
+      noOp,
+      noOp,
+      noOp,
+    ]);
+  });
+
   test('commits nothing if the nearly full followers have too little space in reserve', () => {
     const cluster = clusterWithLeader();
     for (const id of ['n1', 'n2', 'n3']) cluster.diskSpace(id, 10);
