@@ -10,7 +10,7 @@ import {
 import type { Subject } from '../state-machines/instance/subject.ts';
 import { proposable } from '../state-machines/proposable-commands.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
-import type { AnyOptions } from './options.ts';
+import { type AnyOptions, timedFaultsOf } from './options.ts';
 
 const DURATION_MS = 10_000;
 
@@ -20,7 +20,7 @@ export function generateBackground(
   options: AnyOptions,
   seed: number,
 ): { readonly scenario: Scenario; readonly steps: readonly Step[] } {
-  const { replicas = 3, faults = [] } = options;
+  const { replicas = 3 } = options;
   const [commands, queries = null] = [
     options.commands,
     options.queries,
@@ -31,7 +31,7 @@ export function generateBackground(
     durationMs: DURATION_MS,
     timeline: generateFaults(
       random.stream('faults'),
-      tolerableFaults({ families: faults, replicas }),
+      tolerableFaults({ families: timedFaultsOf(options), replicas }),
       DURATION_MS,
       false,
     ),

@@ -7,6 +7,7 @@ import type {
   UnderFaultsOptions,
   UnderFaultsReport,
 } from '../state-machines/options.ts';
+import { faultFamilies } from '../state-machines/options.ts';
 import { anArbitrary, integer, validateOptions } from '../state-machines/validate-options.ts';
 
 /** The options that `underFaults` lacks, or for which it has other defaults. */
@@ -14,7 +15,7 @@ interface ScriptOptions<Commands> {
   /** Generates a background load. Default: only the script makes calls. */
   readonly commands?: Commands;
   /** The kinds of fault to inject at random, beside those of the script. Default: none. */
-  readonly faults?: readonly FaultFamily[];
+  readonly faults?: readonly (FaultFamily | 'lost-answer')[];
   /** The number of seeds, each with a new cluster. Default: 5, or as many of those as fit in `timeMs`. */
   readonly runs?: number;
   /**
@@ -44,6 +45,12 @@ export interface SimulateReport extends Omit<UnderFaultsReport, 'sequences'> {}
 export type AnyOptions = SimulateOptions<AnyStateMachine>;
 
 export const TIME_MS = 4_000;
+const FAULTS: readonly string[] = [...faultFamilies, 'lost-answer'];
+
+/** Returns the kinds of random fault that are drawn for a time, and not for a call. */
+export function timedFaultsOf({ faults = [] }: AnyOptions): FaultFamily[] {
+  return faults.filter((name) => name !== 'lost-answer');
+}
 
 /** @throws InvalidOptions listing every problem found. */
 export function checkedOptions(given: object): AnyOptions {
@@ -51,6 +58,10 @@ export function checkedOptions(given: object): AnyOptions {
   validateOptions(options, {
     commands: anArbitrary,
     runs: integer(1),
+    faults: {
+      what: `a list of ${FAULTS.join(', ')}`,
+      isValid: (names) => Array.isArray(names) && names.every((name) => FAULTS.includes(name)),
+    },
     html: { what: 'a path', isValid: (path) => typeof path === 'string' && path !== '' },
     replay: { what: 'no value, because `seed` repeats the run of a script', isValid: () => false },
   });

@@ -1,16 +1,16 @@
 import { type AsyncHook, AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { captureStack, lineOf, ownLineOf } from '../applications/sandbox/call-site.ts';
+import type { TimerClock } from '../applications/sandbox/timers.ts';
 import { type Environment, withEnvironment } from '../state-machines/instance/environment.ts';
-import type { Failure } from './failure.ts';
+import { adoptTimer, interceptTimers } from './timer-interception.ts';
 
-const TIMER =
-  'the script sets a timer outside the simulation. Use cluster.sleep(), or the `timeoutMs` of a call';
 const CONTINUATION = /^(PROMISE|TickObject|Microtask)$/;
 const IO =
   /^(FSREQ|FILEHANDLE|TCP|UDP|PIPECONNECT|PROCESS|GET\w+INFO|QUERYWRAP$|WORKER$|ZLIB$|[A-Z\d]+REQUEST$)/;
 
 interface Listeners {
-  readonly fail: (failure: Failure) => void;
+  /** Returns the clock for a new timer, or undefined if real work has woken the script's code. */
+  readonly timerClock: () => TimerClock | undefined;
   /** Called before the callback of any I/O that the script has started. */
   readonly beforeIoEnds: () => void;
   /** Called with each promise, microtask and `nextTick` that the script creates. */
@@ -18,15 +18,16 @@ interface Listeners {
 }
 
 /**
- * Notices the timers and the I/O that a script starts. They end in real time, so a run that waited for them
- * could not be repeated. A timer of the script's own fails the run at once. Other work, such as a logger's,
- * is only remembered, to explain a script that is stuck.
+ * Notices the timers and the I/O that a script starts. They would end in real time, so a run that waited for them
+ * could not be repeated. Timers are moved into the simulation. Other work, such as a logger's, is only
+ * remembered, to explain a script that is stuck.
  */
 export class RealWork {
   latest: { readonly what: string; readonly site: object } | null = null;
   readonly #context = new AsyncLocalStorage<boolean>();
   readonly #listeners: Listeners;
   readonly #ioIds = new Set<number>();
+  #restoreTimers = (): void => {};
   /** This hook slows every promise down, so it is enabled only once there is I/O. */
   readonly #ioHook: AsyncHook;
   readonly #hook = createHook({
@@ -34,8 +35,7 @@ export class RealWork {
       if (!this.isInScript) return;
       if (CONTINUATION.test(type)) this.#listeners.onContinuation(resource);
       else if (IO.test(type)) this.#onIo(id, type);
-      // A refused timer must not keep the test's process alive.
-      else if ((type === 'Timeout' || type === 'Immediate') && this.#refusesTimer()) Object(resource).unref();
+      else if (type === 'Timeout' || type === 'Immediate') this.#onRealTimer(resource);
     },
   });
 
@@ -49,19 +49,15 @@ export class RealWork {
     return this.#context.getStore() === true;
   }
 
-  /**
-   * Runs the script with a simulated clock and random numbers. The global timers may be fake, so no hook
-   * would see them.
-   */
+  /** Runs the script with a simulated clock, timers and random numbers. */
   watch<Result>(sources: Pick<Environment, 'now' | 'random'>, script: () => Result): Result {
     this.#hook.enable();
-    const captureTimers = (): (() => void) | null => (this.#refusesTimer() ? () => {} : null);
-    return this.#context.run(true, () =>
-      withEnvironment({ ...sources, onUse: () => {}, captureTimers }, script),
-    );
+    this.#restoreTimers = interceptTimers(() => (this.isInScript ? this.#listeners.timerClock() : undefined));
+    return this.#context.run(true, () => withEnvironment({ ...sources, onUse: () => {} }, script));
   }
 
   stop(): void {
+    this.#restoreTimers();
     this.#hook.disable();
     this.#ioHook.disable();
     this.#context.disable();
@@ -73,14 +69,18 @@ export class RealWork {
     this.#ioHook.enable();
   }
 
-  #refusesTimer(): boolean {
+  /**
+   * Handles a timer from a function that was saved before the test. A package that saves `setTimeout` means to
+   * avoid fake timers, as a test runner does for its own timeouts, so its timers stay real.
+   */
+  #onRealTimer(timer: object): void {
     const site = captureStack();
-    const caller = String(Object(site).stack)
-      .split('\n')
-      .find((stack) => lineOf({ stack }) !== null);
-    const isOwn = ownLineOf({ stack: caller }) !== null;
-    if (isOwn) this.#listeners.fail({ message: TIMER, site });
-    else this.latest = { what: 'a timer', site };
-    return isOwn;
+    const frames = String(Object(site).stack).split('\n');
+    const caller = frames.find((stack) => lineOf({ stack }) !== null);
+    const isPromised = frames.some((frame) => frame.includes('node:timers/promises'));
+    const clock = this.#listeners.timerClock();
+    if (clock !== undefined && (isPromised || ownLineOf({ stack: caller }) !== null))
+      adoptTimer(timer, clock);
+    else this.latest = { what: 'a timer of a package that has saved the real function', site };
   }
 }

@@ -6,6 +6,7 @@ import type { SubscribeOptions, Subscription } from '../../src/common/subscripti
 import type { StateMachine } from '../../src/node/base/state-machine.ts';
 import type { RaftNode } from '../../src/node/raft-node.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
+import type { Link } from '../faults/world.ts';
 import { type Call, describeCall, textOf, transmitted } from '../state-machines/cluster/calls.ts';
 import { isOutcomeKnown } from '../state-machines/cluster/clients.ts';
 import { type SentCommand, sentCommandCodec } from '../state-machines/cluster/sent-command.ts';
@@ -14,7 +15,9 @@ import { copyQuery, printBriefly, printedAsCall } from '../state-machines/instan
 import type { Subject } from '../state-machines/instance/subject.ts';
 import { describeThrown } from './failure.ts';
 import type { ReplicaId } from './fault-step.ts';
-import type { ScriptThread } from './script-thread.ts';
+import type { LostAnswers } from './lost-answers.ts';
+import type { ScriptFaults } from './script-faults.ts';
+import type { ScriptThread, Wait } from './script-thread.ts';
 import type { ScriptedClient, ScriptedNode } from './scripted-cluster.ts';
 
 export type Untyped = StateMachine<unknown, unknown, unknown, unknown>;
@@ -34,28 +37,56 @@ export class ScriptCalls {
   readonly #subject: Subject;
   readonly #cluster: WitnessedCluster;
   readonly #thread: ScriptThread;
+  readonly #faults: ScriptFaults;
+  readonly #lostAnswers: LostAnswers;
   #clients = 0;
 
-  constructor(subject: Subject, cluster: WitnessedCluster, thread: ScriptThread) {
+  constructor(
+    subject: Subject,
+    cluster: WitnessedCluster,
+    thread: ScriptThread,
+    faults: ScriptFaults,
+    lostAnswers: LostAnswers,
+  ) {
+    this.#faults = faults;
+    this.#lostAnswers = lostAnswers;
     this.#subject = subject;
     this.#cluster = cluster;
     this.#thread = thread;
   }
 
-  /** The client has a machine of its own, which no fault can select. */
+  /** The client has a machine of its own, which no step can select. */
   client(): ScriptedClient<Untyped> {
     const { world } = this.#cluster;
     this.#clients += 1;
-    const [number, name] = [this.#clients, `client ${this.#clients}`];
+    const number = this.#clients;
+    const name = `client ${number}`;
+    const links = world.machineIds.flatMap((id) => this.#linkClient(name, id));
     const client = connect<SentCommand, unknown, unknown, unknown>({
       members: world.members.map((id) => ({ id, address: world.machine(id).address })),
       codec: sentCommandCodec(this.#subject.codec),
-      platform: world.wiring.clientPlatform({ number, name, machine: 'clients', breaksPerMille: 0 }),
+      platform: world.wiring.clientPlatform({ number, name, machine: name, breaksPerMille: 0 }),
     });
     return {
       ...this.#callsOn({ caller: name, isRemote: true, send: (call) => call(client) }),
       subscribe: (stream, options) => this.#subscribe(client, stream, options, (call) => call()),
+      cutOff: () => this.#thread.call(() => this.#faults.cutOffClient(name, links)),
+      close: () =>
+        this.#thread.wait(
+          () => `close() on ${name}`,
+          () => client.close(),
+        ),
     };
+  }
+
+  /** Returns the two links between a client and a node. All clients share a scenario's bandwidth. */
+  #linkClient(name: string, id: NodeId): Link[] {
+    const { network } = this.#cluster.world;
+    const up = { from: name, to: id };
+    const down = { from: id, to: name };
+    network.shareBandwidth(up, { ...up, from: 'clients' });
+    network.shareBandwidth(down, { ...down, to: 'clients' });
+    return [up, down];
   }
 
   node(id: NodeId): ScriptedNode<Untyped> {
@@ -78,6 +109,12 @@ export class ScriptCalls {
           () => `snapshot() on ${id}`,
           () => send(async (node) => void (await node.snapshot())),
         ),
+      cutOff: () => this.#thread.call(() => this.#faults.inject({ partition: id as ReplicaId })),
+      close: () =>
+        this.#thread.wait(
+          () => `close() on ${id}`,
+          () => this.#closeNode(id),
+        ),
       status: () => this.#thread.call(() => machine.node?.status() ?? null),
     };
   }
@@ -88,6 +125,12 @@ export class ScriptCalls {
     return world.leader() as NodeId;
   }
 
+  async #closeNode(id: NodeId): Promise<void> {
+    const { world, simulation } = this.#cluster;
+    this.#faults.inject({ close: id as ReplicaId });
+    while (world.machine(id).livedSince(Number.POSITIVE_INFINITY)) await simulation.sleep(POLL_US);
+  }
+
   async #onNode<Result>(id: NodeId, call: (node: Node) => Promise<Result>): Promise<Result> {
     const { world, simulation } = this.#cluster;
     const machine = world.machine(id);
@@ -96,8 +139,9 @@ export class ScriptCalls {
     return machine.call(call) ?? Promise.reject(new Closed(new Error(`${id} is down`)));
   }
 
-  #callsOn(route: Route): Pick<ScriptedNode<Untyped>, 'propose' | 'read'> {
+  #callsOn(route: Route): Pick<ScriptedNode<Untyped>, 'propose' | 'read' | 'loseAnswer'> {
     return {
+      loseAnswer: () => this.#thread.call(() => this.#lostAnswers.loseNext(route.caller)),
       propose: (command: unknown, options?: ProposeOptions) =>
         this.#call(route, { kind: 'command', value: command }, options?.timeoutMs, ({ operation }) =>
           route.send((target) => target.propose({ operation, command }, options)),
@@ -132,7 +176,7 @@ export class ScriptCalls {
       const value = named(isRemote && kind === 'query' ? transmitted(given) : copyQuery(given));
       const call = cluster.clients.record({ caller, isRemote, kind, value });
       try {
-        const result = await send(call);
+        const result = await this.#lostAnswers.pass(call, send(call));
         call.response = { atMs: cluster.nowMs, kind: 'answer', text: textOf(result) };
         return result;
       } catch (error) {
@@ -162,19 +206,20 @@ export class ScriptCalls {
   ): Subscription<Event> {
     const thread = this.#thread;
     const inner = thread.call(() => target.subscribe<Event>(stream, options));
-    const wait = <Result>(what: string, call: () => Promise<Result>): Promise<Result> =>
+    const wait = <Result>(kind: Wait['kind'], what: string, call: () => Promise<Result>): Promise<Result> =>
       thread.wait(
         () => `${what} ${printBriefly(stream)}`,
         () => send(call),
         options?.timeoutMs,
+        kind,
       );
     const close = (): void => thread.call(() => inner.close());
     const subscription: Subscription<Event> = {
       get cursor() {
         return inner.cursor;
       },
-      ready: () => wait('its subscription to', () => inner.ready()),
-      next: () => wait('an event of', () => inner.next()),
+      ready: () => wait('call', 'its subscription to', () => inner.ready()),
+      next: () => wait('event', 'an event of', () => inner.next()),
       return: async () => ({ done: true, value: close() }),
       close,
       [Symbol.asyncIterator]: () => subscription,

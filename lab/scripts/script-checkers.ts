@@ -63,6 +63,11 @@ export class ScriptCheckers {
     this.#groups = this.#groups.filter(({ appliesTo }) => appliesTo(this.#scenario));
   }
 
+  /** A jump of the time looks like a pause of every process. */
+  allowForJumps(): void {
+    this.#groups = this.#groups.filter(({ appliesTo }) => appliesTo !== hasTrueClocks);
+  }
+
   observe(observation: WorldObservation): Violation | null {
     return this.#first((checkers) => checkers.observe(observation));
   }

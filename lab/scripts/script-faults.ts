@@ -1,9 +1,11 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import { captureStack } from '../applications/sandbox/call-site.ts';
 import { healAll } from '../faults/active-fault.ts';
+import type { Link } from '../faults/world.ts';
 import type { TimelineStep } from '../scenario/scenario.ts';
 import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
 import { printBriefly } from '../state-machines/instance/print.ts';
+import type { Injection } from '../world/results/run-result.ts';
 import { Timeline } from '../world/timeline.ts';
 import type { FaultStep, ReplicaId } from './fault-step.ts';
 import { parseStep } from './parse-step.ts';
@@ -17,10 +19,15 @@ import type { InjectedFault } from './scripted-cluster.ts';
  */
 export class ScriptFaults {
   readonly timeline: Timeline;
+  /** When a fault last began or ended. */
+  changedAtMs = 0;
   readonly #cluster: WitnessedCluster;
   readonly #thread: ScriptThread;
   readonly #checkers: ScriptCheckers;
   readonly #targets = new Map<TimelineStep, readonly NodeId[]>();
+  readonly #cuts: Injection[] = [];
+  /** The times at which faults are to begin or end. */
+  readonly #plannedMs: number[] = [];
   readonly #heals: (() => void)[] = [];
 
   constructor(cluster: WitnessedCluster, thread: ScriptThread, checkers: ScriptCheckers) {
@@ -32,13 +39,37 @@ export class ScriptFaults {
       world,
       random: simulation.random.stream('timeline'),
       nowMs: () => cluster.nowMs,
-      schedule: (delayMs, label, callback) => simulation.schedule(delayMs * 1000, label, callback),
+      schedule: (delayMs, label, callback) => {
+        this.#plannedMs.push((simulation.nowUs + delayMs * 1000) / 1000);
+        simulation.schedule(delayMs * 1000, label, callback);
+      },
+      onInjection: () => {
+        this.changedAtMs = cluster.nowMs;
+      },
       onInject: ({ step, on }) => {
         this.#targets.set(step, on);
         thread.expectChangeIn(step.forMs ?? 0);
       },
       onMissed: () => {},
     });
+  }
+
+  /** The faults that have begun, including those without an effect so far. */
+  get injections(): Injection[] {
+    return [...this.timeline.injections, ...this.timeline.withoutEffect, ...this.#cuts];
+  }
+
+  /** When the next fault begins or ends, or Infinity. */
+  get nextChangeMs(): number {
+    const { nowMs } = this.#cluster;
+    return this.#plannedMs.reduce(
+      (next, atMs) => (atMs > nowMs && atMs < next ? atMs : next),
+      Number.POSITIVE_INFINITY,
+    );
+  }
+
+  hasBegun(step: TimelineStep): boolean {
+    return this.#targets.has(step);
   }
 
   /** Starts the faults of the options `scenario` and `faults`. */
@@ -68,6 +99,24 @@ export class ScriptFaults {
       },
       heal: () => thread.call(heal),
     };
+  }
+
+  cutOffClient(name: string, links: readonly Link[]): InjectedFault {
+    const cluster = this.#cluster;
+    const reconnect = cluster.world.network.cut(links);
+    const cut = {
+      atMs: cluster.nowMs,
+      healedAtMs: null as number | null,
+      what: `partition: ${name} cut off`,
+      on: [],
+    };
+    const heal = (): void => {
+      cut.healedAtMs ??= cluster.nowMs;
+      reconnect();
+    };
+    this.#cuts.push(cut);
+    this.#heals.push(heal);
+    return { on: [], heal: () => this.#thread.call(heal) };
   }
 
   healAll(): void {

@@ -1,6 +1,6 @@
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
 import { RunRecording } from '../report/page/run-recording.ts';
-import type { Scenario } from '../scenario/scenario.ts';
+import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
 import { describeStep } from '../state-machines/cluster/rollout.ts';
 import { CONVERGES_WITHIN_MS, WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
 import { abbreviate } from '../state-machines/describe-failure.ts';
@@ -9,18 +9,28 @@ import { printBriefly } from '../state-machines/instance/print.ts';
 import type { Subject } from '../state-machines/instance/subject.ts';
 import type { Injection } from '../world/results/run-result.ts';
 import type { ShownCall } from '../world/results/shown-call.ts';
+import { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import { generateBackground } from './background.ts';
+import { Deadlines } from './deadlines.ts';
 import { type Failure, isLoad } from './failure.ts';
 import { checkCalls } from './final-checks.ts';
+import { LostAnswers } from './lost-answers.ts';
 import { type AnyOptions, TIME_MS } from './options.ts';
 import { ScriptCalls, type Untyped } from './script-calls.ts';
 import { ScriptCheckers } from './script-checkers.ts';
 import { ScriptFaults } from './script-faults.ts';
 import { ScriptThread } from './script-thread.ts';
 import type { ScriptedCluster, ScriptedNode } from './scripted-cluster.ts';
+import { Skips } from './skips.ts';
 import type { Watchdog } from './watchdog.ts';
 
 export type Script = (cluster: ScriptedCluster<Untyped>) => unknown;
+
+/** The parts of a test that all its runs share. */
+export interface TestContext {
+  readonly watchdog: Watchdog;
+  readonly onLongSleep: (what: string) => void;
+}
 
 /** Runs a script on one new cluster, heals its faults, and checks the outcome. */
 export class ScriptRun {
@@ -30,14 +40,17 @@ export class ScriptRun {
   readonly recording: RunRecording | null;
   /** Says so if the script has returned right after a call, whose result it then cannot have checked. */
   readonly notAwaited: string[] = [];
+  readonly skips: Skips;
+  readonly lostAnswers: LostAnswers;
   readonly #subject: Subject;
   readonly #scenario: Scenario;
   readonly #hasLoad: boolean;
   readonly #thread: ScriptThread;
   readonly #faults: ScriptFaults;
   readonly #checkers: ScriptCheckers;
+  readonly #deadlines: Deadlines;
 
-  constructor(subject: Subject, options: AnyOptions, seed: number, watchdog: Watchdog) {
+  constructor(subject: Subject, options: AnyOptions, seed: number, context: TestContext) {
     const { scenario, steps } = generateBackground(subject, options, seed);
     this.seed = seed;
     this.recording = options.html === undefined ? null : new RunRecording();
@@ -59,10 +72,20 @@ export class ScriptRun {
     this.#thread = new ScriptThread(this.cluster.simulation, {
       seed,
       timeMs: options.timeMs ?? TIME_MS,
-      watchdog,
+      ...context,
     });
     this.#checkers = new ScriptCheckers(scenario, this.cluster);
     this.#faults = new ScriptFaults(this.cluster, this.#thread, this.#checkers);
+    this.#deadlines = new Deadlines(this.cluster);
+    this.skips = new Skips({
+      cluster: this.cluster,
+      thread: this.#thread,
+      faults: this.#faults,
+      checkers: this.#checkers,
+      deadlines: this.#deadlines,
+      electionMs: scenario.cluster.electionTimeout.toMs,
+    });
+    this.lostAnswers = new LostAnswers(this.cluster, options.faults?.includes('lost-answer') === true);
   }
 
   get failure(): Failure | null {
@@ -75,10 +98,14 @@ export class ScriptRun {
 
   /** The faults that have begun, including those without an effect so far. */
   get faults(): Injection[] {
-    const { injections, withoutEffect } = this.#faults.timeline;
-    return [...injections, ...withoutEffect]
+    return this.#faults.injections
       .map((fault) => ({ ...fault, what: describeStep(fault.what) }))
       .sort((a, b) => a.atMs - b.atMs);
+  }
+
+  /** The steps of the options `scenario` and `faults` that have begun. */
+  get begunSteps(): TimelineStep[] {
+    return this.#scenario.timeline.filter((step) => this.#faults.hasBegun(step));
   }
 
   get withoutEffect(): string[] {
@@ -106,7 +133,11 @@ export class ScriptRun {
 
   async #play(script: Script): Promise<void> {
     const { cluster } = this;
-    const { hasPrevious, versions } = this.#subject;
+    const { hasPrevious, versions, logsWrites } = this.#subject;
+    const newClock = (): SimulatedClock =>
+      new SimulatedClock({ simulation: cluster.simulation, name: 'script' });
+    // A timer with a date needs the script's clock to agree with the nodes'. Any other script starts at midnight.
+    const clockOfNodes = logsWrites ? newClock() : null;
     await cluster.start(hasPrevious ? versions.before : versions.after);
     const hasAllVoters = (): boolean => cluster.world.replicas.length === this.#scenario.cluster.replicas;
     await cluster.runUntil(
@@ -116,10 +147,11 @@ export class ScriptRun {
     if (this.#hasLoad) cluster.clients.start();
     this.#faults.start(this.#scenario.timeline);
     const scripted = this.#scriptedCluster();
-    this.#thread.start(() => script(scripted));
+    this.#thread.start(() => script(scripted), clockOfNodes ?? newClock());
     await cluster.runUntil(Number.POSITIVE_INFINITY, () => this.#thread.isOver(), { isExact: true });
     if (this.failure !== null) return;
     this.#noteMissingAwait();
+    for (const failure of this.lostAnswers.unused) this.#thread.fail(failure);
     this.#faults.healAll();
     await cluster.converge();
     this.#report(this.#checkers.finish(cluster.nowMs));
@@ -127,6 +159,7 @@ export class ScriptRun {
   }
 
   #noteMissingAwait(): void {
+    if (this.#thread.isSkipping) this.notAwaited.push('the script returned without awaiting skip()');
     const last = this.calls.findLast((call) => !isLoad(call));
     if (last?.atMs === this.cluster.nowMs)
       this.notAwaited.push(`the script returned without awaiting ${last.text}`);
@@ -135,7 +168,7 @@ export class ScriptRun {
   #scriptedCluster(): ScriptedCluster<Untyped> {
     const thread = this.#thread;
     const { machineIds } = this.cluster.world;
-    const calls = new ScriptCalls(this.#subject, this.cluster, thread);
+    const calls = new ScriptCalls(this.#subject, this.cluster, thread, this.#faults, this.lostAnswers);
     const nodes = machineIds.map((id) => calls.node(id));
     const node = (id: string): ScriptedNode<Untyped> => {
       const found = nodes.find((one) => one.id === id);
@@ -152,12 +185,14 @@ export class ScriptRun {
         ),
       client: () => thread.call(() => calls.client()),
       sleep: (ms) => thread.sleep(ms),
+      skip: (ms) => this.skips.skip(ms),
       inject: (step) => thread.call(() => this.#faults.inject(step)),
     };
   }
 
   #observe(observation: WorldObservation): void {
     this.#faults.timeline.observe(observation);
+    this.#deadlines.observe(observation);
     this.recording?.observe(observation);
     this.#report(this.#checkers.observe(observation));
   }

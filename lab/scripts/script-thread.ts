@@ -1,10 +1,20 @@
+// A stuck script must fail with its line, and not hang the test. Each of these checks catches another mistake:
+//
+// - `isOver` finds an unfinished script without a wait. It awaits a file, or a promise that nothing settles.
+// - `#checkWoken` finds a script that runs in an event that has not answered it. It has awaited real work
+//   while a call, sleep or timer was pending too.
+// - `#checkPatience` finds a wait that gets no answer, such as a call to a node that stays paused.
+// - `#checkLoop` finds a loop that lets time pass but never ends, such as retries against a node that stays down.
+// - `StepLimit` finds a loop that lets no time pass, and polls a promise, a status or the clock.
+// - `Watchdog` finds a loop that calls nothing that could count its steps, such as `while (!done);`.
 import { AsyncResource } from 'node:async_hooks';
+import type { TimerHandle } from '../../src/platform/clock.ts';
 import { atLineOf, captureStack, lineOf, ownLineOf } from '../applications/sandbox/call-site.ts';
 import { exitFromLoop, StepLimit, silence } from '../applications/sandbox/step-limit.ts';
+import type { TimerClock } from '../applications/sandbox/timers.ts';
 import { randomFraction } from '../state-machines/instance/environment.ts';
 import { realNow } from '../state-machines/real-clock.ts';
-import { SimulatedClock } from '../world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../world/simulated/engine/process.ts';
+import type { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import type { Simulation } from '../world/simulated/engine/simulation.ts';
 import { describeThrown, type Failure } from './failure.ts';
 import { RealWork } from './real-work.ts';
@@ -13,7 +23,7 @@ import type { Watchdog } from './watchdog.ts';
 /** A script is stuck after this long without an answer, a sleep or a planned change of the faults. */
 const PATIENCE_MS = 30_000;
 /** Every answer takes this long to reach the script, so that time passes in a loop that retries at once. */
-const ANSWER_US = 1_000;
+export const ANSWER_US = 1_000;
 /** A script may be in an endless loop once it has been active for this long. */
 const ACTIVE_MAX_MS = 60_000;
 /** A long sleep is no sign of a loop, so only this much of it counts as activity. */
@@ -26,14 +36,21 @@ const CLOCK_READ_MS = 0.001;
 const STEPS_PER_CALL = 20;
 /** The watchdog interrupts a blocked script every second, and this many stacks are searched for the loop's line. */
 const INTERRUPTIONS_MAX = 6;
+/** An idle cluster needs seconds of real time for a sleep that has this much left. */
+const LONG_SLEEP_MS = 240_000;
 
 interface ThreadOptions {
   readonly seed: number;
   readonly timeMs: number;
   readonly watchdog: Watchdog;
+  /** Called once if the script idles in a long sleep or timer, with its description and line. */
+  readonly onLongSleep: (what: string) => void;
 }
 
-interface Wait {
+export interface Wait {
+  /** An `event` is that of a subscription, which may rightly never come. */
+  readonly kind: 'call' | 'event' | 'sleep' | 'timer' | 'skip';
+  readonly sinceMs: number;
   readonly what: () => string;
   readonly site: object;
   /** The time by which the wait ends at the latest, if it has a duration or a timeout. */
@@ -47,11 +64,13 @@ interface Wait {
  */
 export class ScriptThread {
   failure: Failure | null = null;
+  /** Set during `skip`, which has a limit of its own, so that the time counts neither as a loop nor as a long sleep. */
+  isSkipping = false;
   readonly #simulation: Simulation;
   readonly #timeMs: number;
   readonly #beganAt = realNow();
   readonly #realWork = new RealWork({
-    fail: (failure) => this.fail(failure),
+    timerClock: () => (this.#isAnswered ? this.#timerClock : undefined),
     beforeIoEnds: () => {
       // Quick I/O can end before the next event. The verdict must not depend on that.
       this.#wokenInEvent = -1;
@@ -60,6 +79,14 @@ export class ScriptThread {
       if (this.#steps.count(() => this.#failBusy()) !== null) silence(resource);
     },
   });
+  readonly #timerClock: TimerClock = {
+    now: () => this.#nowMs,
+    setTimer: (delayMs, callback) => this.#setTimer(delayMs, callback),
+    clearTimer: ({ timer }) => void this.#waits.delete(timer as Wait),
+  };
+  #onLongSleep: ThreadOptions['onLongSleep'] | null;
+  /** Calls back in the async context of the script. */
+  #enter = (callback: () => void): void => callback();
   readonly #steps: StepLimit;
   readonly #watchdog: Watchdog;
   /** The async context of the lab. A replica that a call starts must not inherit that of the script. */
@@ -75,7 +102,8 @@ export class ScriptThread {
   #changeAtMs = 0;
   #activeMs = 0;
 
-  constructor(simulation: Simulation, { seed, timeMs, watchdog }: ThreadOptions) {
+  constructor(simulation: Simulation, { seed, timeMs, watchdog, onLongSleep }: ThreadOptions) {
+    this.#onLongSleep = onLongSleep;
     this.#simulation = simulation;
     this.#timeMs = timeMs;
     const exit = (message: string): void =>
@@ -97,23 +125,31 @@ export class ScriptThread {
     return this.#state === 'running' ? ([...this.#waits].at(-1) ?? this.#lastWait)?.site : undefined;
   }
 
-  start(script: () => unknown): void {
+  get waits(): Wait[] {
+    return [...this.#waits];
+  }
+
+  get isRunning(): boolean {
+    return this.#state === 'running' && this.failure === null;
+  }
+
+  start(script: () => unknown, clock: SimulatedClock): void {
     const simulation = this.#simulation;
-    const clock = new SimulatedClock({ simulation, name: 'script' }).forProcess(
-      new SimulatedProcess(simulation, 'script'),
-    );
     const random = simulation.random.stream('script');
     let readMs = 0;
     const now = (): number => {
       this.throwIfBusy(1);
-      readMs = Math.max(readMs + CLOCK_READ_MS, clock.wall());
+      readMs = Math.max(readMs + CLOCK_READ_MS, clock.wallMs);
       return readMs;
     };
     simulation.schedule(0, 'the script starts', () => {
       this.#state = 'running';
       this.#wake();
       this.#realWork
-        .watch({ now, random: () => randomFraction(random) }, async () => script())
+        .watch({ now, random: () => randomFraction(random) }, async () => {
+          this.#enter = AsyncResource.bind(this.#enter);
+          return script();
+        })
         .then(
           () => {
             if (this.#checkWoken()) this.#state = 'ended';
@@ -142,7 +178,7 @@ export class ScriptThread {
 
   /** Returns whether the script has ended, has failed or is stuck. Call it after every event. */
   isOver(): boolean {
-    if (this.#state === 'running' && this.failure === null) {
+    if (this.isRunning) {
       if (this.#waits.size === 0) this.#failOutside();
       else this.#checkPatience();
     }
@@ -176,15 +212,16 @@ export class ScriptThread {
    * @param what - Returns the words that follow "waits for".
    * @param withinMs - The duration or timeout that the script has chosen.
    */
-  wait<Result>(what: () => string, work: () => Promise<Result>, withinMs = 0): Promise<Result> {
+  wait<Result>(
+    what: () => string,
+    work: () => Promise<Result>,
+    withinMs = 0,
+    kind: Wait['kind'] = 'call',
+  ): Promise<Result> {
     this.throwIfBusy(1);
     // A failed script may still be woken by real work, and a rejection could make it retry forever.
     if (this.failure !== null) return new Promise(() => {});
-    const wait = {
-      what,
-      site: captureStack(),
-      dueMs: this.#nowMs + (Number.isFinite(withinMs) ? withinMs : 0),
-    };
+    const wait = this.#newWait(kind, what, Number.isFinite(withinMs) ? withinMs : 0);
     return new Promise((resolve, reject) => {
       const onError = (error: unknown): void =>
         this.#answer(wait, () => {
@@ -199,18 +236,45 @@ export class ScriptThread {
 
   /** @throws RangeError */
   sleep(ms: number): Promise<void> {
-    if (typeof ms !== 'number' || !(ms >= 0 && ms < 2 ** 40))
-      throw new RangeError(`sleep: expected a number of milliseconds, found ${describeThrown(ms)}`);
+    checkDuration('sleep', ms);
     const delayUs = Math.max(0, Math.round(ms * 1000) - ANSWER_US);
     return this.wait(
       () => `sleep(${ms})`,
       () => this.#simulation.sleep(delayUs),
       ms,
+      'sleep',
     );
   }
 
   get #nowMs(): number {
     return this.#simulation.nowUs / 1000;
+  }
+
+  get #isAnswered(): boolean {
+    return this.#wokenInEvent === this.#simulation.events;
+  }
+
+  #newWait(kind: Wait['kind'], what: Wait['what'], withinMs: number): Wait {
+    return { kind, what, site: captureStack(), sinceMs: this.#nowMs, dueMs: this.#nowMs + withinMs };
+  }
+
+  #setTimer(delayMs: number, callback: () => void): TimerHandle {
+    const wait = this.#newWait('timer', () => `a timer of ${delayMs} ms`, delayMs);
+    // A timer that repeats beside a sleep is no sign of a loop, because the sleep will end.
+    const isSleeping = (): boolean => this.waits.some(({ kind }) => kind === 'sleep');
+    this.#waits.add(wait);
+    this.#simulation.schedule(Math.max(0, Math.round(delayMs * 1000)), 'a timer of the script', () => {
+      if (!this.isRunning || !this.#waits.delete(wait)) return;
+      this.#lastWait = wait;
+      this.#wake(!isSleeping());
+      this.#checkLoop(this.waits.find(({ kind }) => kind !== 'timer') ?? wait);
+      try {
+        this.#enter(callback);
+      } catch (error) {
+        this.onThrown(error, 'a timer of the script threw');
+      }
+    });
+    return { timer: wait };
   }
 
   #answer(wait: Wait, settle: () => void): void {
@@ -223,27 +287,27 @@ export class ScriptThread {
     });
   }
 
-  #wake(): void {
+  #wake(isActivity = true): void {
     this.#watchdog.beat();
     const leastMs = this.#waits.size === 0 ? COUNTED_WAIT_MS : 0;
-    this.#activeMs += Math.min(COUNTED_GAP_MS, Math.max(leastMs, this.#nowMs - this.#wokenAtMs));
+    if (isActivity && !this.isSkipping)
+      this.#activeMs += Math.min(COUNTED_GAP_MS, Math.max(leastMs, this.#nowMs - this.#wokenAtMs));
     this.#wokenAtMs = this.#nowMs;
     this.#wokenInEvent = this.#simulation.events;
   }
 
   /** Fails the run if something outside the simulation has woken the script. */
   #checkWoken(): boolean {
-    const isAnswered = this.#wokenInEvent === this.#simulation.events;
-    if (!isAnswered) this.#failOutside();
-    return isAnswered;
+    if (!this.#isAnswered) this.#failOutside();
+    return this.#isAnswered;
   }
 
   #failOutside(): void {
     const { latest } = this.#realWork;
     const what =
-      latest === null ? 'such as a timer, I/O or a promise that is never settled' : `probably ${latest.what}`;
+      latest === null ? 'such as I/O or a promise that is never settled' : `probably ${latest.what}`;
     this.fail({
-      message: `the script waits for something outside the simulation, ${what}. Await only the cluster, and do other work before simulate()`,
+      message: `the script waits for something outside the simulation, ${what}. Await only the cluster and timers, and do other work before simulate()`,
       site: latest?.site ?? this.site,
     });
   }
@@ -257,13 +321,23 @@ export class ScriptThread {
 
   #checkPatience(): void {
     const sinceMs = this.#nowMs - PATIENCE_MS;
-    if (this.#wokenAtMs > sinceMs || this.#changeAtMs > sinceMs) return;
+    if (this.#wokenAtMs > sinceMs || this.isSkipping) return;
+    this.#noteLongSleep();
+    if (this.#changeAtMs > sinceMs) return;
     for (const { dueMs } of this.#waits) if (dueMs > sinceMs) return;
     const awaited = [...new Set([...this.#waits].map(({ what }) => what()))].slice(-3).join(', and for ');
     this.fail({
       message: `after ${PATIENCE_MS / 1000} s of simulated time, the script still waits for ${awaited}. Heal the fault that prevents it, or sleep until it is due`,
       site: this.site,
     });
+  }
+
+  #noteLongSleep(): void {
+    if (this.#onLongSleep === null) return;
+    const [next] = this.waits.filter(isDelay).sort((a, b) => a.dueMs - b.dueMs);
+    if (next === undefined || next.dueMs < this.#nowMs + LONG_SLEEP_MS) return;
+    this.#onLongSleep(next.what() + atLineOf(next.site));
+    this.#onLongSleep = null;
   }
 
   #checkLoop({ what, site }: Wait): void {
@@ -273,4 +347,14 @@ export class ScriptThread {
       site,
     });
   }
+}
+
+export function isDelay({ kind }: Wait): boolean {
+  return kind === 'sleep' || kind === 'timer';
+}
+
+/** @throws RangeError */
+export function checkDuration(method: string, ms: number): void {
+  if (typeof ms !== 'number' || !(ms >= 0 && ms < 2 ** 40))
+    throw new RangeError(`${method}: expected a number of milliseconds, found ${describeThrown(ms)}`);
 }

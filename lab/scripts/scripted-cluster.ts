@@ -18,11 +18,16 @@ export interface ScriptedCluster<Machine extends AnyStateMachine = Defined> {
   /** Waits for a leader that no partition, crash or pause separates from a quorum. */
   leader(): Promise<ScriptedNode<Machine>>;
   /**
-   * Connects a new client, as `connect` does. It finds the leader and retries, and no partition cuts it off.
+   * Connects a new client, as `connect` does. It finds the leader and retries, and only its `cutOff` separates it from the nodes.
    */
   client(): ScriptedClient<Machine>;
   /** Lets this many milliseconds of simulated time pass. */
   sleep(ms: number): Promise<void>;
+  /**
+   * Lets hours or days pass quickly. All clocks jump from one deadline of a timer to the next, and the cluster
+   * elects a leader at each. The run fails beyond 1,000 deadlines of the state machine.
+   */
+  skip(ms: number): Promise<void>;
   /**
    * Injects a step of a scenario's timeline. It begins at once, unless it has to wait for `at`, `when` or a
    * leader.
@@ -41,6 +46,12 @@ export interface ScriptedClient<Machine extends AnyStateMachine = Defined> {
       : [query: QueryOf<Machine>, options?: ReadOptions]
   ): Promise<Awaited<ReturnType<Machine['query']>>>;
   subscribe<Event = unknown>(stream: string, options?: SubscribeOptions): Subscription<Event>;
+  /** Loses the answer of the next command that is called here and commits. The call fails with `OutcomeUnknown`. */
+  loseAnswer(): void;
+  /** Cuts this client or node off from all other nodes, until the fault is healed. */
+  cutOff(): InjectedFault;
+  /** Closes this client or node for the rest of the script. Later calls fail with `Closed`. */
+  close(): Promise<void>;
 }
 
 /**
@@ -56,7 +67,7 @@ export interface ScriptedNode<Machine extends AnyStateMachine = Defined> extends
   status(): NodeStatus | null;
 }
 
-/** The result of `inject`. */
+/** The result of `inject` and `cutOff`. */
 export interface InjectedFault {
   /** The nodes that the step has selected. It is empty until the fault begins. */
   readonly on: readonly ReplicaId[];

@@ -9,8 +9,8 @@ import { examineNewInstances } from '../state-machines/instance/new-instances.ts
 import { Subject } from '../state-machines/instance/subject.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../state-machines/options.ts';
 import { realNow } from '../state-machines/real-clock.ts';
-import { ignoredExpectations } from '../state-machines/warnings.ts';
 import { describeThrown, errorOf } from './failure.ts';
+import { Omissions } from './omissions.ts';
 import {
   type AnyOptions,
   checkedOptions,
@@ -20,7 +20,7 @@ import {
   TIME_MS,
 } from './options.ts';
 import { writePage } from './script-page.ts';
-import { type Script, ScriptRun } from './script-run.ts';
+import { type Script, ScriptRun, type TestContext } from './script-run.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
 import { Watchdog } from './watchdog.ts';
 
@@ -61,34 +61,33 @@ export async function simulate(given: object, script: (cluster: never) => unknow
     throw new InvalidOptions(['script: expected an async function as the second argument of simulate()']);
   const watchdog = new Watchdog(Math.max(BLOCKED_MAX_MS, options.timeMs ?? 0));
   try {
-    return await runSeeds(options, script as Script, watchdog);
+    return await runSeeds(options, script as Script, { watchdog, onLongSleep: longSleepAdviser() });
   } finally {
     watchdog.stop();
   }
 }
 
-async function runSeeds(options: AnyOptions, script: Script, watchdog: Watchdog): Promise<SimulateReport> {
+async function runSeeds(options: AnyOptions, script: Script, context: TestContext): Promise<SimulateReport> {
   const site = captureStack();
-  const { seed = defaultSeed(), runs = RUNS, scenario } = options;
+  const { seed = defaultSeed(), runs = RUNS } = options;
   const untilMs =
     realNow() + (options.timeMs ?? (options.runs === undefined ? TIME_MS : Number.POSITIVE_INFINITY));
   const report = { seed, clusters: 0, commands: 0, faults: 0 };
-  const [omissions, uses] = [
-    new Set(scenario === undefined ? [] : ignoredExpectations(scenario)),
-    new Set<string>(),
-  ];
+  const untested = new Omissions(options);
+  const uses = new Set<string>();
   for (let isLast = false; !isLast; ) {
     const beganAt = realNow();
-    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, uses, watchdog);
+    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, uses, context);
     if (run.failure !== null)
       throw errorOf({ ...run.failure, site: run.failure.site ?? site }, run, reportFailure(run, options));
     report.clusters += 1;
     report.commands += run.cluster.commands.length;
-    report.faults += run.faults.length - run.withoutEffect.length;
-    for (const sentence of [...run.withoutEffect, ...run.notAwaited]) omissions.add(sentence);
+    report.faults += run.faults.length - run.withoutEffect.length + run.lostAnswers.count;
+    untested.add(run);
     isLast = report.clusters === runs || realNow() - beganAt > untilMs - realNow();
     if (isLast) writeReport(run, options);
   }
+  const omissions = untested.describe();
   warn('KONTIKI_TESTED_LITTLE', 'tested less than it was asked to', omissions);
   warn('KONTIKI_NONDETERMINISM', 'the state machine uses values that can differ between servers', uses);
   return omissions.size + uses.size === 0 ? report : { ...report, warnings: [...omissions, ...uses] };
@@ -100,13 +99,13 @@ async function runSeed(
   script: Script,
   seed: number,
   uses: Set<string>,
-  watchdog: Watchdog,
+  context: TestContext,
 ): Promise<ScriptRun> {
   const subject = new Subject(options as UnderFaultsOptions<AnyStateMachine>);
   const restoreGlobals = interceptTimeAndRandomness();
   try {
     examineNewInstances(subject);
-    const run = new ScriptRun(subject, options, seed, watchdog);
+    const run = new ScriptRun(subject, options, seed, context);
     await run.run(script);
     for (const use of subject.uses.describe()) uses.add(use);
     return run;
@@ -129,6 +128,19 @@ function reportFailure(run: ScriptRun, options: AnyOptions): string {
   } catch (error) {
     return `The report could not be written: ${describeThrown(error)}`;
   }
+}
+
+/** The advice comes during the sleep, because the test may time out before it ends. It is no part of the report. */
+function longSleepAdviser(): (what: string) => void {
+  let hasAdvised = false;
+  return (what) => {
+    if (hasAdvised) return;
+    hasAdvised = true;
+    emitWarning(
+      `simulate runs every heartbeat during ${what}, which is slow. cluster.skip(ms) lets that time pass quickly.`,
+      { code: 'KONTIKI_LONG_SLEEP' },
+    );
+  };
 }
 
 function warn(code: string, what: string, sentences: ReadonlySet<string>): void {

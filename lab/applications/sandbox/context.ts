@@ -25,15 +25,21 @@ export function enterThread<Result>(thread: SimulatedThread | undefined, callbac
 }
 
 /** Answers a call on a simulated thread. `real` makes the same call to the function that was replaced. */
-export type Substitute<Arguments> = (
-  thread: SimulatedThread,
+export type Substitute<Thread, Arguments> = (
+  thread: Thread,
   given: Arguments,
   real: () => unknown,
 ) => unknown;
 
 /** Replaces properties of global objects and built-in modules, and restores them. */
-export class Patches {
+export class Patches<Thread = SimulatedThread> {
   readonly #undo: (() => void)[] = [];
+  readonly #currentThread: () => Thread | undefined;
+
+  /** @param currentThread - Returns the simulated thread of the code that is executing, if it has one. */
+  constructor(currentThread: () => Thread | undefined) {
+    this.#currentThread = currentThread;
+  }
 
   set(object: object, name: string, value: unknown): void {
     const before = Object.getOwnPropertyDescriptor(object, name);
@@ -48,11 +54,15 @@ export class Patches {
   }
 
   /** Replaces a function or a constructor for the code on simulated threads only. Does nothing if this Node lacks it. */
-  substitute<Arguments = unknown[]>(object: object, name: string, substitute: Substitute<Arguments>): void {
+  substitute<Arguments = unknown[]>(
+    object: object,
+    name: string,
+    substitute: Substitute<Thread, Arguments>,
+  ): void {
     const original: unknown = Reflect.get(object, name);
     if (typeof original !== 'function') return;
     const call = (given: unknown[], real: () => unknown): unknown => {
-      const thread = threadContext.getStore();
+      const thread = this.#currentThread();
       return thread === undefined ? real() : substitute(thread, given as Arguments, real);
     };
     const proxy = new Proxy(original, {

@@ -27,7 +27,7 @@ export async function withSandbox<Result>(work: () => Promise<Result>): Promise<
 }
 
 function install(): () => void {
-  const patches = new Patches();
+  const patches = new Patches(() => threadContext.getStore());
   for (const patch of [
     simulateTimers,
     simulateClocks,

@@ -6,14 +6,16 @@ import { onAbort } from '../../../src/platform/on-abort.ts';
 import { Timer } from '../../../src/platform/timer.ts';
 import type { Patches } from './context.ts';
 
+export type TimerClock = Pick<Clock, 'now' | 'setTimer' | 'clearTimer'>;
+type TimerPatches = Patches<{ readonly clock: TimerClock }>;
 type Callback = (...values: unknown[]) => void;
 type Abortable = { readonly signal?: AbortSignal } | undefined;
 
 /** An immediate takes some time, so that a loop that polls with it lets virtual time advance. */
-const IMMEDIATE_MS = 0.1;
+export const IMMEDIATE_MS = 0.1;
 
 /** Makes all of Node's timers run in virtual time. */
-export function simulateTimers(patches: Patches): void {
+export function simulateTimers(patches: TimerPatches): void {
   const numbered = new Map<number, Timeout>();
   for (const object of [globalThis, timers]) {
     for (const name of ['setTimeout', 'setInterval', 'setImmediate']) {
@@ -37,7 +39,7 @@ export function simulateTimers(patches: Patches): void {
   simulatePromises(patches);
 }
 
-function simulatePromises(patches: Patches): void {
+function simulatePromises(patches: TimerPatches): void {
   type Delayed = [ms: unknown, value: unknown, options: Abortable];
   patches.substitute<Delayed>(timerPromises, 'setTimeout', ({ clock }, [ms, value, options]) =>
     wait(clock, delayOf(ms), options, value),
@@ -69,7 +71,12 @@ function simulatePromises(patches: Patches): void {
 /** Node replaces an invalid delay with 1 ms. */
 const delayOf = (ms: unknown): number => (Number(ms) >= 1 && Number(ms) < 2 ** 31 ? Number(ms) : 1);
 
-function wait(clock: Clock, delayMs: number, { signal }: Abortable = {}, value?: unknown): Promise<unknown> {
+function wait(
+  clock: TimerClock,
+  delayMs: number,
+  { signal }: Abortable = {},
+  value?: unknown,
+): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const timer = new Timer(clock);
     const abort = (): void => {
@@ -97,7 +104,7 @@ class Timeout {
   #hasRef = true;
   #isClosed = false;
 
-  constructor(clock: Clock, delayMs: number, fire: () => void, numbered: Map<number, Timeout>) {
+  constructor(clock: TimerClock, delayMs: number, fire: () => void, numbered: Map<number, Timeout>) {
     this.#timer = new Timer(clock);
     this.#delayMs = delayMs;
     this.#fire = fire;

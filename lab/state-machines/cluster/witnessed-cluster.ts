@@ -12,6 +12,7 @@ import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import { Simulation, SimulationFailed } from '../../world/simulated/engine/simulation.ts';
 import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
+import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { shownCall } from './calls.ts';
 import { Clients, type Step } from './clients.ts';
 import { checkFinalState } from './final-state.ts';
@@ -141,6 +142,11 @@ export class WitnessedCluster {
 
   get nowMs(): number {
     return this.simulation.nowUs / 1000;
+  }
+
+  /** Returns the state machine that a replica has created last. */
+  stateMachineOf(replica: NodeId): UntypedStateMachine | undefined {
+    return this.#machines.running.get(replica)?.machine;
   }
 
   /** Starts the replicas, and waits until they have a leader and have activated `version`. */

@@ -2,8 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { type ScriptedCluster, ScriptFailed, type SimulateOptions, simulate } from '../../../lab/index.ts';
 import { CommandRefused } from '../../../src/index.ts';
 import { Counter, counter, room } from './machines.ts';
@@ -40,8 +39,6 @@ it("a failure has its seed, the script's stack, and the last calls and faults", 
 });
 
 it.each<[string, Script, string]>([
-  ['a global timer', () => new Promise((resolve) => setTimeout(resolve, 1)), 'sets a timer'],
-  ['a timer beside a sleep', (cluster) => Promise.all([cluster.sleep(1e9), delay(1)]), 'sets a timer'],
   ['a file', () => stat('.'), 'real I/O'],
   ['a promise that nothing settles', () => new Promise(() => {}), 'never settled'],
   [
@@ -58,13 +55,6 @@ it.each<[string, Script, string]>([
   const error = await failureOf(script);
   expect(error.message).toContain(words);
   expect(firstFrame(error)).toContain('failures.test.ts');
-});
-
-it('a script that waits for a fake timer fails too', async () => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
-  const { message } = await failureOf(() => new Promise((resolve) => setTimeout(resolve, 1)));
-  expect(message).toContain('sets a timer');
 });
 
 it('an endless loop fails, but long sleeps and long faults do not', async () => {

@@ -55,8 +55,16 @@ export class SimulatedClock {
   /** The current value of the monotonic clock, as an integer number of microseconds. */
   get localUs(): number {
     if (this.#suspensions.held) return this.#anchorLocalUs;
-    const passed = (this.#simulation.nowUs - this.#anchorTrueUs) * this.#ratePerMille;
-    return this.#anchorLocalUs + (passed - (passed % 1000)) / 1000;
+    // The whole milliseconds are scaled apart, because one product would lose precision after 104 days.
+    const passedUs = this.#simulation.nowUs - this.#anchorTrueUs;
+    const restUs = passedUs % 1000;
+    const rate = this.#ratePerMille;
+    return this.#anchorLocalUs + ((passedUs - restUs) / 1000) * rate + Math.floor((restUs * rate) / 1000);
+  }
+
+  /** The current value of the wall clock, in milliseconds since the Unix epoch. */
+  get wallMs(): number {
+    return this.#epochMs + (this.localUs - this.#originUs + this.#wallOffsetUs) / 1000;
   }
 
   get ratePerMille(): number {
@@ -151,7 +159,7 @@ export class SimulatedClock {
     const stepsMax = this.sliceStepsMax;
     return {
       now: () => this.localUs / 1000,
-      wall: () => this.#epochMs + (this.localUs - this.#originUs + this.#wallOffsetUs) / 1000,
+      wall: () => this.wallMs,
       setTimer: (delayMs, callback) => this.#setTimer(process, timerLabel, delayMs, callback),
       clearTimer: (handle) => this.#clearTimer(handle),
       endOfTurn,

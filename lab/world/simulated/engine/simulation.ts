@@ -115,6 +115,18 @@ export class Simulation {
     });
   }
 
+  /**
+   * Moves the virtual time forward without running any event, as if every process had been paused. The overdue
+   * events then run in their order. A `run` can therefore end after its `atUs`.
+   *
+   * @throws RangeError if the time is in the past or not an integer.
+   */
+  jumpTo(atUs: number): void {
+    if (atUs < this.#nowUs || !Number.isSafeInteger(atUs))
+      throw new RangeError(`cannot jump to ${atUs} µs from ${this.#nowUs} µs`);
+    this.#nowUs = atUs;
+  }
+
   /** Adds a line of text to the run's hash (`digest()`) and to its list of recent lines (`trace()`). */
   record(line: string): void {
     this.#digest.line(line);
@@ -202,7 +214,7 @@ export class Simulation {
       const event = this.#queue.peek();
       if (event === null && stop.atUs === undefined) return 'idle';
       if (event === null || (stop.atUs !== undefined && event.atUs > stop.atUs)) {
-        this.#nowUs = stop.atUs ?? this.#nowUs;
+        this.#nowUs = Math.max(this.#nowUs, stop.atUs ?? 0);
         return 'time';
       }
       this.#runEvent(event);

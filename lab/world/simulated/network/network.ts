@@ -113,6 +113,11 @@ export class SimulatedNetwork {
     state.baseline = state.quality = checkQuality({ ...this.#quality, latency });
   }
 
+  /** Makes the frames of one link queue behind those of another. Faults still apply to each link alone. */
+  shareBandwidth(link: Link, other: Link): void {
+    this.#link(link).freeAtUs = this.#link(other).freeAtUs;
+  }
+
   /**
    * Partitions these links until the returned function is called. Messages already in flight on them are
    * dropped too.
@@ -388,7 +393,7 @@ interface LinkState {
    * For each of the link's two connections (lanes), one for data and one for priority messages, the time at
    * which its last queued frame will have been sent.
    */
-  readonly freeAtUs: Record<Lane, number>;
+  freeAtUs: Record<Lane, number>;
 }
 
 interface Override {

@@ -1,0 +1,70 @@
+import type { Fault, Scenario } from '../scenario/scenario.ts';
+import { tolerableFaults } from '../state-machines/cluster/search-clusters.ts';
+import { ignoredExpectations } from '../state-machines/warnings.ts';
+import { unsupportedIn } from '../world/subjects/limits.ts';
+import { type AnyOptions, timedFaultsOf } from './options.ts';
+import type { ScriptRun } from './script-run.ts';
+
+/** Collects what the options and the script of a passing test asked for, but its runs did not do. */
+export class Omissions {
+  readonly #options: AnyOptions;
+  readonly #ofRuns = new Set<string>();
+  /** The faults of the options that began in some run. The repetitions of a step share one. */
+  readonly #begun = new Set<Fault>();
+  #runs = 0;
+  #lostAnswers = 0;
+
+  constructor(options: AnyOptions) {
+    this.#options = options;
+  }
+
+  add(run: ScriptRun): void {
+    this.#runs += 1;
+    this.#lostAnswers += run.lostAnswers.count;
+    for (const { fault } of run.begunSteps) this.#begun.add(fault);
+    for (const sentence of [...run.withoutEffect, ...run.notAwaited, ...run.skips.warnings])
+      this.#ofRuns.add(sentence);
+  }
+
+  describe(): Set<string> {
+    const { scenario, faults = [], runs = 0 } = this.#options;
+    const sentences = new Set([
+      ...(scenario === undefined ? [] : [...ignoredExpectations(scenario), ...this.#ignoredSteps(scenario)]),
+      ...this.#ofRuns,
+    ]);
+    const why = this.#whyNoRandomFault();
+    if (why !== null) sentences.add(`no random fault began in any seed: ${why}`);
+    if (faults.includes('lost-answer') && this.#lostAnswers === 0)
+      sentences.add(
+        'no answer was lost in any seed: send more commands from the script, or call loseAnswer()',
+      );
+    if (this.#runs < runs)
+      sentences.add(
+        `only ${this.#runs} of ${runs} runs fitted in the time: raise \`timeMs\`, or leave it out`,
+      );
+    return sentences;
+  }
+
+  #whyNoRandomFault(): string | null {
+    const { scenario, replicas = 3 } = this.#options;
+    const families = timedFaultsOf(this.#options);
+    if (families.length === 0) return null;
+    if (scenario !== undefined) return 'the timeline of `scenario` replaces `faults`';
+    if (tolerableFaults({ families, replicas }).length === 0) return '`wipe` needs at least three replicas';
+    return this.#begun.size > 0
+      ? null
+      : '`faults` are spread over 10 s, so sleep between the calls, or use inject()';
+  }
+
+  #ignoredSteps({ file, timeline }: Scenario): string[] {
+    return timeline.flatMap((step) => {
+      const where = `the scenario's step at ${file}:${step.line}`;
+      const unsupported = unsupportedIn(step, 'state machine');
+      if (unsupported.length > 0)
+        return unsupported.map((name) => `${where} has \`${name}\`, which simulate does not support`);
+      if (this.#begun.has(step.fault)) return [];
+      const awaited = step.when ?? 'the step was due and possible';
+      return `${where} never began in any seed: the script ended before ${awaited}`;
+    });
+  }
+}
