@@ -6,6 +6,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { RaftState } from '../../src/raft/state.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
+import { internalsOf } from '../state-machines/instance/untyped-machine.ts';
 
 export interface Deadline {
   readonly timer: string;
@@ -53,7 +54,11 @@ export class Deadlines {
       first === undefined
         ? NO_DEADLINE
         : { timer: first.name, atMs: reachedAtMs + (first.dueAt - ms) / rate };
-    return delayed;
+    const machine = this.#cluster.stateMachineOf(id);
+    const dates = machine && internalsOf(machine)?.evaluation?.dates;
+    if (dates === undefined) return delayed;
+    const atMs = this.#cluster.nowMs + (dates.nextDateMs() - clock.wallMs) / rate;
+    return atMs < delayed.atMs ? { timer: dates.nextDatedTimer() as string, atMs } : delayed;
   }
 
   /** Whether a leader has a quorum, and has applied its whole log. */

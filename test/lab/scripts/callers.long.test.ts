@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { OutcomeUnknown } from 'kontiki';
 import { parseScenario, simulate } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { shop } from '../../definition/writes/shop.ts';
 
 describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
@@ -77,6 +78,20 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
       await expect(calls.add(1)).rejects.toMatchObject({ name: 'Closed' });
     });
     expect(faults).toBe(1);
+  });
+
+  it('an asynchronous schema may wait for a timer', async () => {
+    const positive = z.number().refine(async (amount) => (await delay(500, amount)) > 0);
+    const checked = shop({ replicate, inputs: { add: positive, total: positive } });
+    await simulate({ ...options, stateMachine: checked }, async (cluster) => {
+      const calls = checked.bind(cluster.client());
+      await calls.add(2);
+      await expect(calls.add(-1)).rejects.toMatchObject({ details: { reason: 'invalid-input' } });
+      await expect(calls.add(1, { signal: AbortSignal.timeout(100) })).rejects.toMatchObject({
+        outcomeKnown: true,
+      });
+      expect(await calls.total(1)).toBe(2);
+    });
   });
 
   it('a node can be cut off and closed', async () => {

@@ -133,6 +133,47 @@ describe.each(['writes', 'commands'])('skip with replicated %s', (replicate) => 
   });
 });
 
+describe('skip with dated timers', () => {
+  function chime(db, id, { timers }) {
+    const periodMs = Number(id);
+    const lateMs = Date.now() % periodMs;
+    db.items.put({ id: db.items.size, lateMs });
+    timers.set('chime', id, new Date(Date.now() - lateMs + periodMs));
+  }
+  const running = runner(shop({ timers: { chime, repeat } }));
+
+  it('stops at each date, beside a chain of delays', async () => {
+    await running(async (cluster, calls) => {
+      await calls.later(['chime', String(DAY), new Date('2026-01-02')]);
+      await calls.later(['repeat', String(2.2 * DAY), 2.2 * DAY]);
+      await cluster.skip(Date.parse('2026-01-08') - Date.now());
+      expect((await calls.items()).map(({ lateMs }) => lateMs < 1000)).toEqual(Array(7).fill(true));
+      expect(await calls.total()).toBe(3);
+    });
+  });
+
+  it("agrees with the script's clock, also after a skipped outage", async () => {
+    await running(async (cluster, calls) => {
+      const date = new Date(Date.now() + 2 * DAY);
+      await calls.later(['bump', '', date]);
+      cluster.inject({ crash: 'all', for: '20h' });
+      await cluster.skip(date - Date.now() - 100);
+      const total = () => shop().bind(cluster.node('n1')).total();
+      expect(await total()).toBe(0);
+      await cluster.skip(100);
+      expect(await total()).toBe(1);
+    });
+  });
+
+  it('names the timer beyond 1,000 dates', async () => {
+    const script = async (cluster, calls) => {
+      await calls.later(['chime', '200', new Date()]);
+      await cluster.skip(DAY);
+    };
+    await expect(running(script, { replicas: 1 })).rejects.toThrow(/1000 deadlines.*'chime:200'/);
+  });
+});
+
 const running = runner(shop());
 
 it('skip fires the timers of a hand-written state machine', async () => {
