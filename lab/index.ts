@@ -46,7 +46,7 @@ export type {
 } from './scenario/scenario.ts';
 export type { DurationRange } from './scenario/values/duration-range.ts';
 export { ScriptFailed } from './scripts/failure.ts';
-export type { FaultStep } from './scripts/fault-step.ts';
+export type { FaultStep } from './scripts/faults/fault-step.ts';
 export type { DefinitionSimulateOptions, SimulateOptions, SimulateReport } from './scripts/options.ts';
 export type {
   InjectedFault,

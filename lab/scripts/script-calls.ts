@@ -14,9 +14,9 @@ import type { WitnessedCluster } from '../state-machines/cluster/witnessed-clust
 import { copyQuery, printBriefly, printedAsCall } from '../state-machines/instance/print.ts';
 import type { Subject } from '../state-machines/instance/subject.ts';
 import { describeThrown } from './failure.ts';
-import type { ReplicaId } from './fault-step.ts';
-import type { LostAnswers } from './lost-answers.ts';
-import type { ScriptFaults } from './script-faults.ts';
+import type { ReplicaId } from './faults/fault-step.ts';
+import type { LostAnswers } from './faults/lost-answers.ts';
+import type { ScriptFaults } from './faults/script-faults.ts';
 import type { ScriptThread, Wait } from './script-thread.ts';
 import type { ScriptedClient, ScriptedNode } from './scripted-cluster.ts';
 

@@ -5,7 +5,7 @@ import type { NodeStatus } from '../../src/common/status/node-status.ts';
 import type { SubscribeOptions, Subscription } from '../../src/common/subscriptions/subscription.ts';
 import type { Definition } from '../../src/definition/define.ts';
 import type { AnyStateMachine, CommandOf, QueryOf, ResultOf } from '../state-machines/options.ts';
-import type { FaultStep, ReplicaId } from './fault-step.ts';
+import type { FaultStep, ReplicaId } from './faults/fault-step.ts';
 
 type Defined = ReturnType<Definition['create']>;
 

@@ -2,8 +2,8 @@ import { captureStack } from '../applications/sandbox/call-site.ts';
 import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
 import { printBriefly } from '../state-machines/instance/print.ts';
 import type { Deadlines } from './deadlines.ts';
+import type { ScriptFaults } from './faults/script-faults.ts';
 import type { ScriptCheckers } from './script-checkers.ts';
-import type { ScriptFaults } from './script-faults.ts';
 import { ANSWER_US, checkDuration, isDelay, type ScriptThread, type Wait } from './script-thread.ts';
 
 const DEADLINES_MAX = 1_000;

@@ -1,10 +1,10 @@
-import { CommandRefused, OutcomeUnknown } from '../../src/common/errors.ts';
-import { captureStack } from '../applications/sandbox/call-site.ts';
-import type { Call } from '../state-machines/cluster/calls.ts';
-import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
-import { print } from '../state-machines/instance/print.ts';
-import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
-import type { Failure } from './failure.ts';
+import { CommandRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
+import { captureStack } from '../../applications/sandbox/call-site.ts';
+import type { Call } from '../../state-machines/cluster/calls.ts';
+import type { WitnessedCluster } from '../../state-machines/cluster/witnessed-cluster.ts';
+import { print } from '../../state-machines/instance/print.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { Failure } from '../failure.ts';
 
 const LOST_PER_MILLE = 250;
 /** Without this limit, a correct caller with a bounded number of attempts would sooner or later fail its test. */

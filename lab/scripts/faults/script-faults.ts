@@ -1,17 +1,17 @@
-import type { NodeId } from '../../src/raft/identity.ts';
-import { captureStack } from '../applications/sandbox/call-site.ts';
-import { healAll } from '../faults/active-fault.ts';
-import type { Link } from '../faults/world.ts';
-import type { TimelineStep } from '../scenario/scenario.ts';
-import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
-import { printBriefly } from '../state-machines/instance/print.ts';
-import type { Injection } from '../world/results/run-result.ts';
-import { Timeline } from '../world/timeline.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { captureStack } from '../../applications/sandbox/call-site.ts';
+import { healAll } from '../../faults/active-fault.ts';
+import type { Link } from '../../faults/world.ts';
+import type { TimelineStep } from '../../scenario/scenario.ts';
+import type { WitnessedCluster } from '../../state-machines/cluster/witnessed-cluster.ts';
+import { printBriefly } from '../../state-machines/instance/print.ts';
+import type { Injection } from '../../world/results/run-result.ts';
+import { Timeline } from '../../world/timeline.ts';
+import type { ScriptCheckers } from '../script-checkers.ts';
+import type { ScriptThread } from '../script-thread.ts';
+import type { InjectedFault } from '../scripted-cluster.ts';
 import type { FaultStep, ReplicaId } from './fault-step.ts';
 import { parseStep } from './parse-step.ts';
-import type { ScriptCheckers } from './script-checkers.ts';
-import type { ScriptThread } from './script-thread.ts';
-import type { InjectedFault } from './scripted-cluster.ts';
 
 /**
  * Injects the faults of one run. A script whose fault never begins fails, because it has not tested what it

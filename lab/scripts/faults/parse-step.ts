@@ -1,11 +1,11 @@
-import { InvalidOptions } from '../../src/common/errors.ts';
-import { formatValue, isOptions } from '../../src/raft/option-validation.ts';
-import type { World } from '../faults/world.ts';
-import { step as stepSchema } from '../parser/fault-settings.ts';
-import { scenarioOf } from '../parser/parse.ts';
-import { ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
-import type { TimelineStep } from '../scenario/scenario.ts';
-import { unsupportedIn } from '../world/subjects/limits.ts';
+import { InvalidOptions } from '../../../src/common/errors.ts';
+import { formatValue, isOptions } from '../../../src/raft/option-validation.ts';
+import type { World } from '../../faults/world.ts';
+import { step as stepSchema } from '../../parser/fault-settings.ts';
+import { scenarioOf } from '../../parser/parse.ts';
+import { ScenarioError, type ScenarioProblem } from '../../scenario/problems.ts';
+import type { TimelineStep } from '../../scenario/scenario.ts';
+import { unsupportedIn } from '../../world/subjects/limits.ts';
 
 /**
  * Parses the argument of `inject` as the only step of a scenario, and returns its repetitions.
