@@ -12,6 +12,8 @@ export interface CliEnvironment {
    * schemas.
    */
   print(text: string): void;
+  /** Resolves once stdout has room for more, so that a long output does not pile up in memory. */
+  drained?(signal: AbortSignal): Promise<void>;
   /** Writes to stderr. Use it for progress and error messages. */
   printError(text: string): void;
   /**

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import {
   closeSync,
   existsSync,
@@ -28,6 +29,9 @@ export function nodeEnvironment(): CliEnvironment {
   const { stdout, stderr, env } = process;
   return {
     print: (text) => stdout.write(text),
+    async drained(signal) {
+      if (stdout.writableNeedDrain) await once(stdout, 'drain', { signal });
+    },
     printError: (text) => stderr.write(text),
     terminalColumns: stderr.isTTY && env.TERM !== 'dumb' ? stderr.columns || 80 : null,
     isOutputTerminal: stdout.isTTY === true && env.TERM !== 'dumb',

@@ -14,8 +14,8 @@ Commands:
   run, fuzz        run a fault scenario, or search with random ones
   status, member   show the members and their problems, and add or remove one
   backup, restore  save a running cluster, and create a new one from that file
-  sql, migrations  run SQL in the ready-made service, and list its migrations
-  kv, jobs         read and write its keys, and list or run its scheduled jobs
+  rows             print or correct the tables of your state machine
+  sql, kv, jobs    use the SQL, keys and jobs of the ready-made service
 
 Options:
   -V, --version    print the version

@@ -30,6 +30,7 @@ import {
   restore,
   verify,
 } from './operate/offline/commands.ts';
+import { rows } from './operate/rows/commands.ts';
 import { sql, sqlExport, sqlImport } from './operate/sql/commands.ts';
 import { OVERVIEW } from './overview.ts';
 
@@ -132,6 +133,7 @@ export function defineProgram(
   add(cluster.repair, async () => (await maintenance()).repairCommand);
   add(cluster.upgrade, async () => (await maintenance()).upgradeCommand);
   add(cluster.migrations, async () => (await import('./operate/cluster/migrations.ts')).migrationsCommand);
+  add(rows, async () => (await import('./operate/rows/rows.ts')).rowsCommand);
   addParentCommand(program, hosts.hosts);
   add(hosts.hostsList, async () => (await import('./operate/hosts/hosts.ts')).listCommand);
   add(hosts.hostsBalance, async () => (await import('./operate/hosts/hosts.ts')).balanceCommand);

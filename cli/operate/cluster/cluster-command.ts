@@ -36,6 +36,7 @@ const READING_COMMANDS = [
   'kv watch',
   'locks',
   'jobs',
+  'rows',
 ];
 
 /**
@@ -85,21 +86,31 @@ export function clusterCommand(
       const code = await work({ ...target, output, clock: env.clientPlatform?.clock ?? nodeClock(), signal });
       return code === exitCode.ok && target.conflict !== null ? exitCode.degraded : code;
     } catch (error) {
-      const failure = failureOf(error, name, args.group);
-      if (signal.aborted) {
-        const isUnknown = failure?.exitCode === exitCode.outcomeUnknown;
-        output.note(isUnknown ? `Interrupted. ${failure.advice}` : 'Interrupted.');
-        return exitCode.interrupted;
-      }
-      if (failure === null) throw error;
-      const { exitCode: code, ...details } = failure;
-      output.note(details.message, ...(details.advice === null ? [] : [details.advice]));
-      output.record({ error: details }, []);
-      return code;
+      return reportFailure(error, name, args.group, { output, signal });
     } finally {
       output.clearProgress();
     }
   });
+}
+
+/** Prints why a command has failed, and returns its exit code. An unexpected error is thrown again. */
+export function reportFailure(
+  error: unknown,
+  name: string,
+  group: string | undefined,
+  { output, signal }: Pick<ClusterContext, 'output' | 'signal'>,
+): ExitCode {
+  const failure = failureOf(error, name, group);
+  if (signal.aborted) {
+    const isUnknown = failure?.exitCode === exitCode.outcomeUnknown;
+    output.note(isUnknown ? `Interrupted. ${failure.advice}` : 'Interrupted.');
+    return exitCode.interrupted;
+  }
+  if (failure === null) throw error;
+  const { exitCode: code, ...details } = failure;
+  output.note(details.message, ...(details.advice === null ? [] : [details.advice]));
+  output.record({ error: details }, []);
+  return code;
 }
 
 /** Waits, and rejects at once on Ctrl-C. */

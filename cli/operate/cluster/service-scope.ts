@@ -16,7 +16,7 @@ export interface FoundService {
 }
 
 /** The groups that a command covers when it is given a service, and neither `--group` nor `--service`. */
-export type Scope = 'all' | 'sql' | 'default-with-notes' | 'default';
+export type Scope = 'all' | 'sql' | 'machine' | 'default-with-notes' | 'default';
 
 export interface ScopeArguments {
   readonly service?: boolean | undefined;
@@ -36,6 +36,7 @@ export interface Scoped {
 /** Release 0.3.0 refused the invocations that get `all` or `sql` here, so no working script changes its scope. */
 export function scopeOf(command: string, args: ScopeArguments): Scope {
   if (command === 'status') return 'default-with-notes';
+  if (command.startsWith('rows')) return 'machine';
   if (command === 'backup' || (command.startsWith('member ') && command !== 'member list')) return 'all';
   return command === 'migrations' ||
     command === 'sql-export' ||
@@ -62,6 +63,7 @@ export function applyScope(
   const others = groups.slice(1);
   if (wantsService || (scope === 'all' && others.length > 0))
     return { connection: { ...connection, members }, service, isWhole: true };
+  if (scope === 'machine') return inMachineGroup(connection, service);
   const sql = service.isAddingSql
     ? { group: 'sql', clusterId: undefined }
     : others.find(({ group }) => group === 'sql');
@@ -77,6 +79,15 @@ export function applyScope(
   if (flags.length > 0 && scope !== 'default-with-notes')
     output.note(`Warning: this covers only the group default. Repeat it with ${flags.join(' and with ')}.`);
   return { connection, service, isWhole: false };
+}
+
+function inMachineGroup(connection: ConnectionOptions, service: FoundService): Scoped {
+  const machine = service.groups.find(({ group }) => group === 'machine');
+  if (machine === undefined)
+    throw new InvalidInput(
+      "no member lists the group machine, which holds a service's own state machine. For keys and SQL, use `kontiki kv` and `kontiki sql`",
+    );
+  return { connection: { ...connection, members: service.members, ...machine }, service, isWhole: false };
 }
 
 /** Returns the `--group` that an advised command for one group needs, if it needs one. */

@@ -18,7 +18,7 @@ import type { Content, Store } from './store.ts';
 
 const NAME = 'kontiki.tables';
 const FORMAT = 1;
-const KEYED_FORMAT = 2;
+export const KEYED_FORMAT = 2;
 
 /** Takes a time that does not depend on the number of rows. The chunks are made as they are read. */
 export function snapshotOf(database: Database): Iterable<Uint8Array> {
@@ -80,7 +80,7 @@ export async function restore(database: Database, chunks: AsyncIterable<Uint8Arr
   table?.checkComplete();
 }
 
-function checkFormat(item: unknown): number {
+export function checkFormat(item: unknown): number {
   if (!Array.isArray(item) || item[0] !== NAME)
     throw new Error('the snapshot was not written by a state machine from defineStateMachine');
   if (item[1] !== FORMAT && item[1] !== KEYED_FORMAT)

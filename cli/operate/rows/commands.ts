@@ -1,0 +1,40 @@
+import type { CommandDefinition } from '../../command.ts';
+import { connectionHelp, connectionParameters } from '../cluster/connection.ts';
+
+export const rows = {
+  name: 'rows',
+  description: 'List, print or correct the tables of a state machine from defineStateMachine.',
+  usage: `[table] [key] [options]
+       kontiki rows put <table> [row] [options]
+       kontiki rows delete <table> [key] [options]`,
+  parameters: {
+    '[words...]': 'a table and a key, or put or delete with their arguments',
+    '--prefix <key>': 'print the rows whose keys begin with these whole parts',
+    '--backup <file>': 'read this backup instead of a running cluster',
+    '--file <path>': 'for put, read the row from this file',
+    '--confirm <phrase>': 'make the correction for which this phrase was printed',
+    ...connectionParameters,
+  },
+  help: `
+It needs the admin right, and \`replicate: 'writes'\`. A terminal gets a table.
+A pipe, a file or --json gets one row per line, which put takes back exactly.
+A key is text, a number, or JSON such as '"42"' or '["oslo",7]'.
+
+Without --confirm, put and delete change nothing, and print what they would
+replace. They run no handler or schema, and emit no event.
+
+  kontiki rows
+  kontiki rows users --backup monday.backup > users.jsonl
+  kontiki rows users 42 > row.json
+  kontiki rows put users --file row.json
+  kontiki rows delete users 42
+${connectionHelp}
+
+Exit codes:
+  0    done
+  1    no such row, not confirmed, refused, or the output is incomplete
+  2    invalid input, or the group does not run a definition
+  3    the cluster was not reached, did not accept the caller, or timed out
+  4    the correction may or may not have taken effect
+  130  interrupted`,
+} as const satisfies CommandDefinition;

@@ -1,0 +1,114 @@
+import { CommandRefused } from '../../../src/common/errors.ts';
+import { ItemReader } from '../../../src/common/items/item-reader.ts';
+import type { Correction, Preview } from '../../../src/definition/admin/protocol.ts';
+import { copyData } from '../../../src/definition/data.ts';
+import { encodeRow, itemOf, ROW_BYTES_MAX } from '../../../src/definition/tables/row-writer.ts';
+import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
+import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { InvalidInput } from '../cluster/failures.ts';
+import type { Output } from '../cluster/output.ts';
+import type { ClusterRows } from './cluster-rows.ts';
+import { noSuchRow } from './print-rows.ts';
+import { formatKey, formatValue, hasFields, parseValue, tagged } from './row-text.ts';
+
+export interface RequestedCorrection {
+  readonly correction: Correction;
+  /** The new row as an item. */
+  readonly row: Uint8Array | undefined;
+  readonly confirm: string | undefined;
+}
+
+/** A side is absent if the key has no row there. The value of a cell can be undefined. */
+interface Sides {
+  readonly before?: unknown;
+  readonly after?: unknown;
+}
+
+const DONE = { add: 'Added', replace: 'Replaced', delete: 'Deleted' } as const;
+const OTHER_KEY =
+  'No row has this key yet. If you have edited the key, the old row stays until you delete it.';
+
+/** Turns the text of a row into an item. @throws InvalidInput */
+export function itemFrom(text: string, source: string): Uint8Array {
+  try {
+    const row = encodeRow(copyData(parseValue(text, source), 'row'));
+    if (row === null) throw new InvalidInput(`${source}: a row cannot have more than ${ROW_BYTES_MAX} bytes`);
+    return Buffer.from(itemOf(row), 'latin1');
+  } catch (error) {
+    throw error instanceof CommandRefused ? new InvalidInput(`${source}: ${error.message}`) : error;
+  }
+}
+
+/** Shows a correction, and makes it if its phrase was given. The phrase fits only this row, before and after. */
+export async function correctRow(
+  rows: ClusterRows,
+  requested: RequestedCorrection,
+  output: Output,
+): Promise<ExitCode> {
+  const { correction, row, confirm } = requested;
+  const { action, table } = correction;
+  const preview = await rows.preview(correction, row);
+  const { isChange, fingerprint } = preview;
+  const key = preview.kind === 'table' ? preview.key : undefined;
+  if (action === 'delete' && !isChange && key !== undefined) throw noSuchRow(table, key);
+
+  const sides: Sides = {
+    ...(preview.before && { before: valueIn(preview.before) }),
+    ...(row && { after: valueIn(row) }),
+  };
+  const verb = verbOf(correction, preview);
+  const phrase = isChange ? `${verb}-${fingerprint.slice(0, 10)}` : null;
+  const subject = key === undefined ? `the value of ${table}` : `the row ${formatKey(key)} of ${table}`;
+  const end = (isChanged: boolean, ...lines: string[]): void =>
+    output.result(tagged({ table, key: key ?? null, ...sides, phrase, isChanged }), lines);
+  if (phrase === null) {
+    end(false, `Nothing was changed, because ${subject} is already ${row ? 'as given' : 'unset'}.`);
+    return exitCode.ok;
+  }
+  if (!output.isJson)
+    output.result(null, [
+      `This will ${verb} ${subject}.`,
+      ...describe(sides),
+      ...(verb === 'add' ? [OTHER_KEY] : []),
+    ]);
+  if (confirm !== phrase) {
+    end(false, ...askToConfirm(phrase, confirm));
+    return exitCode.refused;
+  }
+  await rows.correct({ action, table, key, fingerprint }, row);
+  end(true, `${DONE[verb]} ${subject}.`);
+  return exitCode.ok;
+}
+
+function verbOf({ action }: Correction, { kind, before }: Preview): keyof typeof DONE {
+  if (action === 'delete') return action;
+  return kind === 'table' && before === null ? 'add' : 'replace';
+}
+
+function valueIn(item: Uint8Array): unknown {
+  return new ItemReader(bufferOf(item)).read();
+}
+
+/** The list of fields exposes a partial row, and a field that the application has written since the row was printed. */
+function describe(sides: Sides): string[] {
+  const lines = Object.entries(sides).map(([side, value]) => `  ${side.padEnd(7)} ${formatValue(value)}`);
+  const { before, after } = sides;
+  if (!hasFields(before) || !hasFields(after)) return lines;
+  const fields = Object.keys({ ...before, ...after }).flatMap((name) => {
+    if (!Object.hasOwn(after, name)) return `${name} (removed)`;
+    if (!Object.hasOwn(before, name)) return `${name} (added)`;
+    return formatValue(before[name]) === formatValue(after[name]) ? [] : name;
+  });
+  return [...lines, `  changes ${fields.join(', ') || 'only the order of the fields'}`];
+}
+
+function askToConfirm(phrase: string, given: string | undefined): string[] {
+  return [
+    '',
+    ...(given === undefined
+      ? []
+      : [`--confirm ${given} does not match. The stored row or your input may have changed.`]),
+    'Nothing was changed. To accept this and continue, run the same command again with',
+    `  --confirm ${phrase}`,
+  ];
+}

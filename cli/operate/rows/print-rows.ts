@@ -1,0 +1,101 @@
+import type { KeyParts, Selection, TableSummary } from '../../../src/definition/admin/protocol.ts';
+import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import type { ClusterContext } from '../cluster/cluster-command.ts';
+import { CommandFailed } from '../cluster/failures.ts';
+import { formatBytes } from '../cluster/formats.ts';
+import { table } from '../cluster/output.ts';
+import type { RowSink, RowSource } from './row-source.ts';
+import { type KeyedRow, rowTable } from './row-table.ts';
+import { formatKey, formatValue } from './row-text.ts';
+
+interface Printing extends Pick<ClusterContext, 'output' | 'signal'> {
+  readonly env: CliEnvironment;
+}
+
+/** The command holds about this much text at a time. On a terminal, each batch has its own heading. */
+const BATCH_CHARACTERS = 64 * 1024;
+
+/** Prints the selected rows, or else the list of the tables. */
+export async function printRows(
+  source: RowSource,
+  selection: Selection | null,
+  printing: Printing,
+): Promise<void> {
+  const { output } = printing;
+  if (selection === null) {
+    const tables = await source.list();
+    const lines = tables.map(({ name, kind, rows, bytes }) => [
+      name,
+      kind,
+      formatCount(rows),
+      formatBytes(bytes),
+    ]);
+    return output.result({ tables }, table([['NAME', 'KIND', 'ROWS', 'SIZE'], ...lines]));
+  }
+  const { table: name, key, prefix } = selection;
+  const printer = new RowPrinter(printing, prefix === undefined);
+  try {
+    await source.read(selection, printer);
+    await printer.flush();
+  } catch (error) {
+    if (printer.count > 0)
+      output.note(`The output is incomplete: it ends after ${formatCounted(printer.count, 'row')}.`);
+    throw error;
+  }
+  if (printer.count > 0) return;
+  if (key !== undefined) throw noSuchRow(name, key);
+  if (prefix === undefined) output.note(`${name} has no rows.`);
+  else output.note(`No key begins with the whole parts ${formatValue(prefix)}.${quotingHint(prefix)}`);
+}
+
+export function noSuchRow(table: string, key: KeyParts): CommandFailed {
+  const message = `${table} has no row with the key ${formatKey(key)}.${quotingHint(key)}`;
+  return new CommandFailed('KONTIKI_COMMAND_FAILED', message, { reason: 'not-found' });
+}
+
+function quotingHint([first, ...others]: KeyParts): string {
+  return typeof first === 'number' && others.length === 0 ? ` If it is text, write '"${first}"'.` : '';
+}
+
+/** Prints rows in batches, and waits for a slow reader of the output. */
+class RowPrinter implements RowSink {
+  /** The number of rows that were printed. */
+  count = 0;
+  readonly #printing: Printing;
+  readonly #isWhole: boolean;
+  #isTable = false;
+  #total = '';
+  #rows: KeyedRow[] = [];
+  #json = '';
+
+  constructor(printing: Printing, isWhole: boolean) {
+    this.#printing = printing;
+    this.#isWhole = isWhole;
+  }
+
+  begin({ kind, rows }: Pick<TableSummary, 'kind' | 'rows'>): void {
+    const { env, output } = this.#printing;
+    this.#isTable = kind === 'table' && env.isOutputTerminal && !output.isJson;
+    this.#total = this.#isWhole ? ` of ${formatCount(rows)}` : '';
+  }
+
+  add(key: string, row: unknown): Promise<void> | undefined {
+    this.#rows.push([key, row]);
+    this.#json += `${formatValue(row)}\n`;
+    if (this.#json.length < BATCH_CHARACTERS) return;
+    this.#printing.output.progress(() => `printed ${formatCount(this.count)}${this.#total} rows`);
+    return this.flush();
+  }
+
+  async flush(): Promise<void> {
+    const { env, output, signal } = this.#printing;
+    if (this.#rows.length === 0) return;
+    if (env.isOutputTerminal) output.clearProgress();
+    env.print(this.#isTable ? `${rowTable(this.#rows).join('\n')}\n` : this.#json);
+    this.count += this.#rows.length;
+    this.#rows = [];
+    this.#json = '';
+    await env.drained?.(signal);
+  }
+}

@@ -1,0 +1,113 @@
+// The text of a row is one line of JSON. A value that JSON lacks is an object with one field, its *tag*, such as `$date`. A field
+// of the row whose name begins with `$` gets a second one, so the text gives back exactly the data that it was made from.
+import type { KeyParts } from '../../../src/definition/admin/protocol.ts';
+import { fieldOf, type Path } from '../../../src/definition/refusals.ts';
+import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
+import { InvalidInput } from '../cluster/failures.ts';
+import { printable } from '../cluster/output.ts';
+import { parseExactJson } from './exact-json.ts';
+
+/** The result is safe to print. */
+export function formatValue(value: unknown): string {
+  return printable(JSON.stringify(tagged(value)));
+}
+
+/** @param source - Names the text in an error. @throws InvalidInput */
+export function parseValue(text: string, source: string): unknown {
+  return untagged(parseExactJson(text, source), source, []);
+}
+
+/** Returns the text that `parseKey` takes for this key. */
+export function formatKey(parts: KeyParts): string {
+  const [first] = parts;
+  return formatValue(
+    parts.length === 1 && (typeof first === 'string' || Number.isFinite(first)) ? first : parts,
+  );
+}
+
+/** A key is a number only if that number is written so. Ids such as `007` and `1e5` thus stay text. @throws InvalidInput */
+export function parseKey(text: string, source: string): KeyParts {
+  if (Number.isFinite(Number(text)) && String(Number(text)) === text) return [Number(text)];
+  if (!/^["[]/.test(text)) return [text];
+  const parts = [parseValue(text, source)].flat();
+  const isPart = (part: unknown): boolean =>
+    typeof part === 'string' || (typeof part === 'number' && !Number.isNaN(part));
+  if (parts.length > 0 && parts.every(isPart)) return parts as KeyParts;
+  throw new InvalidInput(`${source}: expected a string, a number or a list of those`);
+}
+
+export function hasFields(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+}
+
+/** Returns the value that `JSON.stringify` turns into the text. */
+export function tagged(value: unknown): unknown {
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
+  if (Object.is(value, -0)) return { $number: '-0' };
+  if (typeof value === 'number') return Number.isFinite(value) ? value : { $number: String(value) };
+  if (typeof value === 'bigint') return { $bigint: String(value) };
+  if (value === undefined) return { $undefined: true };
+  if (Array.isArray(value)) return value.map(tagged);
+  if (value instanceof Date) return { $date: value.toISOString() };
+  if (Buffer.isBuffer(value)) return { $buffer: value.toString('base64') };
+  if (value instanceof Uint8Array) return { $bytes: bufferOf(value).toString('base64') };
+  const fields: Record<string, unknown> = {};
+  for (const name in value) fields[name[0] === '$' ? `$${name}` : name] = tagged(value[name as never]);
+  return fields;
+}
+
+interface TagReader {
+  readonly expected: string;
+  /** Returns null for invalid text. */
+  read(text: string): unknown;
+}
+
+const TAGS: Readonly<Record<string, TagReader>> = {
+  $date: { expected: 'a valid time with its zone, such as "2027-01-31T12:00:00Z"', read: dateIn },
+  $bigint: {
+    expected: 'an integer in quotes',
+    read: (text) => (/^-?\d{1,2000}$/.test(text) ? BigInt(text) : null),
+  },
+  $buffer: { expected: 'base64', read: (text) => (isBase64(text) ? Buffer.from(text, 'base64') : null) },
+  $bytes: {
+    expected: 'base64',
+    read: (text) => (isBase64(text) ? new Uint8Array(Buffer.from(text, 'base64')) : null),
+  },
+  $number: {
+    expected: '"NaN", "Infinity", "-Infinity" or "-0"',
+    read: (text) => (/^(NaN|-?Infinity|-0)$/.test(text) ? Number(text) : null),
+  },
+};
+
+function untagged(json: unknown, source: string, path: Path): unknown {
+  if (Array.isArray(json)) return json.map((item, at) => untagged(item, source, [...path, at]));
+  if (!hasFields(json)) return json;
+  const names = Object.keys(json);
+  const tag = names.find((name) => /^\$(?!\$)/.test(name));
+  if (tag === undefined)
+    return Object.fromEntries(
+      names.map((name) => [name.replace(/^\$/, ''), untagged(json[name], source, [...path, name])]),
+    );
+  if (names.length === 1 && json.$undefined === true) return undefined;
+  const reader = names.length === 1 ? TAGS[tag] : undefined;
+  const text = json[tag];
+  const value = reader !== undefined && typeof text === 'string' ? reader.read(text) : null;
+  if (value !== null) return value;
+  const expected =
+    reader?.expected ?? `one of ${Object.keys(TAGS).join(', ')} alone, or $$ for a name that begins with $`;
+  throw new InvalidInput(`${source}: ${fieldOf('row', [...path, tag])}: expected ${expected}`);
+}
+
+/** `Date` alone would read a time without a zone as local, and turn 30 February into a day of March. */
+function dateIn(text: string): Date | null {
+  const [, day] =
+    /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
+  const date = new Date(text);
+  const isDay = day !== undefined && new Date(`${day}T00:00Z`).toJSON()?.startsWith(day);
+  return isDay && !Number.isNaN(date.getTime()) ? date : null;
+}
+
+/** `Buffer.from` skips what it cannot decode. */
+function isBase64(text: string): boolean {
+  return Buffer.from(text, 'base64').toString('base64') === text.padEnd(4 * Math.ceil(text.length / 4), '=');
+}

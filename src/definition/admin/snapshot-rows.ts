@@ -1,0 +1,43 @@
+// Reads the rows in a snapshot (tables/snapshot.ts) one by one, without the application's code.
+import { InvalidOptions } from '../../common/errors.ts';
+import { forEachItem } from '../../common/items/items.ts';
+import { checkFormat, KEYED_FORMAT } from '../tables/snapshot.ts';
+import type { TableSummary } from './protocol.ts';
+import { CELL_KEY } from './selection.ts';
+
+export type StoredTable = Omit<TableSummary, 'bytes'>;
+/** If it returns a promise, the next row waits for that. The row of a cell is the list of its value. */
+export type OnRow = (table: StoredTable, sortKey: string, row: unknown) => Promise<void> | undefined;
+
+/** Passes on the rows of all tables but the internal ones. @throws InvalidOptions if the snapshot has no keys. */
+export async function forEachRow(chunks: AsyncIterable<Uint8Array>, onRow: OnRow): Promise<void> {
+  let table: StoredTable = { name: '', kind: 'table', rows: 0 };
+  let itemsLeft = 0;
+  let key = '';
+  await forEachItem(chunks, (item, at) => {
+    if (at === 0) return checkKeyed(item);
+    if (itemsLeft === 0) {
+      const [name, rows] = item as [string, number];
+      table = { name, kind: 'table', rows };
+      itemsLeft = 2 * rows;
+      return;
+    }
+    itemsLeft -= 1;
+    if (itemsLeft % 2 === 1) key = item as string;
+    else if (!table.name.startsWith('#')) return onRow(withKind(table, key, item), key, item);
+  });
+  if (itemsLeft > 0) throw new Error(`the snapshot ends before the table ${table.name} is complete`);
+}
+
+function checkKeyed(item: unknown): undefined {
+  if (checkFormat(item) === KEYED_FORMAT) return;
+  throw new InvalidOptions([
+    "this needs `replicate: 'writes'`, which was not active when the backup was taken (docs/reference/definitions.md)",
+  ]);
+}
+
+/** A snapshot does not mark its cells, so they are recognized by their shape. */
+function withKind(table: StoredTable, key: string, row: unknown): StoredTable {
+  const isCell = table.rows === 1 && key === CELL_KEY && Array.isArray(row) && row.length === 1;
+  return isCell ? { ...table, kind: 'cell' } : table;
+}

@@ -1,0 +1,93 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { itemFrom } from '../../../../cli/operate/rows/correct-row.ts';
+import { formatKey, formatValue, parseKey, parseValue } from '../../../../cli/operate/rows/row-text.ts';
+import { partsOf } from '../../../../src/definition/admin/selection.ts';
+import { copyData } from '../../../../src/definition/data.ts';
+import { encodeRow, itemOf } from '../../../../src/definition/tables/row-writer.ts';
+import { sortKey } from '../../../../src/definition/tables/sort-key.ts';
+
+const text = fc.oneof(
+  fc.string({ unit: 'binary' }),
+  fc.string({ unit: fc.constantFrom(...'\0\x1b\x9b\u202e\u2028"\\$:{1ÿ') }),
+  fc.constantFrom('$date', '$$date', '$undefined', 'toJSON', 'constructor'),
+);
+const { data } = fc.letrec((tie) => ({
+  data: fc.oneof(
+    { maxDepth: 4 },
+    text,
+    fc.double(),
+    fc.bigInt(),
+    fc.date({ noInvalidDate: true }),
+    fc.uint8Array(),
+    fc.uint8Array().map((bytes) => Buffer.from(bytes)),
+    fc.constantFrom(null, undefined, true, -0, Number.NaN, -Infinity, 2 ** 64),
+    fc.array(tie('data')),
+    fc.dictionary(
+      text.filter((name) => name !== '__proto__'),
+      tie('data'),
+    ),
+  ),
+}));
+const storedAs = (value) => Buffer.from(itemOf(encodeRow(value)), 'latin1');
+
+it('the text of any data is one harmless line, and gives back the same stored bytes', () =>
+  fc.assert(
+    fc.property(data, (drawn) => {
+      const value = copyData(drawn, 'row');
+      expect(formatValue(value)).not.toMatch(/[\p{Cc}\u2028\u202e]/u);
+      expect(storedAs(value).equals(itemFrom(formatValue(value), 'row'))).toBe(true);
+    }),
+    { seed: 1, numRuns: 500 },
+  ));
+
+it('the deepest row and a row of a million control characters can be put back', () => {
+  const deepest = Array.from({ length: 100 }).reduce((inner) => [inner], 1n);
+  for (const value of [deepest, ['\x01'.repeat(1_000_000)]])
+    expect(storedAs(value).equals(itemFrom(formatValue(value), 'row'))).toBe(true);
+});
+
+it('the printed form of a stored key selects that key', () =>
+  fc.assert(
+    fc.property(
+      fc.array(fc.oneof(text, fc.double({ noNaN: true })), { minLength: 1, maxLength: 3 }),
+      (parts) => {
+        const key = sortKey(parts);
+        expect(sortKey(parseKey(formatKey(partsOf(key)), 'key'))).toBe(key);
+      },
+    ),
+    { seed: 1, numRuns: 500 },
+  ));
+
+it('a key that only resembles a number stays text', () => {
+  for (const key of ['007', '1e5', '+47', '9007199254740993', 'Infinity', 'true'])
+    expect(parseKey(key, 'key')).toEqual([key]);
+  expect(['42', '"42"', '-1.5'].map((key) => parseKey(key, 'key'))).toEqual([[42], ['42'], [-1.5]]);
+});
+
+it.each([
+  ['{"a":1,"\\u0061":2}', 'appears twice'],
+  ['{"a":9007199254740993}', 'cannot hold 9007199254740993'],
+  ['{"a":1e999}', 'cannot hold 1e999'],
+  ['{"a":{"$date":"2027-02-30T00:00:00Z"}}', 'row.a.$date: expected a valid time'],
+  ['{"a":{"$date":"2027-02-01T10:00:00"}}', 'with its zone'],
+  ['{"a":{"$bytes":"not base64!"}}', 'expected base64'],
+  ['{"a":{"$bigint":""}}', 'an integer in quotes'],
+  ['{"a":{"$Date":"x"}}', 'or $$ for a name'],
+  ['{"__proto__":{}}', 'not allowed as the name'],
+  ['{"a":1}\r\n{"a":2}', 'takes one row'],
+  ['{“a”:1}', 'straight double quotes'],
+  ['{a:1}', 'a shell may have removed'],
+  ['\n', 'it is empty'],
+])('%j is refused', (given, message) => expect(() => itemFrom(given, 'row.json')).toThrow(message));
+
+it('harmless spellings are accepted', () => {
+  const given =
+    '\ufeff{"a":{"a":9007199254740992},"b":"\\"a\\":1e999","c":{"$date":"2027-03-01T00:30+01:00"},"d":1.10}\r\n\x1a';
+  expect(parseValue(given, 'row')).toEqual({
+    a: { a: 2 ** 53 },
+    b: '"a":1e999',
+    c: new Date('2027-02-28T23:30Z'),
+    d: 1.1,
+  });
+});
