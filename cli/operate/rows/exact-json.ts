@@ -42,8 +42,8 @@ function lossIn(text: string): string | null {
   for (const [token, quoted = '', colon, number] of text.matchAll(TOKEN)) {
     if (number !== undefined && !isExact(number))
       return `a number cannot hold ${number} exactly. Write it as text, or as {"$bigint":"..."}`;
-    if (token === '{' || token === '[') open.push(new Set());
-    else if (token === '}' || token === ']') open.pop();
+    if ('{['.includes(token)) open.push(new Set());
+    else if ('}]'.includes(token)) open.pop();
     // A tag takes one more level than its value.
     if (open.length > DEPTH_MAX + 1) return `it has more than ${DEPTH_MAX} levels`;
     if (colon === undefined) continue;

@@ -73,6 +73,17 @@ it('the draft refuses a correction whose row changes at the last moment', () =>
     await expectAgreement(cluster);
   }));
 
+it('a unique index refuses a correction, also if its key is taken at the last moment', () =>
+  withRows(async ({ api, correct, rows, cluster }) => {
+    const words = ['put', 'users', '{"id":2,"email":"Ada"}'];
+    const refused = { code: 1, err: expect.stringContaining('byEmail') };
+    onCorrection(cluster, 'started', () => void api.register({ id: 1, email: 'ada' }));
+    expect(await correct(words)).toMatchObject(refused);
+    expect(await rows(words)).toMatchObject({ ...refused, out: '' });
+    expect((await correct(['put', 'users', '{"id":1,"email":"Ada"}'])).code).toBe(0);
+    expect(await api.withEmail('ada')).toEqual([{ id: 1, email: 'Ada' }]);
+  }));
+
 it('a row with an edited key is announced as a new one, and the old one can be deleted', () =>
   withRows(async ({ api, correct, rows }) => {
     await api.put({ id: '1' });

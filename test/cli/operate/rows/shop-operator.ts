@@ -1,10 +1,10 @@
-import { table } from 'kontiki';
+import { table, unique } from 'kontiki';
 import { rowsCommand } from '../../../../cli/operate/rows/rows.ts';
 import { eventsOf, shop } from '../../../definition/writes/shop.ts';
 import { Operator, served } from '../cluster/operator.ts';
 
 export const definition = shop({
-  tables: { users: table((user) => user.id, { byEmail: (user) => user.email.toLowerCase() }) },
+  tables: { users: table((user) => user.id, { byEmail: unique((user) => user.email.toLowerCase()) }) },
   commands: {
     register: (db, user) => db.users.put(user),
     fill(db, [count, text]) {

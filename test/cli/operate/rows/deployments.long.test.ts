@@ -1,0 +1,168 @@
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { clientSettings } from '../../../../src/client/options.ts';
+import { RaftHost, RaftNode } from '../../../../src/index.ts';
+import { BACKUP_CHANNEL } from '../../../../src/service/backup/backup-channel.ts';
+import { memoryStorage } from '../../../../src/storage/index.ts';
+import { tcpTransport } from '../../../../src/transport/index.ts';
+import { RawCalls } from '../../../admin/raw-calls.ts';
+import { shop } from '../../../definition/writes/shop.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { Total } from '../../../node/nodes.ts';
+import { release0_7_0 } from '../../../promises/0.3.0-workloads.ts';
+import { DIST, endpointsOf, moduleWith, started } from '../../../service/support.ts';
+import { kontiki, runCli } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
+import { served } from '../cluster/operator.ts';
+import { definition, phraseIn } from './shop-operator.ts';
+
+const MAIN = join(DIST, 'cli/main.js');
+const ROW = '{"id":["oslo",7],"at":{"$date":"2027-01-31T12:00:00.000Z"},"photo":{"$buffer":"/w=="}}';
+const MODULE = `
+import { cell, defineStateMachine, table } from 'kontiki';
+export const allowClientBackups = true;
+export const machine = defineStateMachine({
+  replicate: 'writes',
+  tables: { items: table((item) => item.id), total: cell(0) },
+  commands: {},
+  queries: {},
+});`;
+
+const commandsWith =
+  (variables) =>
+  (...args) =>
+    runCli(args, testMachine({ variables }));
+
+async function serve(stateMachine, { group, library = { RaftNode, memoryStorage, tcpTransport } } = {}) {
+  const [endpoint] = await endpointsOf('a');
+  const address = endpoint.slice(2);
+  const shared = {
+    id: 'a',
+    storage: library.memoryStorage(),
+    transport: library.tcpTransport({ listen: address }),
+    ...served,
+  };
+  const own = { stateMachine, bootstrap: { members: [{ id: 'a', address }] } };
+  const host = group && (await RaftHost.open(shared));
+  const node = await (host ? host.open(group, own) : library.RaftNode.open({ ...shared, ...own }));
+  onTestFinished(() => (host ?? node).close());
+  await node.ready();
+  return { node, endpoint, run: commandsWith({ KONTIKI_ENDPOINTS: endpoint, KONTIKI_GROUP: group }) };
+}
+
+async function backupOf(node) {
+  const file = join(temporaryFolder(), 'backup');
+  await writeFile(file, node.backup());
+  return file;
+}
+
+/** The last row is written after the first backup's snapshot, so only the log has it when the second backup begins. */
+async function expectRowsAndBackup(run) {
+  const file = join(temporaryFolder(), 'backup');
+  const put = async (...words) => {
+    const confirm = phraseIn(await run('rows', 'put', ...words));
+    expect(await run('rows', 'put', ...words, '--confirm', confirm)).toMatchObject({ code: 0 });
+  };
+  await put('total', '-5');
+  await put('items', '{"id":1}');
+  await run('backup', file);
+  await put('items', ROW);
+  await run('backup', file, '--overwrite');
+  for (const [words, out] of [
+    [['items'], `{"id":1}\n${ROW}\n`],
+    [['items', '1'], '{"id":1}\n'],
+    [['items', '--prefix', 'oslo'], `${ROW}\n`],
+    [['total'], '-5\n'],
+  ]) {
+    expect(await run('rows', ...words)).toEqual({ code: 0, out, err: '' });
+    expect(await kontiki('rows', ...words, '--backup', file)).toEqual({ code: 0, out, err: '' });
+  }
+  expect(await kontiki('rows', '--backup', file, '--json')).toEqual(await run('rows', '--json'));
+  expect(await kontiki('rows', '#manifest', '--backup', file)).toMatchObject({ code: 2, out: '' });
+}
+
+it.each([['a node'], ['a host', { group: 'shop' }]])(
+  '%s and its backup show the same rows',
+  async (_, options) => expectRowsAndBackup((await serve(shop().create(), options)).run),
+);
+
+it('a service needs no --group, and gives no row to a client without the admin right', async () => {
+  const certs = temporaryFolder();
+  const endpoints = await endpointsOf('a');
+  await promisify(execFile)(process.execPath, [MAIN, 'certs', certs, '--members', 'a']);
+  const { log } = await started({ id: 'a', endpoints, certs, module: moduleWith(MODULE) });
+  const run = commandsWith({ KONTIKI_ENDPOINTS: endpoints[0], KONTIKI_CERTS: certs });
+  await expectRowsAndBackup(run);
+  expect(log.join('\n')).toMatch(/admin call correctState from .*kontiki-admin.* succeeded/);
+
+  const deletion = ['delete', 'items', '1'];
+  const confirm = phraseIn(await run('rows', ...deletion));
+  const [ca, cert, key] = ['ca.pem', 'client.pem', 'client.key'].map((name) => join(certs, name));
+  for (const words of [[], ['items'], [...deletion, '--confirm', confirm]])
+    expect(await run('rows', ...words, '--cert', cert, '--key', key)).toMatchObject({
+      code: 3,
+      out: '',
+      err: expect.stringContaining('admin certificate'),
+    });
+
+  // The channel for backups lets clients make some admin calls.
+  const tls = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+  const { dial, members } = clientSettings({ members: endpoints, tls });
+  using client = new RawCalls({
+    members,
+    platform: { dial: (to, _, owner) => dial(to, { group: BACKUP_CHANNEL }, owner) },
+  });
+  for (const operation of ['readState', 'correctState'])
+    await expect(client.call(operation, { request: { action: 'list' } }, 'machine')).rejects.toMatchObject({
+      reason: 'not-admin',
+    });
+  expect((await run('rows', 'items', '1')).code).toBe(0);
+});
+
+it('a closed pipe ends the export on the member, and a damaged backup prints no row', async () => {
+  const { node, endpoint } = await serve(definition.create());
+  await definition.bind(node).fill([1000, 'x'.repeat(4000)]);
+  const ended = new Promise((resolve) =>
+    node.on('admin-call', ({ phase }) => phase === 'started' || resolve(phase)),
+  );
+  const child = spawn(process.execPath, [MAIN, 'rows', 'items', '--endpoints', endpoint]);
+  child.stdout.once('data', () => child.stdout.destroy());
+  expect(await once(child, 'exit')).toEqual([141, null]);
+  expect(await ended).toBe('failed');
+
+  const file = await backupOf(node);
+  const bytes = readFileSync(file);
+  for (const damaged of [bytes.subarray(0, -100), bytes.with(-100, 0)]) {
+    writeFileSync(file, damaged);
+    expect(await kontiki('rows', 'items', '--backup', file)).toMatchObject({
+      code: 2,
+      out: '',
+      err: expect.stringContaining('is damaged'),
+    });
+  }
+});
+
+it('the backup of another state machine is refused', async () => {
+  const { node } = await serve(new Total());
+  expect((await kontiki('rows', '--backup', await backupOf(node))).err).toContain(
+    'not written by a state machine from defineStateMachine',
+  );
+});
+
+it('a member of 0.7.0 and its backup are refused with the reason', async (context) => {
+  const library = await release0_7_0(context);
+  const old = library.defineStateMachine({ tables: {}, commands: {}, queries: {} });
+  const { node, run } = await serve(old.create(), { library });
+  expect(await run('rows')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('a runs a release of Kontiki that has no'),
+  });
+  expect((await kontiki('rows', '--backup', await backupOf(node))).err).toContain(
+    'not active when the backup was taken',
+  );
+});
