@@ -97,9 +97,16 @@ function describe(sides: Sides): string[] {
   const fields = Object.keys({ ...before, ...after }).flatMap((name) => {
     if (!Object.hasOwn(after, name)) return `${name} (removed)`;
     if (!Object.hasOwn(before, name)) return `${name} (added)`;
+    const types = [before[name], after[name]].map(typeOf);
+    if (types[0] !== types[1]) return `${name} (${types.join(' to ')})`;
     return formatValue(before[name]) === formatValue(after[name]) ? [] : name;
   });
   return [...lines, `  changes ${fields.join(', ') || 'only the order of the fields'}`];
+}
+
+/** No schema checks a correction, so the operator must notice a date or a number that has become text. */
+function typeOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 
 function askToConfirm(phrase: string, given: string | undefined): string[] {

@@ -13,6 +13,7 @@ const HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
   [/[{[:,]\s*['“”„]/, 'use straight double quotes'],
   [/,\s*[}\]]/, 'delete the comma before the closing bracket'],
   [/^\s*\/[/*]/m, 'delete the comments'],
+  [/[:,[]\s*(NaN|-?Infinity)/, 'write such a number as {"$number":"NaN"} or {"$number":"Infinity"}'],
   [/\u00a0/, 'replace the non-breaking spaces'],
   [/^[{[]?\s*[A-Za-z]/, 'text needs double quotes, which a shell may have removed'],
 ];

@@ -99,7 +99,8 @@ function untagged(json: unknown, source: string, path: Path): unknown {
 }
 
 /** `Date` alone would read a time without a zone as local, and turn 30 February into a day of March. */
-function dateIn(text: string): Date | null {
+function dateIn(given: string): Date | null {
+  const text = given.replace(' ', 'T').replace(/([+-]\d\d)(\d\d)$/, '$1:$2');
   const [, day] =
     /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
   const date = new Date(text);

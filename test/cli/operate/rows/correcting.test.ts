@@ -73,6 +73,12 @@ it('the draft refuses a correction whose row changes at the last moment', () =>
     await expectAgreement(cluster);
   }));
 
+it('the question names a field whose type would change', () =>
+  withRows(async ({ api, rows }) => {
+    await api.put({ id: 1, by: new Date(0) });
+    expect((await rows(PUT)).out).toContain('changes by (Date to String)\n');
+  }));
+
 it('a unique index refuses a correction, also if its key is taken at the last moment', () =>
   withRows(async ({ api, correct, rows, cluster }) => {
     const words = ['put', 'users', '{"id":2,"email":"Ada"}'];

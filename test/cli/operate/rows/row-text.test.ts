@@ -83,7 +83,7 @@ it.each([
 
 it('harmless spellings are accepted', () => {
   const given =
-    '\ufeff{"a":{"a":9007199254740992},"b":"\\"a\\":1e999","c":{"$date":"2027-03-01T00:30+01:00"},"d":1.10}\r\n\x1a';
+    '\ufeff{"a":{"a":9007199254740992},"b":"\\"a\\":1e999","c":{"$date":"2027-03-01 00:30+0100"},"d":1.10}\r\n\x1a';
   expect(parseValue(given, 'row')).toEqual({
     a: { a: 2 ** 53 },
     b: '"a":1e999',
