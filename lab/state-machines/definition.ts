@@ -1,19 +1,17 @@
 // Turns the options for a definition into those for any state machine.
 
-import fc from 'fast-check';
 import { spellingHint } from '../../src/common/did-you-mean.ts';
-import { CommandRefused, InvalidOptions } from '../../src/common/errors.ts';
-import { callOf } from '../../src/definition/calls.ts';
+import { InvalidOptions } from '../../src/common/errors.ts';
 import { type Definition, planOfDefinition } from '../../src/definition/define.ts';
 import type { Plan } from '../../src/definition/plan.ts';
 import { formatValue, isOptions } from '../../src/raft/option-validation.ts';
-import { printedAsCall } from './instance/print.ts';
+import { CallGenerators } from './calls/call-generators.ts';
 import { internalsOf, type UntypedStateMachine } from './instance/untyped-machine.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from './options.ts';
-import { SKIPPED_IN_ROW_MAX } from './proposable-commands.ts';
-import { type CallsOfBoth, mixedCalls } from './writes/mixed-calls.ts';
 
 type AnyOptions = UnderFaultsOptions<AnyStateMachine>;
+
+const generatorsKey = Symbol('generators');
 
 /**
  * Returns the options unchanged unless their `stateMachine` is a definition.
@@ -38,18 +36,25 @@ export function withoutDefinition(given: object, { needsCommands = true } = {}):
       .map((name) => `${name}: does not apply to a definition`),
   ];
   if (problems.length > 0) throw new InvalidOptions(problems);
-  const oldCallers = plan.options.replicate === 'writes' ? deployed : undefined;
+  const generators = new CallGenerators(plan, deployed);
   return {
     ...options,
+    [generatorsKey]: generators,
     stateMachine: (stateMachine as Definition).create,
     previous: (previous as Definition | undefined)?.create,
-    commands: commands === undefined ? undefined : callsOf(plan, 'commands', commands as object, oldCallers),
-    queries: queries === undefined ? undefined : callsOf(plan, 'queries', queries as object, oldCallers),
+    commands: commands === undefined ? undefined : generators.callsOf('commands', commands as object),
+    queries: queries === undefined ? undefined : generators.callsOf('queries', queries as object),
     invariant:
       typeof invariant === 'function'
         ? (machine: UntypedStateMachine) => invariant(internalsOf(machine)?.database.tables)
         : invariant,
   } as unknown as AnyOptions;
+}
+
+/** Names the handlers that got no call, given the options that `withoutDefinition` has returned. */
+export function uncalledHandlers(options: AnyOptions): string[] {
+  const generators: CallGenerators | undefined = Reflect.get(options, generatorsKey);
+  return generators?.warnings() ?? [];
 }
 
 function modeProblems(plan: Plan, deployed: Plan): string[] {
@@ -83,45 +88,4 @@ function generatorProblems(option: string, generators: unknown, names: readonly 
 
 function isArbitrary(value: unknown): boolean {
   return typeof Object(value).generate === 'function';
-}
-
-/** @param oldCallers - The definition whose schemas half of the callers use. */
-function callsOf(
-  plan: Plan,
-  option: 'commands' | 'queries',
-  generators: object,
-  oldCallers: Plan | undefined,
-): fc.Arbitrary<unknown> {
-  const all = Object.entries(generators).map(([name, inputs]: [string, fc.Arbitrary<unknown>]) => {
-    let skipped = 0;
-    // A caller refuses an invalid input before any replica sees it.
-    const isValid = (call: unknown): boolean => {
-      skipped = call instanceof CommandRefused ? skipped + 1 : 0;
-      if (skipped <= SKIPPED_IN_ROW_MAX) return skipped === 0;
-      throw new InvalidOptions([`${option}.${name}: generates no valid input (${(call as Error).message})`]);
-    };
-    // With this, fast-check can also shrink a call that it has not generated in the same search.
-    const inputOf = (call: unknown): unknown => {
-      if (Array.isArray(call) && call[1] === name) return call[2];
-      throw new Error('the call is of another handler');
-    };
-    if (oldCallers?.[option].has(name)) {
-      const callsFor = (input: unknown): CallsOfBoth => ({
-        current: callOrRefusal(plan, name, input),
-        previous: callOrRefusal(oldCallers, name, input),
-      });
-      return mixedCalls(inputs, callsFor, inputOf).filter(isValid);
-    }
-    return inputs.map((input) => callOrRefusal(plan, name, input), inputOf).filter(isValid);
-  });
-  return fc.oneof(...all);
-}
-
-function callOrRefusal(plan: Plan, name: string, input: unknown): unknown {
-  try {
-    return printedAsCall(callOf(plan, name, input));
-  } catch (error) {
-    if (error instanceof CommandRefused) return error;
-    throw error;
-  }
 }

@@ -12,6 +12,7 @@ export interface Effort {
 }
 
 const COMMANDS_SHOWN = 30;
+const LAST_STEPS_SHOWN = 10;
 const LINES_MAX = 150;
 const LINES_OF_SMALL_CASE = 20;
 
@@ -26,20 +27,22 @@ export function describeStandaloneFailure(
   replay: string,
 ): string {
   const { commands, snapshotAfter } = trial;
-  const lines = commands.map((command, at) => `${at + 1}. ${printBriefly(command)}`);
+  const lines = fault.steps?.slice() ?? commands.map((command, at) => `${at + 1}. ${printBriefly(command)}`);
+  const next = lines.findIndex((line) => line.startsWith(`${snapshotAfter + 1}. `));
+  const markAt = next === -1 ? lines.length : next;
   // Mark where in the command list the snapshot was taken, but only if the bug is in `snapshot` or `restore`.
   // The crash checks choose a point of their own, and name it in their message.
   if (/^(snapshot|restore)/.test(fault.kind) && !fault.message.includes('persistence.open()'))
-    lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
-  if (fault.kind === 'upgrade-snapshot') lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
-  if (fault.kind === 'migration' || /\bmigrate\(\)/.test(fault.message))
-    lines.splice(snapshotAfter, 0, '   -- new version activated here --');
+    lines.splice(markAt, 0, '   -- snapshot taken here --');
+  if (fault.kind === 'upgrade-snapshot') lines.splice(markAt, 0, '   -- snapshot taken here --');
+  if (fault.steps === undefined && (fault.kind === 'migration' || /\bmigrate\(\)/.test(fault.message)))
+    lines.splice(markAt, 0, '   -- new version activated here --');
   return describe(fault, {
     where:
       fault.kind.startsWith('upgrade') || fault.steps !== undefined
         ? 'These commands reproduce the failure without a cluster:'
         : 'A single state machine reproduces the failure with these commands:',
-    lines: withoutMiddle(fault.steps ?? lines),
+    lines: withoutMiddle(lines),
     effort,
     shrinks,
     replay,
@@ -54,7 +57,7 @@ function withoutMiddle(lines: readonly string[]): readonly string[] {
 }
 
 export function describeClusterFailure(
-  { trial, fault, injections, commands }: ClusterOutcome,
+  { trial, fault, injections, steps }: ClusterOutcome,
   effort: Effort,
 ): string {
   if (fault === null) throw new Error('the cluster trial has no failure to describe');
@@ -62,16 +65,11 @@ export function describeClusterFailure(
     const until = healedAtMs === null ? '' : ` to ${seconds(healedAtMs)}`;
     return `${seconds(atMs)}${until}  ${describeStep(what)}`;
   });
-  const shown = commands.slice(0, COMMANDS_SHOWN).map((command, at) => `${at + 1}. ${printBriefly(command)}`);
-  const more = commands.length - shown.length;
+  const more = steps.length - COMMANDS_SHOWN - LAST_STEPS_SHOWN;
+  const shown = more > 1 ? steps.toSpliced(COMMANDS_SHOWN, more, `... ${more} more ...`) : steps;
   return describe(fault, {
     where: `Reproducing the failure needs a cluster, ${faults.length === 0 ? 'without any fault' : 'with these faults'}:`,
-    lines: [
-      ...faults,
-      'and these commands, in log order:',
-      ...shown,
-      ...(more > 0 ? [`and ${more} more`] : []),
-    ],
+    lines: [...faults, 'and these commands, in log order:', ...shown],
     effort,
     shrinks: null,
     replay: clusterReplay(trial),
@@ -99,7 +97,7 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
     `  ${abbreviate(fault.message)}`,
     '',
     where,
-    ...lines.map((line) => `  ${line}`),
+    ...(lines.length === 0 ? ['(none)'] : lines).map((line) => `  ${line}`),
     '',
     ...(lines.length > LINES_OF_SMALL_CASE
       ? ['A replay with a larger `timeMs` may find a smaller case.']

@@ -6,6 +6,8 @@ export interface Fault {
   readonly rule?: string;
   /** The steps of a test case without a cluster, if it has more steps than its commands. */
   readonly steps?: readonly string[];
+  /** The difference that a check has seen, without the cause that `message` gives for it. */
+  readonly symptom?: string;
 }
 
 export type FaultKind = keyof typeof rules;
@@ -73,8 +75,8 @@ export class FaultFound extends Error {
   }
 }
 
-export function fail(kind: FaultKind, message: string): never {
-  throw new FaultFound({ kind, message });
+export function fail(kind: FaultKind, message: string, symptom?: string): never {
+  throw new FaultFound({ kind, message, ...(symptom !== undefined && { symptom }) });
 }
 
 /**
@@ -97,4 +99,9 @@ export function failWaiting(call: string): never {
     'waits',
     `${call} waits for something outside the simulation: a timer, a disk, the network or another thread`,
   );
+}
+
+/** Words the symptom that a table or the result of a query differs between two instances. */
+export function describeDivergence(what: string): string {
+  return `after the same commands ${what} differs between two state machines`;
 }

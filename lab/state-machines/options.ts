@@ -94,7 +94,9 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
 }
 
 type TypesOf<Of extends Definition> = NonNullable<Of['~types']>;
-type Generators<Inputs> = { readonly [Name in keyof Inputs]?: Arbitrary<Inputs[Name]> };
+type Generators<Inputs, State> = {
+  readonly [Name in keyof Inputs]?: Arbitrary<Inputs[Name] | ((db: State) => Inputs[Name] | undefined)>;
+};
 
 /** The options of `underFaults` for the result of `defineStateMachine`. */
 export interface DefinitionUnderFaultsOptions<Of extends Definition>
@@ -105,10 +107,13 @@ export interface DefinitionUnderFaultsOptions<Of extends Definition>
   readonly stateMachine: Of;
   /** The definition that is deployed now, which `stateMachine` is to replace. */
   readonly previous?: Definition;
-  /** A fast-check arbitrary for the input of each command to test. Inputs that their schema refuses are skipped. */
-  readonly commands: Generators<TypesOf<Of>['commands']>;
+  /**
+   * A fast-check arbitrary for the input of each command to test. Inputs that their schema refuses are skipped. An arbitrary
+   * may also yield a function, which reads the tables just before the call, and returns the input, or undefined to skip it.
+   */
+  readonly commands: Generators<TypesOf<Of>['commands'], TypesOf<Of>['db']>;
   /** Like `commands`, for the queries. */
-  readonly queries?: Generators<TypesOf<Of>['queries']>;
+  readonly queries?: Generators<TypesOf<Of>['queries'], TypesOf<Of>['db']>;
   /** A condition that must hold after every command, under the latest version. Returning false or throwing fails the test. */
   readonly invariant?: (db: TypesOf<Of>['db']) => unknown;
 }

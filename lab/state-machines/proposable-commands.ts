@@ -1,6 +1,7 @@
 import type fc from 'fast-check';
 import type { CommandCodec } from '../../src/common/codec/command-codec.ts';
 import { isRefusalOfText } from '../../src/common/codec/value-packer.ts';
+import { DeferredCall } from './calls/drawn-call.ts';
 
 /** If this many commands in a row are refused, the arbitrary makes no others, and the test must report that. */
 export const SKIPPED_IN_ROW_MAX = 100;
@@ -22,6 +23,7 @@ export function proposable(
 }
 
 function hasRefusedText(command: unknown, codec: Pick<CommandCodec<unknown>, 'encode'>): boolean {
+  if (command instanceof DeferredCall) return false;
   try {
     codec.encode(command);
     return false;

@@ -3,13 +3,14 @@ import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
 import { defaultSeed, SEEDS } from '../default-seed.ts';
 import type { RunResult } from '../world/results/run-result.ts';
+import { QueryErrors } from './calls/query-errors.ts';
 import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
 import type { ScenarioPlayOptions } from './cluster/scenario-play.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
-import { withoutDefinition } from './definition.ts';
+import { uncalledHandlers, withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
-import { StateMachineAtFault } from './fault.ts';
+import { type Fault, StateMachineAtFault } from './fault.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
 import { examineNewInstances } from './instance/new-instances.ts';
 import { QueryWaits, Subject } from './instance/subject.ts';
@@ -21,6 +22,7 @@ import {
   type UnderFaultsOptions,
   type UnderFaultsReport,
 } from './options.ts';
+import { blameOutsideState } from './outside-state.ts';
 import { proposable } from './proposable-commands.ts';
 import { realNow } from './real-clock.ts';
 import { clusterReplay, parseReplay } from './replay.ts';
@@ -28,7 +30,7 @@ import { searchStandalone } from './standalone/search-standalone.ts';
 import { StandalonePhase } from './standalone/standalone-phase.ts';
 import { CLUSTERS_UNTIL, FIRST_CLUSTER_UNTIL, SHRINK_UNTIL, TimeShares } from './time-shares.ts';
 import { validateOptions } from './validate-options.ts';
-import { ignoredExpectations, SEQUENCES, sequencesMin, warningsOf } from './warnings.ts';
+import { ignoredExpectations, refusedHandlers, SEQUENCES, sequencesMin, warningsOf } from './warnings.ts';
 
 const TIME_MS = 4_000;
 /**
@@ -102,6 +104,7 @@ class Trials {
     this.#options = options;
     this.#subject = subject;
     const machine = examineNewInstances(subject);
+    subject.queryErrors = new QueryErrors(subject);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = machine.query.length === 0 ? fc.constant(undefined) : null;
     this.#search = {
@@ -138,7 +141,14 @@ class Trials {
     return this.#allowingWaits(async () => {
       await this.#standalone.run(options.seed, subject.hasFiles ? sequencesMin(true) : SEQUENCES);
       const result = await playClusterTrial(subject, generateTrial(this.#search, options.seed), options);
-      return { ...result, notes: subject.uses.describe() };
+      return {
+        ...result,
+        notes: [
+          ...subject.uses.describe(),
+          ...refusedHandlers(subject.coverage),
+          ...this.#untestedHandlers(),
+        ],
+      };
     });
   }
 
@@ -156,15 +166,19 @@ class Trials {
   #warnings(): string[] {
     const { families, scenario } = this.#search;
     const { coverage, isPersistent, hasFiles } = this.#subject;
-    const { runs, timeMs } = this.#options;
+    const { runs } = this.#options;
     return warningsOf(this.#tried, coverage, {
       clusters: runs !== 0,
-      runs: timeMs === undefined ? (runs ?? 0) : 0,
+      runs: runs ?? 0,
       faults: (scenario?.timeline ?? families).length > 0,
       resumes: isPersistent && scenario === null && families.some((family) => RESTARTING.includes(family)),
       isPersistent,
       hasFiles,
-    }).concat(scenario === null ? [] : ignoredExpectations(scenario));
+    }).concat(this.#untestedHandlers(), scenario === null ? [] : ignoredExpectations(scenario));
+  }
+
+  #untestedHandlers(): string[] {
+    return [...uncalledHandlers(this.#options), ...(this.#subject.queryErrors?.warnings() ?? [])];
   }
 
   async #runPhases(sequencesMax: number): Promise<void> {
@@ -230,11 +244,15 @@ class Trials {
       // The failure was reproduced without a cluster, but with commands taken from a cluster run. Only that
       // run can regenerate them, so the `replay` string in the report must refer to it.
       const replay = clusterReplay(first.trial);
-      throw new StateMachineAtFault(describeStandaloneFailure(found, this.#tried, replay), found.fault.kind);
+      const fault = blameOutsideState(this.#subject, found.fault);
+      throw new StateMachineAtFault(
+        describeStandaloneFailure({ ...found, fault }, this.#tried, replay),
+        fault.kind,
+      );
     }
     const smallest = await shrinkTrial(this.#subject, first, () => this.#time.remainingMs(SHRINK_UNTIL) > 0);
-    const text = describeClusterFailure(smallest, this.#tried);
-    throw new StateMachineAtFault(text, first.fault?.kind ?? 'stopped');
+    const fault = blameOutsideState(this.#subject, smallest.fault as Fault);
+    throw new StateMachineAtFault(describeClusterFailure({ ...smallest, fault }, this.#tried), fault.kind);
   }
 
   get #tried(): Omit<UnderFaultsReport, 'seed' | 'warnings'> {

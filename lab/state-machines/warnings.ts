@@ -21,7 +21,7 @@ export interface Coverage {
 /** The work that the options asked for. */
 export interface Intent {
   readonly clusters: boolean;
-  /** The option `runs`, unless `timeMs` is given too: its author then expects either limit to end the test. */
+  /** The option `runs`, or 0 without it. */
   readonly runs: number;
   readonly faults: boolean;
   /** Whether the state machine is persistent, and its replicas are to crash. */
@@ -48,10 +48,7 @@ export function warningsOf(
 ): string[] {
   const reasons: readonly (readonly [boolean, string])[] = [
     [accepted === 0 && refused > 0, 'every command was refused: make `commands` generate some that succeed'],
-    ...[...handlers].map(
-      ([name, refusal]) =>
-        [refusal !== null, `no call of ${name} succeeded, and the last got ${refusal}`] as const,
-    ),
+    ...refusedHandlers({ handlers }).map((warning) => [true, warning] as const),
     [
       sequences < sequencesMin(intent.hasFiles),
       `the time ran out after ${sequences} of ${SEQUENCES} command sequences: raise \`timeMs\``,
@@ -60,7 +57,7 @@ export function warningsOf(
       intent.clusters && commands < COMMANDS_MIN,
       `the clusters committed fewer than ${COMMANDS_MIN} commands: raise \`timeMs\` or \`runs\``,
     ],
-    [clusters < intent.runs, `only ${clusters} of ${intent.runs} clusters ran in time: set \`timeMs\``],
+    [clusters < intent.runs, `only ${clusters} of ${intent.runs} clusters ran in time: raise \`timeMs\``],
     [intent.clusters && intent.faults && faults === 0, 'no fault was injected: raise `timeMs`'],
     [
       intent.clusters && intent.resumes && resumes === 0,
@@ -73,6 +70,12 @@ export function warningsOf(
     [waitsInVain, 'queries wait, but no command answered one: make `commands` and `queries` match'],
   ];
   return reasons.filter(([holds]) => holds).map(([, warning]) => warning);
+}
+
+export function refusedHandlers({ handlers }: Pick<Coverage, 'handlers'>): string[] {
+  return [...handlers].flatMap(([name, refusal]) =>
+    refusal === null ? [] : `no call of ${name} succeeded, and the last got ${refusal}`,
+  );
 }
 
 /** The time budget can cut a timeline short, so `underFaults` cannot judge a scenario's `expect`. */

@@ -12,6 +12,8 @@ export interface Outcome {
   readonly text: string;
   /** The actual object that the caller received. */
   readonly value: unknown;
+  /** The error of a query that has thrown. */
+  readonly error?: unknown;
 }
 
 /** One client call and its response. Times are simulated milliseconds. */
@@ -20,7 +22,7 @@ export interface Call {
   readonly operation: number;
   readonly caller: string;
   readonly kind: 'command' | 'query';
-  readonly value: unknown;
+  value: unknown;
   readonly calledAtMs: number;
   /** Whether the answer has passed through the codec of a production client. */
   readonly isRemote?: boolean;

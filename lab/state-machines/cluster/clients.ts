@@ -2,6 +2,7 @@ import { CommandRefused } from '../../../src/common/errors.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { SKIPPED } from '../calls/drawn-call.ts';
 import { type Call, textOf } from './calls.ts';
 
 /** One command or query for a client to send. */
@@ -20,6 +21,8 @@ export interface ClientsOptions {
   readonly durationMs: number;
   /** Whether a query may wait for a later command. A client then does not wait long for the answer. */
   readonly queriesWait: boolean;
+  /** Completes a drawn call just before it is made. See `resolveCall`. */
+  readonly resolve: (drawn: unknown) => unknown;
   /** Sends a command or query to the replica on a machine. Returns null if no replica is running there. */
   readonly send: (machine: NodeId, call: Call) => Promise<unknown> | null;
 }
@@ -83,7 +86,10 @@ export class Clients {
       const step = steps[this.#next];
       if (step === undefined || this.#stopped) break;
       this.#next += 1;
-      const call = this.record({ ...step, caller: `load ${client + 1}` });
+      const resolved = this.#options.resolve(step.value);
+      const value = resolved instanceof Promise ? await resolved : resolved;
+      if (value === SKIPPED) continue;
+      const call = this.record({ ...step, value, caller: `load ${client + 1}` });
       const done = this.#performCall(call, at);
       at = await (call.kind === 'query' && this.#options.queriesWait ? this.#leaveWaiting(done, at) : done);
     }

@@ -4,6 +4,7 @@ import type { Injection, RunResult } from '../../world/results/run-result.ts';
 import { Timeline } from '../../world/timeline.ts';
 import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
+import { blameOutsideState } from '../outside-state.ts';
 import { alternateLeaders } from '../writes/alternate-leaders.ts';
 import type { Step } from './clients.ts';
 import { ScenarioPlay, type ScenarioPlayOptions } from './scenario-play.ts';
@@ -38,6 +39,8 @@ export interface ClusterOutcome {
   readonly fault: Fault | null;
   /** The applied commands, in log order. */
   readonly commands: readonly unknown[];
+  /** The lines that list the commands, timers and activations. They are empty unless the run has failed. */
+  readonly steps: readonly string[];
   readonly injections: readonly Injection[];
   /**
    * The inputs of the cluster run, for replaying it. `endsAfterMs` is set if the run was cut short for lack
@@ -84,7 +87,8 @@ export async function runClusterTrial(
   }
   const { injections, endsAfterMs } = run;
   const { commands } = run.cluster;
-  return { fault, commands, injections, trial: { ...trial, endsAfterMs }, isAborted };
+  const steps = fault === null ? [] : run.cluster.steps;
+  return { fault, commands, steps, injections, trial: { ...trial, endsAfterMs }, isAborted };
 }
 
 /** Like `runClusterTrial`, but runs the whole scenario however long that takes, and checks its `expect` too. */
@@ -101,7 +105,7 @@ export async function playClusterTrial(
     return result.violation !== null || run.cluster.witness.hasAccepted ? result : asUndecided(result);
   } catch (error) {
     if (!(error instanceof FaultFound)) throw error;
-    return play.resultOf(error.fault);
+    return play.resultOf(blameOutsideState(subject, error.fault));
   } finally {
     options.onCalls?.(run.cluster.shownCalls);
     await run.cluster.release();

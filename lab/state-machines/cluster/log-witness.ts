@@ -1,4 +1,5 @@
 import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
+import type { WritesEntry } from '../../../src/definition/writes/entry.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Position, Term } from '../../../src/raft/log/entry.ts';
 import {
@@ -18,6 +19,7 @@ import { describeQuery, printBriefly } from '../instance/print.ts';
 import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
+import { StepList } from '../step-list.ts';
 import { checkTables } from '../writes/faults.ts';
 import { invariantVersion } from '../writes/invariant-version.ts';
 import { type Call, hasReceived, textOf } from './calls.ts';
@@ -46,6 +48,8 @@ export class LogWitness {
   #active: Activation = initialVersions;
   readonly #timeRecords = new Map<Index, AppliedTimeRecord>();
   readonly #migrationParts = new Map<Index, AppliedPart>();
+  /** The names of the timers that each time record has fired on the replicas. */
+  readonly #timers = new Map<Index, Set<string>>();
   readonly #sent: (operation: number) => unknown;
 
   /** @param sent - Returns the command of a call. An entry that holds a handler's writes does not have it. */
@@ -59,6 +63,30 @@ export class LogWitness {
     return this.#inOrder()
       .filter(hasCaller)
       .map((entry) => this.#commandOf(entry));
+  }
+
+  /** Lists the commands, timers and activations in log order. */
+  stepsUpTo(last: Index): StepList {
+    const steps = new StepList(this.#subject);
+    const indexes = [...this.#committed.keys(), ...this.#timers.keys(), ...this.#activations.keys()];
+    for (const index of indexes.filter((one) => one <= last).sort((a, b) => a - b))
+      this.#addSteps(steps, index);
+    return steps;
+  }
+
+  #addSteps(steps: StepList, index: Index): void {
+    const entry = this.#committed.get(index);
+    const version = this.versionAt(index);
+    if (version > Math.max(this.versionAt(index - 1), this.#subject.versions.before))
+      steps.addActivation(version);
+    for (const name of this.#timers.get(index) ?? []) steps.addTimer(name);
+    if (entry === undefined) return;
+    if (hasCaller(entry)) steps.addCommand(this.#commandOf(entry));
+    else steps.addTimer(timerOf(this.#subject.decode(userBytes(entry.bytes)) as WritesEntry));
+  }
+
+  onTimer(index: Index, name: string): void {
+    this.#timers.set(index, (this.#timers.get(index) ?? new Set<string>()).add(name));
   }
 
   /** The number of commands that were applied under `version` or a later one. */
@@ -207,7 +235,8 @@ export class LogWitness {
     const since = logsWrites ? invariantVersion(instance.machine) : versions.after;
     if (!(isPersistent || logsWrites) || this.versionAt(index) < since) return;
     const broken = await this.#subject.awaitInvariant(instance.machine);
-    if (broken !== null) fail('invariant', `${broken}, after entry ${index}`);
+    if (broken !== null)
+      fail('invariant', `${broken}, after ${this.stepsUpTo(index).last}, at entry ${index}`);
   }
 
   /**
@@ -225,7 +254,9 @@ export class LogWitness {
       if (query.position !== null || position < query.from || position < earliestPosition(query, queries))
         continue;
       const { value, response } = query.call;
-      const outcome = await instance.query(value);
+      const outcome = await instance.queries.ask(value);
+      // The query may never have met this state, so an error here is no fault.
+      this.#subject.queryErrors?.judge(value, outcome, instance);
       // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
       // accepted. The same holds for a query that waits here: its answer depends on where a replica's batch ended.
       if (
@@ -316,8 +347,13 @@ export class LogWitness {
   }
 
   #commandOf({ bytes }: Committed): unknown {
-    return this.#subject.logsWrites ? this.#sent(operationOf(bytes)) : this.#subject.decode(userBytes(bytes));
+    return this.#subject.isDefined ? this.#sent(operationOf(bytes)) : this.#subject.decode(userBytes(bytes));
   }
+}
+
+/** The first change of a timer's entry cancels that timer, or sets it again. */
+function timerOf([, handler, , , , changes]: WritesEntry): string {
+  return changes[0]?.[0] ?? handler;
 }
 
 function hasCaller({ bytes }: Committed): boolean {

@@ -30,7 +30,9 @@ export interface Surroundings {
   readonly deliver: <T>(name: () => string, outcome: T, mayWait?: boolean) => T;
   /** Makes a query of a state machine in memory, which may yield or wait. */
   readonly ask: (query: unknown, call: () => unknown) => unknown;
-  readonly onThrown: (command: unknown, error: unknown) => void;
+  readonly onThrown: (sent: SentCommand, error: unknown) => void;
+  /** Called before a timer fires on this replica. */
+  readonly onTimer: (index: Index, name: string) => void;
   readonly onTrialFailed: (migration: Migration, error: unknown) => void;
   /** `isExecuted` says whether the entry at that position has passed a command to `apply`. */
   readonly onStoring: (position: Position, isExecuted: boolean) => void;
@@ -64,7 +66,7 @@ export class ReplicaMachine {
     const { isPersistent } = this.created;
     const querySignal = takesQueryContext(machine);
     return {
-      apply: ({ command }, meta) => {
+      apply: ({ operation, command }, meta) => {
         this.#executedIndex = meta.index;
         return this.#call(
           () => `apply(${printBriefly(command)})`,
@@ -73,7 +75,7 @@ export class ReplicaMachine {
               () => machine.apply(command, meta),
               // Any error but a refusal stops the replica.
               (error) => {
-                if (asRefusal(error) === null) this.#around.onThrown(command, error);
+                if (asRefusal(error) === null) this.#around.onThrown({ operation, command }, error);
               },
             ),
         );
@@ -145,7 +147,12 @@ export class ReplicaMachine {
               },
             ),
           )),
-      timers: timers && { fire: (timer, meta) => run('timers.fire()', () => timers.fire(timer, meta)) },
+      timers: timers && {
+        fire: (timer, meta) => {
+          this.#around.onTimer(meta.index, timer.name);
+          return run('timers.fire()', () => timers.fire(timer, meta));
+        },
+      },
       clusterChanged:
         clusterChanged && ((meta) => run('clusterChanged()', () => clusterChanged.call(given, meta))),
       digest: digest && (() => run('digest()', () => digest.call(given))),

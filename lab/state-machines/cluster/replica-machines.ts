@@ -7,12 +7,13 @@ import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { type Fault, failWaiting } from '../fault.ts';
 import { type Environment, randomFraction, withEnvironment } from '../instance/environment.ts';
-import { printBriefly } from '../instance/print.ts';
+import { printBriefly, printedAsCall } from '../instance/print.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 import { limitedYields } from '../instance/yields.ts';
+import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { handlerEnvironment } from '../writes/handler-environment.ts';
-import type { LeaderSurroundings } from '../writes/leader-hooks.ts';
+import type { FailedStep, LeaderSurroundings } from '../writes/leader-hooks.ts';
 import type { LogWitness } from './log-witness.ts';
 import type { Caller, RealCalls } from './real-calls.ts';
 import { ReplicaFiles } from './replica-files.ts';
@@ -44,8 +45,8 @@ export class ReplicaMachines {
   readonly running = new Map<NodeId, ReplicaMachine>();
   /** The calls to state machines in memory whose returned promise has not settled yet. */
   readonly pendingCalls = new Set<PendingCall>();
-  /** The command whose `apply` threw and stopped a replica, if any. It never appears among the applied commands. */
-  fatal: readonly unknown[] = [];
+  /** The first step that has thrown, if any. It never appears among the applied ones. */
+  failed: FailedStep | null = null;
   /** Whether a query may stay pending although the subject is not known to have waiting queries. */
   mayQueriesWait = false;
   readonly #subject: Subject;
@@ -86,21 +87,18 @@ export class ReplicaMachines {
           return this.#realCalls.deliver(caller, call(), outcome, mayWait) as typeof outcome;
         return this.#trackPending({ name: call(), query: undefined }, outcome) as typeof outcome;
       },
-      ask: (query, call) => this.#ask(caller, environment, query, call),
-      onThrown: (command, error) => {
-        if (this.fatal.length > 0) return;
-        this.fatal = [command];
-        this.#recordFault({
-          kind: 'throws',
-          message: `apply(${printBriefly(command)}) threw ${String(error)}`,
-        });
+      ask: (query, call) => this.#ask(caller, environment, query, () => this.#judged(query, code, call)),
+      onThrown: ({ operation, command }, error) => {
+        const shown = printBriefly(this.#subject.isDefined ? printedAsCall(command) : command);
+        const message = `apply(${shown}) threw ${String(error)}${atSiteOf(error)}`;
+        this.#onFailed({ kind: 'throws', message }, { operation });
       },
+      onTimer: (index, timer) => this.#witness.onTimer(index, timer),
       // The operator would try again, and could succeed on a later state.
-      onTrialFailed: ({ from, to }, error) =>
-        this.#recordFault({
-          kind: 'migration',
-          message: `the trial of the migration from version ${from} to ${to} threw ${String(error)}`,
-        }),
+      onTrialFailed: ({ from, to }, error) => {
+        const message = `the trial of the migration from version ${from} to ${to} threw ${String(error)}${atSiteOf(error)}`;
+        this.#onFailed({ kind: 'migration', message }, { activation: to });
+      },
       onStoring: (position, isExecuted) =>
         this.#witness.onStoring(position, isExecuted, this.#simulation.nowUs / 1000),
       onResumed: () => {
@@ -130,6 +128,32 @@ export class ReplicaMachines {
   checkNothingWaits(): void {
     for (const { name, query } of this.pendingCalls)
       if (query === undefined || !this.#subject.acceptsWaiting(query.value)) failWaiting(name);
+  }
+
+  #onFailed(fault: Fault, step: FailedStep): void {
+    this.failed ??= step;
+    this.#recordFault(fault);
+  }
+
+  /**
+   * Makes a query, and judges its error, which its client would only retry. The previous code's queries count only if it
+   * replicates writes, because otherwise it meets no rows of the new code.
+   */
+  #judged(query: unknown, code: Code, call: () => unknown): unknown {
+    try {
+      return call();
+    } catch (error) {
+      const subject = this.#subject;
+      if (code === 'previous' && !(subject.logsWrites && subject.replayedManifest === null)) throw error;
+      const context = subject.contextOf(code, this.#witness.versionAt(Number.POSITIVE_INFINITY));
+      const fault = subject.queryErrors?.judge(
+        query,
+        { kind: 'refusal', value: null, error },
+        { code, context },
+      );
+      if (fault) this.#recordFault(fault);
+      throw error;
+    }
   }
 
   #end(name: NodeId): void {
@@ -162,10 +186,7 @@ export class ReplicaMachines {
     return {
       code,
       environment: handlerEnvironment(random, wall),
-      onFault: (fault, call) => {
-        if (call !== undefined && this.fatal.length === 0) this.fatal = [this.#subject.decode(call)];
-        this.#recordFault(fault);
-      },
+      onFault: (fault, step) => this.#onFailed(fault, step),
     };
   }
 

@@ -2,6 +2,8 @@ import fc from 'fast-check';
 import { parseScenario } from '../../parser/parse.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { DeferredCall } from '../calls/drawn-call.ts';
+import { print } from '../instance/print.ts';
 import type { Subject } from '../instance/subject.ts';
 import type { FaultFamily } from '../options.ts';
 import type { StandaloneSearch } from '../standalone/search-standalone.ts';
@@ -62,7 +64,7 @@ export function generateSteps(search: StandaloneSearch, seed: number, random: Si
 function asManyAsFit({ codec }: Subject, commands: readonly unknown[]): readonly unknown[] {
   let bytes = 0;
   const tooMany = commands.findIndex((command) => {
-    bytes += codec.encode(command).length;
+    bytes += command instanceof DeferredCall ? print(command.input).length : codec.encode(command).length;
     return bytes > STEPS_BYTES;
   });
   return tooMany === -1 ? commands : commands.slice(0, Math.max(STEPS_MIN, tooMany));

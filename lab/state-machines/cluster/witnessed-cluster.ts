@@ -10,14 +10,16 @@ import { SimulatedCluster } from '../../world/simulated/cluster.ts';
 import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import { Simulation, SimulationFailed } from '../../world/simulated/engine/simulation.ts';
+import { fromCurrentCaller, resolveCall, SKIPPED } from '../calls/drawn-call.ts';
 import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
 import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
-import { shownCall } from './calls.ts';
+import { atSiteOf } from '../nondeterminism/call-site.ts';
+import { type Call, shownCall } from './calls.ts';
 import { Clients, type Step } from './clients.ts';
 import { checkFinalState } from './final-state.ts';
 import { LogWitness } from './log-witness.ts';
-import { RealCalls } from './real-calls.ts';
+import { type Caller, RealCalls } from './real-calls.ts';
 import { ReplicaMachines } from './replica-machines.ts';
 import { Rollout } from './rollout.ts';
 import { type SentCommand, sentCommandCodec } from './sent-command.ts';
@@ -36,6 +38,8 @@ export interface WitnessedClusterOptions {
   readonly afterSlice?: () => void;
 }
 
+/** The process of the lab's clients suffers no fault. */
+const CLIENTS: Caller = { isAlive: () => true, isPaused: () => false };
 const SLICE_MS = 50;
 const EXACT_SLICE_MS = 10_000;
 const FIRST_LEADER_WITHIN_MS = 30_000;
@@ -96,13 +100,46 @@ export class WitnessedCluster {
       steps,
       durationMs: scenario.durationMs,
       queriesWait: subject.queriesWait === true || mayQueriesWait,
-      send: (machine, call) =>
-        this.world.machine(machine).call((node) => {
-          const { kind, value, operation } = call;
-          if (kind === 'command') return node.propose({ operation, command: value });
-          if (this.rollout.codeOf(machine) === 'previous') call.isUnchecked = true;
-          return node.read(value);
-        }),
+      resolve: (drawn) => (subject.isDefined ? this.#resolve(drawn) : drawn),
+      send: (machine, call) => this.#send(machine, call),
+    });
+  }
+
+  /** Resolves a call against the leader's tables, or else any replica's. The simulation stops for an asynchronous schema. */
+  #resolve(drawn: unknown): unknown {
+    const { running } = this.#machines;
+    const { hasPrevious, versions } = this.#subject;
+    const replica = running.get(this.world.leader() ?? '') ?? [...running.values()][0];
+    const endRun = (error: unknown): unknown => {
+      this.#realCalls.afterCalls(() => Promise.reject(error));
+      return SKIPPED;
+    };
+    if (replica === undefined) return SKIPPED;
+    try {
+      const call = resolveCall(drawn, {
+        machine: replica.machine,
+        mayHaveOldRows: hasPrevious || versions.before < versions.after,
+        hasOldCallers: replica.code === 'previous' || !this.#subject.outlivesOldCallers,
+      });
+      return call instanceof Promise
+        ? this.#realCalls.deliver(CLIENTS, 'a schema', call.catch(endRun))
+        : call;
+    } catch (error) {
+      return endRun(error);
+    }
+  }
+
+  #send(machine: NodeId, call: Call): Promise<unknown> | null {
+    const code = this.rollout.codeOf(machine);
+    // Only a call through the previous code is sure to precede the activation.
+    const value =
+      code === 'new' && this.#subject.outlivesOldCallers ? fromCurrentCaller(call.value) : call.value;
+    if (value === SKIPPED) return Promise.reject(new Error('the caller has been upgraded'));
+    call.value = value;
+    return this.world.machine(machine).call((node) => {
+      if (call.kind === 'command') return node.propose({ operation: call.operation, command: value });
+      if (code === 'previous') call.isUnchecked = true;
+      return node.read(value);
     });
   }
 
@@ -133,7 +170,21 @@ export class WitnessedCluster {
 
   /** The applied commands in log order, followed by the command that stopped a replica, if any. */
   get commands(): readonly unknown[] {
-    return [...this.witness.commands, ...this.#machines.fatal];
+    const { failed } = this.#machines;
+    const last =
+      failed !== null && 'operation' in failed ? [this.clients.calls[failed.operation]?.value] : [];
+    return [...this.witness.commands, ...last];
+  }
+
+  /** Like `commands`, as the lines of a failure, and with the timers and activations. */
+  get steps(): string[] {
+    const steps = this.witness.stepsUpTo(Number.POSITIVE_INFINITY);
+    const { failed } = this.#machines;
+    if (failed === null) return steps.lines;
+    if ('timer' in failed) steps.addTimer(failed.timer);
+    else if ('activation' in failed) steps.addActivation(failed.activation);
+    else steps.addCommand(this.clients.calls[failed.operation]?.value);
+    return steps.lines;
   }
 
   get shownCalls(): ShownCall[] {
@@ -218,7 +269,10 @@ export class WitnessedCluster {
       if (this.world.machine(replica).node?.status().consistency.verdict === 'diverged')
         fail('replicas-differ', observation.reason);
     } else if (observation.kind === 'stopped' && !this.world.mayStop(replica, observation.error)) {
-      fail('stopped', `${replica} stopped: ${String((observation.error as Error | null)?.message)}`);
+      fail(
+        'stopped',
+        `${replica} stopped: ${String((observation.error as Error | null)?.message)}${atSiteOf(Object(observation.error).cause)}`,
+      );
     }
   }
 
@@ -228,7 +282,8 @@ export class WitnessedCluster {
     if (machine === undefined || code === 'previous' || this.#subject.isPersistent) return;
     if (this.witness.versionAt(index) < this.#subject.versions.after) return;
     const broken = this.#subject.checkInvariant(machine);
-    if (broken !== null) fail('invariant', `${broken}, on ${replica}`);
+    if (broken !== null)
+      fail('invariant', `${broken}, on ${replica}, after ${this.witness.stepsUpTo(index).last}`);
   }
 
   /** Records a failure. Only the first one is kept. */

@@ -1,4 +1,4 @@
-import { types } from 'node:util';
+import { inspect, types } from 'node:util';
 import { closureVariables, type Variable } from './hidden-state.ts';
 import { EXTERNAL_DEPTH, LargeConstants } from './large-constants.ts';
 import { print } from './print.ts';
@@ -15,10 +15,16 @@ export class ExternalState {
   readonly #objects: readonly NamedObject[];
   /** The commands and timers of a definition. */
   readonly #handlers: readonly NamedObject[];
+  /** The commands, timers and queries of a definition. */
+  readonly #functions: readonly object[];
+  /** The variables of those functions as text, when the test began. */
+  readonly #initial: ReadonlyMap<string, string>;
 
   constructor(one: UntypedStateMachine, other: UntypedStateMachine) {
-    const { commands, timers = {} } = internalsOf(one)?.plan.options ?? {};
+    const { commands, timers = {}, queries = {} } = internalsOf(one)?.plan.options ?? {};
     this.#handlers = [commands ?? {}, timers].flatMap(methodsOf);
+    this.#functions = [...this.#handlers, ...methodsOf(queries)].map(({ value }) => value);
+    this.#initial = this.#captureVariables();
     this.#objects = distinct(
       commands === undefined
         ? [...sharedFields(one, other), ...capturedObjects(methodsOf(one))]
@@ -44,6 +50,22 @@ export class ExternalState {
     return new Map(
       variables.filter(({ value }) => !isObjectLike(value)).map(({ name, value }) => [name, print(value)]),
     );
+  }
+
+  /** Names the variables of a definition that have changed since the test began. A handler's own text mentions the `direct` ones. */
+  changedVariables(): { readonly all: string[]; readonly direct: string[] } {
+    const words = new Set(this.#functions.join(' ').split(/[^\w$]+/));
+    const all = [...this.#captureVariables()].flatMap(([name, text]) =>
+      this.#initial.get(name) === text ? [] : name,
+    );
+    return { all, direct: all.filter((name) => words.has(name)) };
+  }
+
+  #captureVariables(): ReadonlyMap<string, string> {
+    const variables = this.#functions.length === 0 ? [] : closureVariables(this.#functions);
+    const data = variables.filter(({ value }) => !isObjectLike(value) || isPlain(value));
+    const byName = new Map(data.map(({ name, value }) => [name, value]));
+    return new Map([...byName].map(([name, value]) => [name, inspect(value, { customInspect: false })]));
   }
 }
 

@@ -6,9 +6,11 @@ import type { Position } from '../../../src/raft/log/entry.ts';
 import type { Activation, Stamp } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { resolveCall, SKIPPED } from '../calls/drawn-call.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
 import { type DirectoryImage, emptyImage } from '../disk/directory-image.ts';
 import { FaultFound, fail } from '../fault.ts';
+import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { InstanceUses } from '../nondeterminism/uses.ts';
 import type { CreatedMachine } from './created-machine.ts';
 import { type CapturedTimer, type Environment, randomFraction, withEnvironment } from './environment.ts';
@@ -41,6 +43,8 @@ interface Start {
   readonly image?: DirectoryImage;
   /** Whether the cluster begins with stamps, if the state machine supports them. Default: true. */
   readonly hasStamps?: boolean;
+  /** Called before each timer fires. */
+  readonly onTimer?: (name: string) => void;
 }
 
 /**
@@ -57,6 +61,8 @@ export class Instance {
   stored: Stored = { kind: 'empty' };
   /** While false, a persistent state machine commits after every command. */
   defersCommits = false;
+  /** Whether the instance also applies the writes of the other code. */
+  sharesLog = false;
   #version: number;
   readonly #created: CreatedMachine;
   readonly #store: StoreDriver | null;
@@ -117,6 +123,7 @@ export class Instance {
       ...this.#versionMeta[0],
       ...this.stamps.next(index),
     }));
+    this.#timed.onTimer = start.onTimer;
     const { min, max } = versionsOf(this.machine);
     this.#version = min;
     this.ready = this.#open(start.version ?? max, start.image !== undefined);
@@ -140,6 +147,15 @@ export class Instance {
 
   get hasSnapshots(): boolean {
     return this.machine.snapshot !== undefined && this.machine.restore !== undefined;
+  }
+
+  /** Whether this is the new code at its latest version. */
+  get isLatest(): boolean {
+    return this.code === 'new' && this.#version === this.#subject.versions.after;
+  }
+
+  get context(): string {
+    return this.#subject.contextOf(this.code, this.#version);
   }
 
   get store(): StoreDriver {
@@ -313,7 +329,7 @@ export class Instance {
       await this.#call(name, step);
     } catch (error) {
       if (error instanceof FaultFound) throw error;
-      fail('migration', `${name} threw ${String(error)}`);
+      fail('migration', `${name} threw ${String(error)}${atSiteOf(error)}`);
     } finally {
       this.uses.phase = 'setup';
     }
@@ -424,9 +440,37 @@ export class Instance {
     }
   }
 
-  async query(query: unknown): Promise<Outcome> {
+  /** Resolves a drawn call against the current state. See `resolveCall`. */
+  resolve(drawn: unknown): unknown {
+    const { outlivesOldCallers } = this.#subject;
+    return resolveCall(drawn, {
+      machine: this.machine,
+      mayHaveOldRows: !this.isLatest || this.sharesLog,
+      hasOldCallers: !(this.isLatest && outlivesOldCallers),
+    });
+  }
+
+  /** @throws FaultFound if the query throws an error that cannot be intended. */
+  async query(drawn: unknown): Promise<Outcome> {
     await this.ready;
-    return this.queries.ask(query);
+    const query = this.#subject.isDefined ? await this.resolve(drawn) : drawn;
+    if (query === SKIPPED) return { kind: 'refusal', text: 'no call', value: null };
+    const outcome = await this.queries.ask(query);
+    this.#judge(query, outcome);
+    return outcome;
+  }
+
+  /** Like `query`, for the queries of a definition whose answers are not compared. */
+  async tryQueries(queries: readonly unknown[]): Promise<void> {
+    for (const drawn of queries) {
+      const query = await this.resolve(drawn);
+      if (query !== SKIPPED) this.#judge(query, this.queries.askUnprinted(query));
+    }
+  }
+
+  #judge(query: unknown, outcome: Outcome): void {
+    const fault = this.#subject.queryErrors?.judge(query, outcome, this);
+    if (fault) throw new FaultFound(fault);
   }
 
   /**

@@ -42,6 +42,7 @@ function normalize(text: string): string {
 
 /** Formats a value for an error message, truncated if it is too long. */
 export function printBriefly(value: unknown): string {
+  if (standIns.has(value as object)) return printBriefly(standIns.get(value as object));
   if (Array.isArray(value) && calls.has(value))
     return `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})${calls.get(value)}`;
   const options = { ...fullDepth, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
@@ -51,10 +52,16 @@ export function printBriefly(value: unknown): string {
 
 /** Makes `printBriefly` show a call of a definition as its caller wrote it, and not as its envelope. */
 export function printedAsCall<Call>(call: Call, suffix = ''): Call {
-  if (Array.isArray(call)) calls.set(call, suffix);
+  if (Array.isArray(call)) calls.set(call, suffix || (calls.get(call) ?? ''));
   return call;
 }
 
+/** Makes `printBriefly` show `shown` in the place of `value`. */
+export function printedAs(value: object, shown: unknown): void {
+  standIns.set(value, shown);
+}
+
+const standIns = new WeakMap<object, unknown>();
 const calls = new WeakMap<object, string>();
 
 const BRIEF_LENGTH = 300;

@@ -1,4 +1,5 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
+import { copyData } from '../../../src/definition/data.ts';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
@@ -35,6 +36,10 @@ export class QueryDriver {
 
   /** @throws FaultFound, or `QueryWaits` for the first query of the test that is not answered at once. */
   async ask(query: unknown): Promise<Outcome> {
+    if (this.#subject.isDefined) {
+      const outcome = this.askUnprinted(query);
+      return outcome.kind === 'result' ? resultOf(outcome.value) : outcome;
+    }
     const { isPersistent } = this.#created;
     const abort = new AbortController();
     const answer = this.start(query, abort);
@@ -46,6 +51,18 @@ export class QueryDriver {
     abort.abort();
     if (!isPersistent && !this.#subject.acceptsWaiting(query)) failWaiting(describeQuery(query));
     return { kind: 'waiting', text: 'no answer yet', value: null };
+  }
+
+  /** Asks a definition, which answers at once. Printing an answer costs more than finding it, so its text is empty. */
+  askUnprinted(query: unknown): Outcome {
+    try {
+      const value = withEnvironment(this.#environment, () =>
+        this.#created.machine.query(copyData(query, 'query')),
+      );
+      return { kind: 'result', text: '', value };
+    } catch (error) {
+      return refusalOf(error);
+    }
   }
 
   /** Calls `query` without a limit on how long it takes. The outcome is a promise only if the answer is. */
@@ -79,5 +96,6 @@ function refusalOf(error: unknown): Outcome {
     kind: 'refusal',
     text: error instanceof CommandRefused ? textOf(error) : String(error),
     value: null,
+    error,
   };
 }

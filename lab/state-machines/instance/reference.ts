@@ -1,4 +1,5 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
+import { DeferredCall, SKIPPED } from '../calls/drawn-call.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
 import { fail } from '../fault.ts';
 import { firstChangedKey } from './external-state.ts';
@@ -36,7 +37,8 @@ export async function findQueryDifference(
     // A query is allowed to use the clock or randomness, so different results from such a query are not a
     // bug.
     if (text === again.text || one.queries.isNondeterministic) continue;
-    if (!(await isReplicaSpecific(subject, query))) return `the result of ${describeQuery(query)}`;
+    const what = `the result of ${describeQuery(query)}`;
+    if (!(await isReplicaSpecific(subject, query))) return what;
   }
   if (subject.isPersistent && (await haveDifferentDigests(one, other))) return 'digest()';
   return firstChangedKey(one.timedState, other.timedState);
@@ -54,7 +56,10 @@ export async function haveDifferentDigests(one: Instance, other: Instance): Prom
  */
 export async function isReplicaSpecific(subject: Subject, query: unknown): Promise<boolean> {
   const [one, other] = [new Instance(subject, 1), new Instance(subject, 2)];
-  const isSpecific = (await one.query(query)).text !== (await other.query(query)).text;
+  await Promise.all([one.ready, other.ready]);
+  const call = query instanceof DeferredCall ? await one.resolve(query) : query;
+  const isSpecific =
+    call !== SKIPPED && (await one.queries.ask(call)).text !== (await other.queries.ask(call)).text;
   await Promise.all([one.release(), other.release()]);
   return isSpecific;
 }

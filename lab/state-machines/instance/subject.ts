@@ -7,6 +7,7 @@ import { pluginOf } from '../../../src/node/runtime/plugin.ts';
 import { validateVersioning } from '../../../src/node/state/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
+import type { QueryErrors } from '../calls/query-errors.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import { Directories } from '../disk/directories.ts';
 import type { DirectoryImage } from '../disk/directory-image.ts';
@@ -58,6 +59,8 @@ export class Subject {
   hasFiles = false;
   /** Whether pending queries wait for later commands rather than for I/O. Null until a query is pending. */
   queriesWait: boolean | null = null;
+  /** Null in `simulate`, which judges the answers of its script itself, and repeats its queries on other states. */
+  queryErrors: QueryErrors | null = null;
   /** The index before the first command of a standalone run. A stored position cannot have the index 0. */
   startIndex = 0;
   readonly #directories = new Directories();
@@ -137,6 +140,20 @@ export class Subject {
   get versions(): { readonly before: number; readonly after: number } {
     if (this.#versions === null) throw new Error('call compareVersions() before reading versions');
     return this.#versions;
+  }
+
+  /**
+   * Whether the callers with the previous schemas end with the deploy. Replayed commands branch on the new version, which
+   * is activated once no such caller is left.
+   */
+  get outlivesOldCallers(): boolean {
+    return !this.logsWrites && this.versions.before < this.versions.after;
+  }
+
+  /** Begins a message about code that is not the new one at its latest version. */
+  contextOf(code: Code, version: number): string {
+    if (code === 'previous') return 'in the previous code, ';
+    return version < this.versions.after ? `before the activation of version ${this.versions.after}, ` : '';
   }
 
   /**

@@ -15,6 +15,7 @@ import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-forma
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { everyHook } from '../../world/simulated/every-hook.ts';
 import { fail } from '../fault.ts';
+import { atSiteOf } from '../nondeterminism/call-site.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 
 /**
@@ -33,6 +34,8 @@ export type Tables = readonly (readonly Row[])[];
 export class TimedDriver {
   /** The refusals to repeat without calling `timers.fire`. */
   skipped: readonly TimerRefused[] = [];
+  /** Called before each timer fires. */
+  onTimer: ((name: string) => void) | undefined;
   readonly #machine: UntypedStateMachine;
   readonly #state: TimedState;
   readonly #changesCluster: boolean;
@@ -73,6 +76,7 @@ export class TimedDriver {
       fire: (timer, meta) => {
         const skipped = this.skipped.find(({ name, index }) => name === timer.name && index === meta.index);
         if (skipped !== undefined) throw skipped.error;
+        this.onTimer?.(timer.name);
         return timers.fire(timer, meta);
       },
     };
@@ -102,7 +106,7 @@ export class TimedDriver {
     } catch (error) {
       if (!(error instanceof StateMachineFailed)) throw error;
       const hook = error.message.includes('clusterChanged() failed') ? 'clusterChanged()' : 'timers.fire()';
-      fail('throws', `${hook} threw ${String(error.cause)}`);
+      fail('throws', `${hook} threw ${String(error.cause)}${atSiteOf(error.cause)}`);
     }
   }
 

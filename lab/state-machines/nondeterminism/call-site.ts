@@ -31,6 +31,13 @@ export function throwSiteOf(error: unknown): string | null {
   return frames.find((frame) => !frame.includes('node_modules')) ?? frames[0] ?? null;
 }
 
+/** Ends a message with the line that threw. The errors of a handler and of an index each have the inner one as their cause. */
+export function atSiteOf(error: unknown): string {
+  const { cause } = Object(error);
+  const site = throwSiteOf(Object(cause).cause) ?? throwSiteOf(cause) ?? throwSiteOf(error);
+  return site === null ? '' : `, at ${site}`;
+}
+
 export function forgetCallers(): void {
   locations.clear();
 }

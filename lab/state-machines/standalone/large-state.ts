@@ -1,13 +1,16 @@
 import fc from 'fast-check';
-import { type Fault, FaultFound, fail } from '../fault.ts';
+import { SKIPPED } from '../calls/drawn-call.ts';
+import { describeDivergence, type Fault, FaultFound, fail } from '../fault.ts';
 import { Instance } from '../instance/instance.ts';
 import { createModelCheck, describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
+import { FirstRun } from './first-run.ts';
 import { relatedQueries } from './related-queries.ts';
 import type { StandaloneSearch } from './search-standalone.ts';
 import { lateSnapshotAdvice } from './snapshot-checks.ts';
 import { haveDifferentPrivateStates } from './snapshot-walk.ts';
-import { encode, failNondeterministic, type Trial } from './standalone-trial.ts';
+import { failNondeterministic } from './standalone-trial.ts';
+import type { Trial } from './trial.ts';
 import { type View, Views } from './views.ts';
 
 /**
@@ -19,7 +22,7 @@ export const LARGE_STATE_COMMANDS = 4_999;
 const TAIL_SHARE = 0.05;
 /** That fraction if the restore has changed the private state. */
 const SUSPECT_TAIL_SHARE = 0.3;
-const QUERIES = 20;
+export const QUERIES = 20;
 /** Commands are drawn in batches, because a run may have time for only a few. */
 const BATCH = 100;
 /** The growth ends once the results add up to this much text. They may each show the whole state. */
@@ -34,7 +37,8 @@ export class LargeStateRun {
   readonly #subject: Subject;
   readonly #source: Generator<unknown, never>;
   readonly #queryArbitrary: fc.Arbitrary<unknown> | null;
-  readonly #queries: unknown[];
+  #queries: unknown[];
+  readonly #run: FirstRun;
   readonly #original: Instance;
   readonly #checkAgainstModel: (command: Uint8Array, text: string) => void;
   readonly #commands: unknown[] = [];
@@ -46,7 +50,8 @@ export class LargeStateRun {
     this.#source = draw(commands, seed);
     this.#queries = queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed });
     this.#queryArbitrary = queries;
-    this.#original = new Instance(subject, 1);
+    this.#run = new FirstRun(subject, { findsCulprit: false });
+    this.#original = this.#run.instance;
     this.#checkAgainstModel = createModelCheck(subject);
   }
 
@@ -58,19 +63,7 @@ export class LargeStateRun {
   /** Grows the state by `count` commands, or for as long as `mayGrow` allows, and returns the bug that it finds. */
   async faultWithin(count: number, mayGrow: () => boolean = () => true): Promise<Fault | null> {
     try {
-      this.#subject.uses.beginCase();
-      let characters = 0;
-      while (this.#snapshotAfter < count && characters < RESULT_CHARACTERS_MAX && mayGrow()) {
-        this.#snapshotAfter += 1;
-        characters += (await this.#applyNext()).text.length;
-      }
-      await this.#checkInvariant();
-      if (this.#queryArbitrary !== null)
-        this.#queries.push(...relatedQueries(this.#queryArbitrary, this.trial));
-      const view = await this.#views.of(this.#original);
-      const replayed = await this.#checkReplay(view);
-      if (this.#original.hasSnapshots) await this.#checkSnapshot(view, replayed);
-      this.#subject.uses.endCase();
+      await this.#run.steps.explain(() => this.#growAndCheck(count, mayGrow));
       return null;
     } catch (error) {
       if (error instanceof FaultFound) return error.fault;
@@ -80,14 +73,30 @@ export class LargeStateRun {
     }
   }
 
-  async #applyNext(): Promise<{ readonly bytes: Uint8Array; readonly text: string }> {
-    const command = this.#source.next().value;
-    this.#commands.push(command);
-    const bytes = encode(this.#subject, command);
-    const { text } = await this.#original.apply(bytes).catch((error: unknown) => {
-      if (error instanceof FaultFound) throw error;
-      fail('throws', `apply(${describeCommand(this.#subject, bytes)}) threw ${String(error)}`);
-    });
+  async #growAndCheck(count: number, mayGrow: () => boolean): Promise<void> {
+    this.#subject.uses.beginCase();
+    let characters = 0;
+    while (this.#snapshotAfter < count && characters < RESULT_CHARACTERS_MAX && mayGrow()) {
+      this.#snapshotAfter += 1;
+      characters += (await this.#applyNext())?.text.length ?? 0;
+    }
+    await this.#checkInvariant();
+    const queries = await Promise.all(this.#queries.map((query) => this.#original.resolve(query)));
+    this.#queries = queries.filter((query) => query !== SKIPPED);
+    if (this.#queryArbitrary !== null)
+      this.#queries.push(...relatedQueries(this.#queryArbitrary, this.trial));
+    const view = await this.#views.of(this.#original);
+    const replayed = await this.#checkReplay(view);
+    if (this.#original.hasSnapshots) await this.#checkSnapshot(view, replayed);
+    this.#subject.uses.endCase();
+  }
+
+  /** Returns null if the command is skipped. */
+  async #applyNext(): Promise<{ readonly bytes: Uint8Array; readonly text: string } | null> {
+    this.#commands.push(this.#source.next().value);
+    const bytes = await this.#run.next(this.#commands.at(-1));
+    if (bytes === null) return null;
+    const { text } = await this.#original.apply(bytes).catch((error: unknown) => this.#run.failThrown(error));
     this.#checkAgainstModel(bytes, text);
     this.#results.push(text);
     return { bytes, text };
@@ -96,14 +105,13 @@ export class LargeStateRun {
   async #checkInvariant(): Promise<void> {
     await this.#original.ready;
     const broken = await this.#subject.awaitInvariant(this.#original.machine);
-    if (broken !== null) fail('invariant', `${broken}, after ${this.#commands.length} commands`);
+    if (broken !== null) fail('invariant', `${broken}, after ${this.#run.commands.length} commands`);
   }
 
   /** Returns a second instance, which has applied the same commands with the same results. */
   async #checkReplay(view: View): Promise<Instance> {
     const again = new Instance(this.#subject, 2);
-    for (const [at, command] of this.#commands.entries()) {
-      const bytes = encode(this.#subject, command);
+    for (const [at, bytes] of this.#run.commands.entries()) {
       if ((await again.attempt(bytes)).text !== this.#results[at])
         this.#failNondeterministic(again, `the result of apply(${describeCommand(this.#subject, bytes)})`);
     }
@@ -118,10 +126,12 @@ export class LargeStateRun {
     const readLate = this.#original.snapshot();
     const restored = await this.#restored(content, 6);
     const lost = await this.#difference(view, restored);
-    if (lost !== null) fail('snapshot-forgets', `${this.#label} does not restore ${lost}`);
-    await used.restore(content, this.#snapshotAfter);
+    if (lost !== null)
+      fail('snapshot-forgets', `${this.#label} does not restore ${lost}`, describeDivergence(lost));
+    await used.restore(content, this.#run.countAmong(this.#snapshotAfter));
     const kept = await this.#difference(view, used);
-    if (kept !== null) fail('restore-keeps', `restore() keeps part of the previous state: ${kept}`);
+    if (kept !== null)
+      fail('restore-keeps', `restore() keeps part of the previous state: ${kept}`, describeDivergence(kept));
     await this.#checkTail(restored, await this.#restored(content, 7));
     const late = await readLate();
     const mixed = late.equals(content) ? null : await this.#difference(view, await this.#restored(late, 8));
@@ -134,7 +144,9 @@ export class LargeStateRun {
     const isSuspect = !hasFiles && !isDefined && haveDifferentPrivateStates(this.#original, restored);
     const count = this.#snapshotAfter * (1 + (isSuspect ? SUSPECT_TAIL_SHARE : TAIL_SHARE));
     while (this.#commands.length < count) {
-      const { bytes, text } = await this.#applyNext();
+      const applied = await this.#applyNext();
+      if (applied === null) continue;
+      const { bytes, text } = applied;
       const [found, again] = [await restored.attempt(bytes), await control.attempt(bytes)];
       if (found.text === text && again.text === text) continue;
       const call = `apply(${describeCommand(this.#subject, bytes)})`;
@@ -151,7 +163,7 @@ export class LargeStateRun {
 
   async #restored(content: Uint8Array, number: number): Promise<Instance> {
     const instance = new Instance(this.#subject, number);
-    await instance.restore(content, this.#snapshotAfter);
+    await instance.restore(content, this.#run.countAmong(this.#snapshotAfter));
     return instance;
   }
 
@@ -168,12 +180,11 @@ export class LargeStateRun {
   }
 
   #failAfterRestore(what: string): never {
-    fail('snapshot-forgets', `${this.#label} does not restore the entire state: afterwards, ${what}`);
+    fail('snapshot-forgets', `${this.#label} does not restore the entire state: afterwards, ${what}`, what);
   }
 
   #failNondeterministic(other: Instance, part: string): never {
-    const what = `after the same commands ${part} differs between two state machines`;
-    failNondeterministic(this.#subject, this.#original, other, what);
+    failNondeterministic(this.#subject, this.#original, other, describeDivergence(part));
   }
 }
 

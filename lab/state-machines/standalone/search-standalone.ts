@@ -3,7 +3,8 @@ import { type Fault, FaultFound, type FaultKind } from '../fault.ts';
 import { QueryWaits, type Subject } from '../instance/subject.ts';
 import { realNow } from '../real-clock.ts';
 import { runWritesTrial } from '../writes/writes-trial.ts';
-import { runStandaloneTrial, type Trial } from './standalone-trial.ts';
+import { runStandaloneTrial } from './standalone-trial.ts';
+import type { Trial } from './trial.ts';
 
 export interface StandaloneSearch {
   readonly subject: Subject;

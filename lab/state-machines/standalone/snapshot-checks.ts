@@ -1,5 +1,5 @@
 import { isOfItems } from '../../../src/common/items/items.ts';
-import { FaultFound, fail } from '../fault.ts';
+import { describeDivergence, FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
 import { describeQuery, printInOrder } from '../instance/print.ts';
@@ -91,7 +91,7 @@ export class SnapshotTrial {
     await after.snapshot()();
     const differs = await this.#checkRemainingCommands(after);
     if (differs !== null)
-      fail('snapshot-changes', `snapshot() changes ${field ?? 'the state'}: afterwards, ${differs}`);
+      fail('snapshot-changes', `snapshot() changes ${field ?? 'the state'}: afterwards, ${differs}`, differs);
     this.#ignoreDifferingFields(original, writer);
   }
 
@@ -128,7 +128,11 @@ export class SnapshotTrial {
       );
     }
     const then = differs === null ? form : `: ${lost === null ? '' : 'afterwards, '}${differs}`;
-    fail('snapshot-forgets', `${this.#snapshotLabel} does not restore ${lost ?? 'the entire state'}${then}`);
+    fail(
+      'snapshot-forgets',
+      `${this.#snapshotLabel} does not restore ${lost ?? 'the entire state'}${then}`,
+      symptomOf(lost, differs),
+    );
   }
 
   /**
@@ -156,7 +160,11 @@ export class SnapshotTrial {
     await used.restore(content, this.#snapshotAfter);
     const kept = await this.#findDifference(original, used);
     if (kept !== null) {
-      fail('restore-keeps', `restore() keeps part of the previous state: ${kept}`);
+      fail(
+        'restore-keeps',
+        `restore() keeps part of the previous state: ${kept}`,
+        `two state machines with the same rows differ: ${kept}`,
+      );
     }
   }
 
@@ -214,6 +222,10 @@ export function lateSnapshotAdvice(content: Uint8Array, mixed: string): string {
     ? 'encodeItems() copies the list, but not the items in it. In apply(), copy the item and replace it, as in `map.set(key, { ...item, count })`'
     : 'Copy the state in snapshot() itself, before any chunk is read';
   return `includes changes from later commands if it is read late (${mixed}). ${advice}`;
+}
+
+function symptomOf(lost: string | null, differs: string | null): string {
+  return differs ?? describeDivergence(lost ?? 'the state');
 }
 
 const SHORT = 120;

@@ -6,7 +6,7 @@ import { Instance } from '../instance/instance.ts';
 import { findQueryDifference, haveDifferentDigests } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import type { StandaloneSearch } from './search-standalone.ts';
-import { encode, type Trial } from './standalone-trial.ts';
+import { encode, type Trial } from './trial.ts';
 
 const COMMANDS = 120;
 /** The walk restores a snapshot after every so many commands, unless it is following a suspect. */

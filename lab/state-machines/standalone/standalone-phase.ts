@@ -1,5 +1,6 @@
 import { describeStandaloneFailure } from '../describe-failure.ts';
 import { type Fault, StateMachineAtFault } from '../fault.ts';
+import { blameOutsideState } from '../outside-state.ts';
 import { realNow } from '../real-clock.ts';
 import type { StandaloneReplay } from '../replay.ts';
 import { SHRINK_UNTIL, STANDALONE_UNTIL, type TimeShares } from '../time-shares.ts';
@@ -15,7 +16,7 @@ import {
   searchStandalone,
 } from './search-standalone.ts';
 import { SnapshotWalk } from './snapshot-walk.ts';
-import type { Trial } from './standalone-trial.ts';
+import type { Trial } from './trial.ts';
 
 /** The long test case costs about as much as this many random ones. */
 const LONG_CASE_COST = 6;
@@ -124,8 +125,13 @@ export class StandalonePhase {
   }
 
   #report(failure: StandaloneFailure, replay: string): never {
-    const text = describeStandaloneFailure(failure, { sequences: this.sequences, clusters: 0 }, replay);
-    throw new StateMachineAtFault(text, failure.fault.kind);
+    const fault = blameOutsideState(this.#search.subject, failure.fault);
+    const text = describeStandaloneFailure(
+      { ...failure, fault },
+      { sequences: this.sequences, clusters: 0 },
+      replay,
+    );
+    throw new StateMachineAtFault(text, fault.kind);
   }
 }
 

@@ -1,6 +1,5 @@
-import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
 import type { Outcome } from '../cluster/calls.ts';
-import { FaultFound, fail } from '../fault.ts';
+import { describeDivergence, FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
 import { printBriefly, printInOrder, printResult } from '../instance/print.ts';
@@ -14,17 +13,12 @@ import {
 } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import { CrashTrial, checkStartsEmpty } from './crash-checks.ts';
+import { FirstRun } from './first-run.ts';
+import { checkActivation, checkBeforeActivation } from './replayed-deploy.ts';
 import { scramble } from './scramble.ts';
 import { SnapshotTrial } from './snapshot-checks.ts';
+import type { Trial } from './trial.ts';
 import { UpgradeTrial } from './upgrade-checks.ts';
-
-/** One test case for a state machine that runs standalone, without a cluster. */
-export interface Trial {
-  readonly commands: readonly unknown[];
-  /** The number of commands after which a snapshot is taken. */
-  readonly snapshotAfter: number;
-  readonly queries: readonly unknown[];
-}
 
 /**
  * Tests a state machine without a cluster. Several instances apply the same commands under different
@@ -35,13 +29,28 @@ export interface Trial {
  * @throws FaultFound for the first bug found. The checks are ordered so that causes are reported before their
  *   symptoms.
  */
-export async function runStandaloneTrial(
-  subject: Subject,
-  { commands, snapshotAfter, queries }: Trial,
-): Promise<void> {
+export async function runStandaloneTrial(subject: Subject, trial: Trial): Promise<void> {
+  const { commands, snapshotAfter, queries } = trial;
+  const { isDefined, hasPrevious, versions } = subject;
   subject.uses.beginCase();
-  const encoded = commands.map((command) => encode(subject, command));
-  const reference = await runReference(subject, encoded);
+  const run = new FirstRun(subject);
+  await run.steps.explain(async () => {
+    const reference = await runReference(subject, run, commands);
+    await checkLatestVersion(subject, reference, run.countAmong(snapshotAfter), queries);
+  });
+  if (!isDefined) await new UpgradeTrial(subject, run.commands, snapshotAfter, queries).run();
+  if (isDefined && hasPrevious)
+    await checkBeforeActivation(subject, trial, (upgrade) => upgrade.compareCodes());
+  if (isDefined && versions.before < versions.after) await checkActivation(subject, trial);
+  subject.uses.endCase();
+}
+
+async function checkLatestVersion(
+  subject: Subject,
+  reference: Reference,
+  snapshotAfter: number,
+  queries: readonly unknown[],
+): Promise<void> {
   await checkTimers(subject, reference);
   checkResultsAreStable('apply()', reference.outcomes);
   await checkNoSideEffects(subject, reference);
@@ -55,46 +64,35 @@ export async function runStandaloneTrial(
   if (subject.isPersistent)
     await new CrashTrial(subject, reference, queries).run(Math.floor(snapshotAfter / 2));
   else if (subject.hasFiles) await checkStartsEmpty(subject, reference, queries);
-  await new UpgradeTrial(subject, encoded, snapshotAfter, queries).run();
-  subject.uses.endCase();
 }
 
-export function encode(subject: Subject, command: unknown): Uint8Array {
-  try {
-    const bytes = subject.codec.encode(command);
-    if (bytes.length <= COMMAND_BYTES_MAX) return bytes;
-    throw new Error(`it is ${bytes.length} bytes long, but a replica accepts at most ${COMMAND_BYTES_MAX}`);
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    fail('command-refused', `${printBriefly(command)} cannot be proposed: ${why}`);
-  }
-}
-
-async function runReference(subject: Subject, commands: readonly Uint8Array[]): Promise<Reference> {
-  const instance = new Instance(subject, 1);
+async function runReference(subject: Subject, run: FirstRun, drawn: readonly unknown[]): Promise<Reference> {
+  const { instance, commands } = run;
   await instance.ready;
   const checkAgainstModel = createModelCheck(subject);
   const outcomes: Outcome[] = [];
-  for (const bytes of commands) {
+  for (const command of drawn) {
+    const bytes = await run.next(command);
+    if (bytes === null) continue;
     const before = commands.slice(0, outcomes.length);
     const outcome = await instance.apply(bytes).catch(async (error: unknown) => {
       if (error instanceof FaultFound) throw error;
       const field = await findPartialChange(subject, before, bytes);
       const partialHint =
         field === null ? '' : ` after it had changed ${field}, which leaves the command partly applied`;
-      fail('throws', `apply(${describeCommand(subject, bytes)}) threw ${String(error)}${partialHint}`);
+      return run.failThrown(error, partialHint);
     });
     outcomes.push(outcome);
     subject.count(bytes, outcome);
     checkAgainstModel(bytes, outcome.text);
     const broken =
-      outcomes.length === commands.length
+      outcomes.length === drawn.length
         ? await checkInvariantIsReadOnly(subject, instance)
         : await subject.awaitInvariant(instance.machine);
     if (broken === null) continue;
     const field = outcome.kind === 'refusal' ? await findPartialChange(subject, before, bytes) : null;
     if (field !== null) failPartialChange(subject, bytes, field);
-    fail('invariant', `${broken}, after ${describeCommand(subject, bytes)}`);
+    fail('invariant', `${broken}, after ${run.culprit}`);
   }
   subject.externalState.constants.review();
   return { commands, outcomes, instance, state: subject.stateOf(instance.machine) };
@@ -149,6 +147,7 @@ function failPartialChange(subject: Subject, bytes: Uint8Array | undefined, what
   fail(
     'half-done',
     `apply(${describeCommand(subject, bytes)}) was refused after it had already changed ${what}: validate the command before changing any state`,
+    `the refused command ${describeCommand(subject, bytes)} has changed ${what}`,
   );
 }
 
@@ -199,9 +198,6 @@ async function checkQueryDeterminism(
   if (answer !== null) failNondeterministic(subject, one, again, describeDivergence(answer));
 }
 
-const describeDivergence = (what: string): string =>
-  `after the same commands ${what} differs between two state machines`;
-
 export function failNondeterministic(subject: Subject, one: Instance, other: Instance, what: string): never {
   const use = one.uses.first.apply ?? other.uses.first.apply;
   if (use !== null) {
@@ -222,7 +218,7 @@ export function failNondeterministic(subject: Subject, one: Instance, other: Ins
       ? ''
       : `; or on ${callInSetup.what}, which is called when the state machine is created, at ${callInSetup.where}`;
   const outside = 'external state that the first run changed, or on randomness that cannot be reproduced';
-  fail('not-repeatable', `${what}. apply() depends on ${outside}${creationHint}`);
+  fail('not-repeatable', `${what}. apply() depends on ${outside}${creationHint}`, what);
 }
 
 async function checkNoSideEffects(subject: Subject, { commands }: Reference): Promise<void> {
@@ -297,10 +293,8 @@ async function checkQueries(
     const outcome = await instance.attempt(bytes);
     const expected = reference.outcomes[answers.length / queries.length - 1];
     if (outcome.text !== expected?.text) {
-      fail(
-        'query-changes',
-        `apply(${describeCommand(subject, bytes)}) returned ${outcome.text} after queries, but ${expected?.text} without them`,
-      );
+      const symptom = `apply(${describeCommand(subject, bytes)}) returned ${outcome.text} after queries, but ${expected?.text} without them`;
+      fail('query-changes', symptom, symptom);
     }
   }
   const field = firstChangedKey(reference.state, subject.stateOf(instance.machine));
@@ -311,7 +305,12 @@ async function checkQueries(
     );
   }
   const answer = await findQueryDifference(subject, [unqueried, instance], queries);
-  if (answer !== null) fail('query-changes', `${answer} depends on whether queries were made before`);
+  if (answer !== null)
+    fail(
+      'query-changes',
+      `${answer} depends on whether queries were made before`,
+      describeDivergence(answer),
+    );
   checkResultsAreStable('query()', answers);
 }
 

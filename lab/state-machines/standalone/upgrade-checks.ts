@@ -37,13 +37,18 @@ export class UpgradeTrial {
   /** @throws FaultFound if a check fails. */
   async run(): Promise<void> {
     const { hasPrevious, versions } = this.#subject;
-    if (hasPrevious) {
-      const previous = await this.#start('previous', 0);
-      this.#hasStamps = previous.stamps.isActive;
-      await this.#compareManifests(previous);
-      await this.compareWith(previous);
-    }
-    if (versions.before === versions.after) return;
+    if (hasPrevious) await this.compareCodes();
+    if (versions.before < versions.after) await this.checkMigrations();
+  }
+
+  async compareCodes(): Promise<void> {
+    const previous = await this.#start('previous', 0);
+    this.#hasStamps = previous.stamps.isActive;
+    await this.#compareManifests(previous);
+    await this.compareWith(previous);
+  }
+
+  async checkMigrations(): Promise<void> {
     const tried = await this.#checkTrial();
     await this.#checkMigration();
     // A change of private state may show only now. The previous check has ruled out `migrate` as the cause.

@@ -6,7 +6,7 @@ import { type Fault, FaultFound } from '../fault.ts';
 import type { Instance } from '../instance/instance.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
-import { throwSiteOf } from '../nondeterminism/call-site.ts';
+import { atSiteOf } from '../nondeterminism/call-site.ts';
 
 /** Returns null if the handler has succeeded or refused, or if the leader lacks the command. */
 export function handlerFault({ failure }: Pick<Evaluated, 'failure'>, code: Code): Fault | null {
@@ -42,10 +42,4 @@ export function checkTables({ hasPrevious }: Subject, { machine, code }: Instanc
     rule: 'Every replica finds each stored row in its table, under its key and through the indexes.',
     message: hasPrevious ? `in the ${code} code, ${warning}` : warning,
   });
-}
-
-/** The error of an index has the user's own as its cause. */
-function atSiteOf(error: unknown): string {
-  const site = throwSiteOf(Object(error).cause) ?? throwSiteOf(error);
-  return site === null ? '' : `, at ${site}`;
 }

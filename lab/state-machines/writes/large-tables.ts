@@ -1,7 +1,8 @@
+import fc from 'fast-check';
 import { type Fault, FaultFound } from '../fault.ts';
-import { draw, RESULT_CHARACTERS_MAX } from '../standalone/large-state.ts';
+import { draw, QUERIES, RESULT_CHARACTERS_MAX } from '../standalone/large-state.ts';
 import type { StandaloneSearch } from '../standalone/search-standalone.ts';
-import type { Trial } from '../standalone/standalone-trial.ts';
+import type { Trial } from '../standalone/trial.ts';
 import { StandaloneLog } from './standalone-log.ts';
 
 /**
@@ -23,20 +24,21 @@ export class LargeTablesRun {
   }
 
   async faultWithin(count: number, mayGrow: () => boolean = () => true): Promise<Fault | null> {
-    const { subject, commands } = this.#search;
+    const { subject, commands, queries } = this.#search;
     const source = draw(commands, this.#seed);
     const log = new StandaloneLog(subject, {
       seed: this.#seed,
       version: subject.versions.after,
       checksEveryEntry: false,
+      queries: queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed: this.#seed }),
     });
     const grow = async (): Promise<void> => {
       let characters = 0;
       while (this.#commands.length < count && characters < RESULT_CHARACTERS_MAX && mayGrow()) {
         this.#commands.push(source.next().value);
-        characters += (await log.call(this.#commands.at(-1))).text.length;
+        characters += (await log.call(this.#commands.at(-1)))?.outcome.text.length ?? 0;
       }
-      log.check();
+      await log.check();
     };
     try {
       await log.play(grow);

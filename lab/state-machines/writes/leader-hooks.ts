@@ -15,12 +15,18 @@ import { type Environment, withEnvironment } from '../instance/environment.ts';
 import type { Code } from '../instance/subject.ts';
 import { handlerFault, migrationFault, timerFault } from './faults.ts';
 
+/** A command, by the number of its call, or a timer or an activation. */
+export type FailedStep =
+  | { readonly operation: number }
+  | { readonly timer: string }
+  | { readonly activation: number };
+
 /** The parts of the cluster run that a replica's handlers need while it leads. */
 export interface LeaderSurroundings {
   readonly code: Code;
   readonly environment: Environment;
-  /** `call` is the encoded command whose handler has failed, if any. */
-  readonly onFault: (fault: Fault, call?: Uint8Array) => void;
+  /** `step` has failed, and so is not in the log. */
+  readonly onFault: (fault: Fault, step: FailedStep) => void;
 }
 
 /**
@@ -44,7 +50,7 @@ export function leaderHooks(
     try {
       await withEnvironment(around.environment, () => given.tryMigrate?.(migration));
     } catch (error) {
-      around.onFault(migrationFault(migration, error));
+      around.onFault(migrationFault(migration, error), { activation: migration.to });
       throw error;
     }
   };
@@ -62,13 +68,13 @@ function wrapDraft(draft: Draft, plan: Plan, { code, environment, onFault }: Lea
       const call = userBytes(sent);
       const evaluated = withEnvironment(environment, () => draft.run(call, index, isInSession));
       const fault = handlerFault(evaluated, code);
-      if (fault !== null) onFault(fault, call);
+      if (fault !== null) onFault(fault, { operation: operationOf(sent) });
       return forNode(evaluated, operationOf(sent));
     },
     fire(timer, index) {
       const evaluated = withEnvironment(environment, () => draft.fire(timer, index));
       const fault = timerFault(evaluated, code, plan);
-      if (fault !== null) onFault(fault);
+      if (fault !== null) onFault(fault, { timer });
       return forNode(evaluated, TIMER_OPERATION);
     },
   };

@@ -1,16 +1,16 @@
-import { parseTimerName } from '../../../src/definition/handler-meta.ts';
 import { asError } from '../../../src/platform/thrown-value.ts';
 import type { Index, Position } from '../../../src/raft/log/entry.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { SKIPPED } from '../calls/drawn-call.ts';
 import type { Outcome } from '../cluster/calls.ts';
-import { type Fault, FaultFound, fail } from '../fault.ts';
+import { describeDivergence, type Fault, FaultFound, fail } from '../fault.ts';
 import type { Environment } from '../instance/environment.ts';
 import { Instance, NEW_YEAR_2026 } from '../instance/instance.ts';
-import { printBriefly } from '../instance/print.ts';
 import { findQueryDifference } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { STEPS_MS } from '../instance/timed-driver.ts';
-import { encode } from '../standalone/standalone-trial.ts';
+import { encode } from '../standalone/trial.ts';
+import { StepList } from '../step-list.ts';
 import { checkTables, handlerFault } from './faults.ts';
 import { handlerEnvironment } from './handler-environment.ts';
 import { invariantVersion } from './invariant-version.ts';
@@ -24,6 +24,8 @@ interface LogOptions {
   readonly codes?: readonly Code[];
   /** Whether `check` follows every entry. Default: true. */
   readonly checksEveryEntry?: boolean;
+  /** The queries that every `check` makes. Default: none. */
+  readonly queries?: readonly unknown[];
 }
 
 /**
@@ -34,20 +36,26 @@ export class StandaloneLog {
   readonly #subject: Subject;
   readonly #environment: Environment;
   readonly #checksEveryEntry: boolean;
-  /** Printing a step costs more than taking it, and only a failure needs the text. */
-  readonly #steps: { readonly label: string; readonly describe: () => string }[] = [];
+  readonly #queries: readonly unknown[];
+  readonly #steps: StepList;
+  readonly #hasBothCodes: boolean;
   #replicas: StandaloneLeader[] = [];
   #version: number;
   #index: Index = 0;
-  #commands = 0;
 
-  constructor(subject: Subject, { seed, version, codes = ['new'], checksEveryEntry = true }: LogOptions) {
+  constructor(
+    subject: Subject,
+    { seed, version, codes = ['new'], checksEveryEntry = true, queries = [] }: LogOptions,
+  ) {
     const wallMs = (): number => NEW_YEAR_2026 + (this.#replicas[0]?.instance.timedTables.timers.timeMs ?? 0);
     this.#subject = subject;
     this.#version = version;
+    this.#queries = queries;
+    this.#steps = new StepList(subject);
+    this.#hasBothCodes = codes.length > 1;
     this.#checksEveryEntry = checksEveryEntry;
     this.#environment = handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), wallMs);
-    this.#use(codes.map((code) => new Instance(subject, 1, { code, version })));
+    this.#use(codes.map((code) => this.#newInstance(1, code)));
   }
 
   /** The instance with the new code. */
@@ -56,31 +64,27 @@ export class StandaloneLog {
   }
 
   /** Starts the log, and runs `work` on it. @throws FaultFound, with the steps that have led to the fault. */
-  async play(work: () => Promise<void>): Promise<void> {
-    try {
+  play(work: () => Promise<void>): Promise<void> {
+    return this.#steps.explain(async () => {
       await this.passTime(0);
+      await this.#tryQueries();
       await work();
-    } catch (error) {
-      if (!(error instanceof FaultFound)) throw error;
-      throw new FaultFound({
-        ...error.fault,
-        steps: this.#steps.map(({ label, describe }) => `${label} ${describe()}`),
-      });
-    }
+    });
   }
 
-  /** Runs a command. The next replica then leads, and time passes. */
-  async call(command: unknown): Promise<Outcome> {
-    this.#commands += 1;
-    this.#noteHandler(`${this.#commands}.`, () => printBriefly(command));
+  /** Runs a command, or returns null if it is skipped. The next replica then leads, and time passes. */
+  async call(drawn: unknown): Promise<{ readonly call: Uint8Array; readonly outcome: Outcome } | null> {
+    const command = await this.current.resolve(drawn);
+    if (command === SKIPPED) return null;
+    this.#steps.addCommand(command, this.#inWhichCode);
     const call = encode(this.#subject, command);
     const outcome = await (this.#replaysCommands
       ? this.#replay(call)
       : this.#append(await this.#leader.run(call, this.#index + 1)));
     this.#replicas.reverse();
-    const elapsedMs = STEPS_MS[this.#commands % STEPS_MS.length] ?? 0;
+    const elapsedMs = STEPS_MS[this.#steps.commandCount % STEPS_MS.length] ?? 0;
     if (elapsedMs > 0) await this.passTime(elapsedMs);
-    return outcome;
+    return { call, outcome };
   }
 
   async passTime(elapsedMs: number): Promise<void> {
@@ -89,9 +93,9 @@ export class StandaloneLog {
     const settings = { cluster: 'standalone', streams: leader.instance.timedTables.events.declared };
     for (const { instance } of this.#replicas)
       await instance.applyTimeRecord(position, { elapsedMs, settings });
+    if (this.#replaysCommands && this.#checksEveryEntry) this.#checkInvariant();
     while (!this.#replaysCommands && leader.dueTimer !== undefined) {
-      const [timer, id] = parseTimerName(leader.dueTimer);
-      this.#noteHandler('  ', () => `the timer ${timer}(${printBriefly(id)})`);
+      this.#steps.addTimer(leader.dueTimer, this.#inWhichCode);
       await this.#append(await leader.fire(leader.dueTimer, this.#index + 1));
     }
   }
@@ -100,43 +104,50 @@ export class StandaloneLog {
   async completeDeploy(): Promise<void> {
     const [from, to] = [this.#version, this.#subject.versions.after];
     this.#use([this.current]);
-    this.#steps.push({ label: '  ', describe: () => `the activation of version ${to}` });
+    this.#steps.addActivation(to);
     await this.#leader.activate({ from, to, ...this.#nextPosition(), isTrial: true });
     this.#version = to;
     this.#use([this.current]);
-    this.check();
+    await this.check();
   }
 
   /** Restarts every replica from the leader's snapshot, which builds its indexes again. */
-  async restart(queries: readonly unknown[]): Promise<void> {
+  async restart(): Promise<void> {
     const before = this.current;
     const content = await this.#leader.instance.snapshot()();
-    const restored = this.#replicas.map(
-      ({ instance: { code } }) => new Instance(this.#subject, 2, { code, version: this.#version }),
-    );
+    const restored = this.#replicas.map(({ instance: { code } }) => this.#newInstance(2, code));
     for (const instance of restored) await instance.restore(content, this.#index);
     this.#use(restored);
-    this.check();
-    const what = await findQueryDifference(this.#subject, [before, this.current], queries);
+    await this.check();
+    const what = await findQueryDifference(this.#subject, [before, this.current], this.#queries);
     if (what !== null)
       fail(
         'snapshot-forgets',
         `${what} differs after a restart. Keys, indexes and queries may depend only on the rows`,
+        describeDivergence(what),
       );
   }
 
+  check(): Promise<void> {
+    for (const { instance } of this.#replicas) checkTables(this.#subject, instance);
+    this.#checkInvariant();
+    return this.#tryQueries();
+  }
+
   /** The invariant must hold whichever code has written the rows. */
-  check(): void {
-    const subject = this.#subject;
-    for (const { instance } of this.#replicas) checkTables(subject, instance);
-    const last = this.#steps.at(-1);
-    if (last === undefined || this.#version < invariantVersion(this.current.machine)) return;
-    const broken = subject.checkInvariant(this.current.machine);
+  #checkInvariant(): void {
+    const steps = this.#steps;
+    if (steps.isEmpty || this.#version < invariantVersion(this.current.machine)) return;
+    const broken = this.#subject.checkInvariant(this.current.machine);
     if (broken !== null)
       fail(
         'invariant',
-        `${broken}, after ${this.#checksEveryEntry ? last.describe() : `${this.#commands} commands`}`,
+        `${broken}, after ${this.#checksEveryEntry ? steps.last : `${steps.commandCount} commands`}`,
       );
+  }
+
+  async #tryQueries(): Promise<void> {
+    for (const { instance } of this.#replicas) await instance.tryQueries(this.#queries);
   }
 
   get #leader(): StandaloneLeader {
@@ -153,9 +164,16 @@ export class StandaloneLog {
     );
   }
 
-  #noteHandler(label: string, describe: () => string): void {
-    const where = this.#replicas.length > 1 ? `, in the ${this.#leader.instance.code} code` : '';
-    this.#steps.push({ label, describe: () => describe() + where });
+  /** An instance fires timers itself only while it replays commands. */
+  #newInstance(number: number, code: Code): Instance {
+    const onTimer = (name: string): void => this.#steps.addTimer(name);
+    const instance = new Instance(this.#subject, number, { code, version: this.#version, onTimer });
+    instance.sharesLog = this.#hasBothCodes;
+    return instance;
+  }
+
+  get #inWhichCode(): string {
+    return this.#replicas.length > 1 ? `, in the ${this.#leader.instance.code} code` : '';
   }
 
   #nextPosition(): Position {
@@ -168,7 +186,7 @@ export class StandaloneLog {
     const [outcome] = await Promise.all(
       this.#replicas.map(({ instance }) => instance.apply(entry, position)),
     );
-    if (this.#checksEveryEntry) this.check();
+    if (this.#checksEveryEntry) await this.check();
     return outcome as Outcome;
   }
 

@@ -1,6 +1,6 @@
 import type { Code, Subject } from '../instance/subject.ts';
 import { STEPS_MS } from '../instance/timed-driver.ts';
-import { encode, type Trial } from '../standalone/standalone-trial.ts';
+import type { Trial } from '../standalone/trial.ts';
 import { checkChangeover } from './changeover.ts';
 import { checkNoSideEffects } from './side-effects.ts';
 import { StandaloneLog } from './standalone-log.ts';
@@ -38,15 +38,17 @@ async function runLatestVersion(
     seed: seedOf(trial),
     version: subject.versions.after,
     checksEveryEntry: isChecked,
+    queries: isChecked ? trial.queries : [],
   });
   const texts: string[] = [];
   await log.play(async () => {
     for (const command of trial.commands) {
-      const outcome = await log.call(command);
-      if (isChecked) subject.count(encode(subject, command), outcome);
-      texts.push(outcome.text);
+      const made = await log.call(command);
+      if (made === null) continue;
+      if (isChecked) subject.count(made.call, made.outcome);
+      texts.push(made.outcome.text);
     }
-    if (isChecked) await log.restart(trial.queries);
+    if (isChecked) await log.restart();
     await log.passTime(FINAL_MS);
   });
   return [...texts, ...subject.stateOf(log.current.machine).values()].join('\n');
@@ -56,10 +58,10 @@ async function runLatestVersion(
 async function runDeploy(subject: Subject, trial: Trial, codes: readonly Code[]): Promise<void> {
   const { commands, snapshotAfter, queries } = trial;
   const { before, after } = subject.versions;
-  const log = new StandaloneLog(subject, { seed: seedOf(trial), version: before, codes });
+  const log = new StandaloneLog(subject, { seed: seedOf(trial), version: before, codes, queries });
   await log.play(async () => {
     for (const command of commands.slice(0, snapshotAfter)) await log.call(command);
-    await log.restart(queries);
+    await log.restart();
     if (before < after) await log.completeDeploy();
     for (const command of commands.slice(snapshotAfter)) await log.call(command);
     await log.passTime(FINAL_MS);

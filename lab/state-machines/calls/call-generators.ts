@@ -1,0 +1,129 @@
+import fc from 'fast-check';
+import { CommandRefused, InvalidOptions } from '../../../src/common/errors.ts';
+import { callOf } from '../../../src/definition/calls.ts';
+import type { Plan } from '../../../src/definition/plan.ts';
+import { print, printedAsCall } from '../instance/print.ts';
+import { SKIPPED_IN_ROW_MAX } from '../proposable-commands.ts';
+import { type CallSource, DeferredCall, markAsOld } from './drawn-call.ts';
+
+type Section = 'commands' | 'queries';
+
+/** Turns the arbitraries for a definition's inputs into arbitraries of calls, and knows which handlers got no call. */
+export class CallGenerators {
+  readonly #plan: Plan;
+  readonly #deployed: Plan | undefined;
+  readonly #generated = new Set<string>();
+  /** For each handler, the reason why its last call was skipped, or null once a call has been made. */
+  readonly #skips = new Map<string, string | null>();
+
+  /** @param deployed - The definition whose schemas half of the callers use. */
+  constructor(plan: Plan, deployed: Plan | undefined) {
+    this.#plan = plan;
+    this.#deployed = deployed;
+  }
+
+  callsOf(section: Section, generators: object): fc.Arbitrary<unknown> {
+    return fc.oneof(
+      ...Object.entries(generators).map(([name, inputs]) => this.#callsTo(section, name, inputs)),
+    );
+  }
+
+  warnings(): string[] {
+    const { commands, versions } = this.#plan;
+    const untested = [...commands].filter(
+      ([name, { until }]) => until > versions.max && !this.#generated.has(name),
+    );
+    return [
+      ...untested.map(
+        ([name]) => `the command ${name} was never called: give it an arbitrary in \`commands\``,
+      ),
+      ...[...this.#skips].flatMap(([name, why]) =>
+        why === null ? [] : `every call of ${name} was skipped, because ${why}`,
+      ),
+    ];
+  }
+
+  #callsTo(section: Section, name: string, inputs: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
+    const plan = this.#plan;
+    const deployed = this.#deployed;
+    const source: CallSource = {
+      option: `${section}.${name}`,
+      name,
+      onResolved: (why) => {
+        if (this.#skips.get(name) !== null) this.#skips.set(name, why);
+      },
+    };
+    const draw = (input: unknown): unknown =>
+      drawnCall(source, input, (given) => callOrRefusal(plan, name, given));
+    const drawMixed = ([input, isOldCaller]: [unknown, boolean]): unknown =>
+      drawnCall(source, input, (given) =>
+        eitherCall(
+          callOrRefusal(plan, name, given),
+          callOrRefusal(deployed as Plan, name, given),
+          isOldCaller,
+        ),
+      );
+    this.#generated.add(name);
+    const calls = deployed?.[section].has(name)
+      ? fc.tuple(inputs, fc.boolean()).map(drawMixed, (call) => [inputOf(call, name), true])
+      : inputs.map(draw, (call) => inputOf(call, name));
+    return withoutRefusals(calls, source);
+  }
+}
+
+function drawnCall(source: CallSource, input: unknown, callFor: (input: unknown) => unknown): unknown {
+  if (typeof input === 'function') return new DeferredCall(source, input, callFor);
+  const call = callFor(input);
+  if (!(call instanceof Promise)) {
+    if (Array.isArray(call)) source.onResolved(null);
+    return call;
+  }
+  // Many drawn calls are never made. The error of a schema is reported for one that is.
+  call.catch(() => {});
+  return new DeferredCall(source, input, () => call);
+}
+
+/** Lets fast-check also shrink a call that it has not generated in the same search. */
+function inputOf(call: unknown, name: string): unknown {
+  if (Array.isArray(call) && call[1] === name) return call[2];
+  if (call instanceof DeferredCall && call.source.name === name) return call.input;
+  throw new Error('the call is of another handler');
+}
+
+/** A caller refuses an invalid input before any replica sees it. */
+function withoutRefusals(calls: fc.Arbitrary<unknown>, { option }: CallSource): fc.Arbitrary<unknown> {
+  let skipped = 0;
+  return calls.filter((call) => {
+    skipped = call instanceof CommandRefused ? skipped + 1 : 0;
+    if (skipped <= SKIPPED_IN_ROW_MAX) return skipped === 0;
+    throw new InvalidOptions([`${option}: generates no valid input (${(call as Error).message})`]);
+  });
+}
+
+/**
+ * Chooses between the results of both schemas, because old and new callers each apply their own during a deploy. An input
+ * that only one schema accepts comes from a caller with that schema.
+ */
+function eitherCall(current: unknown, previous: unknown, isOldCaller: boolean): unknown {
+  if (current instanceof Promise || previous instanceof Promise)
+    return Promise.all([current, previous]).then((both) => eitherCall(...both, isOldCaller));
+  if (previous instanceof CommandRefused) return current;
+  const isOld = current instanceof CommandRefused || (isOldCaller && print(previous) !== print(current));
+  if (!isOld) return current;
+  markAsOld(previous as object, current);
+  return printedAsCall(previous, ' from a caller with the previous schema');
+}
+
+function callOrRefusal(plan: Plan, name: string, input: unknown): unknown {
+  try {
+    const call: unknown = callOf(plan, name, input);
+    return call instanceof Promise ? call.then(printedAsCall, onlyRefusal) : printedAsCall(call);
+  } catch (error) {
+    return onlyRefusal(error);
+  }
+}
+
+function onlyRefusal(error: unknown): CommandRefused {
+  if (error instanceof CommandRefused) return error;
+  throw error;
+}

@@ -1,0 +1,53 @@
+import type { Outcome as Answer, Envelope } from '../../../src/definition/envelope.ts';
+import type { Outcome } from '../cluster/calls.ts';
+import type { Fault } from '../fault.ts';
+import { printBriefly, printedAsCall } from '../instance/print.ts';
+import { atSiteOf } from '../nondeterminism/call-site.ts';
+
+/** The errors are recognized by name, because a test runner may give the user's code its own classes. */
+const NEVER_INTENDED = ['TypeError', 'ReferenceError'];
+
+/** Judges the errors of queries. Every instance throws the same ones, so no comparison notices them. */
+export class QueryErrors {
+  readonly #isDefined: boolean;
+  /** For each query, its last error, or null once it has answered. */
+  readonly #errors = new Map<string, string | null>();
+
+  constructor({ isDefined }: { readonly isDefined: boolean }) {
+    this.#isDefined = isDefined;
+  }
+
+  /**
+   * Counts the outcome of a query. Returns null unless it is an error that cannot be intended.
+   *
+   * @param answerer - Its `context` begins the message.
+   */
+  judge(
+    query: unknown,
+    outcome: Omit<Outcome, 'text'>,
+    answerer: { readonly code: string; readonly context: string },
+  ): Fault | null {
+    const { error } = outcome;
+    if (answerer.code === 'new') this.#count(query, outcome);
+    if (!this.#isDefined || !NEVER_INTENDED.includes(Object(error).name)) return null;
+    return {
+      kind: 'throws',
+      rule: 'A query throws no TypeError or ReferenceError. It refuses an input with CommandRefused.',
+      message: `${answerer.context}the query ${printBriefly(printedAsCall(query))} threw ${String(error)}${atSiteOf(error)}`,
+    };
+  }
+
+  warnings(): string[] {
+    return [...this.#errors].flatMap(([name, error]) =>
+      error === null ? [] : `every call of ${name} threw, the last one ${printBriefly(error)}`,
+    );
+  }
+
+  #count(query: unknown, { kind, value, error }: Omit<Outcome, 'text'>): void {
+    const name = this.#isDefined ? `the query ${(query as Envelope)[1]}` : 'query()';
+    if (this.#errors.get(name) === null) return;
+    const [isAnswer, message] = this.#isDefined && kind === 'result' ? (value as Answer) : [1];
+    if (kind === 'refusal') this.#errors.set(name, String(error));
+    else this.#errors.set(name, isAnswer === 1 ? null : `CommandRefused: ${message}`);
+  }
+}

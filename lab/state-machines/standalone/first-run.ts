@@ -1,0 +1,79 @@
+import { AsyncResource } from 'node:async_hooks';
+import { SKIPPED } from '../calls/drawn-call.ts';
+import { FaultFound, fail } from '../fault.ts';
+import { Instance } from '../instance/instance.ts';
+import { describeCommand } from '../instance/reference.ts';
+import type { Subject } from '../instance/subject.ts';
+import { atSiteOf } from '../nondeterminism/call-site.ts';
+import { StepList } from '../step-list.ts';
+import { encode } from './trial.ts';
+
+interface FirstRunOptions {
+  /** Default: the latest. */
+  readonly version?: number;
+  /** Whether the invariant is evaluated before each timer, to find the step that breaks it. Default: true. */
+  readonly findsCulprit?: boolean;
+}
+
+/**
+ * The first run of a sequence whose commands are replayed. It resolves the drawn calls, so that other instances can repeat
+ * their bytes, and lists them with the timers that fire in between.
+ */
+export class FirstRun {
+  readonly instance: Instance;
+  readonly steps: StepList;
+  /** The commands so far, without the skipped ones. */
+  readonly commands: Uint8Array[] = [];
+  readonly #subject: Subject;
+  /** The positions of `commands` among the drawn ones. */
+  readonly #positions: number[] = [];
+  #drawn = 0;
+  /** The step since which the invariant is broken, if a timer has followed it. */
+  #culprit: string | null = null;
+
+  constructor(
+    subject: Subject,
+    { version = subject.versions.after, findsCulprit = true }: FirstRunOptions = {},
+  ) {
+    const onTimer = (name: string): void => {
+      if (findsCulprit && !subject.isPersistent && this.instance.isLatest)
+        this.#culprit = subject.checkInvariant(this.instance.machine) === null ? null : this.culprit;
+      this.steps.addTimer(name);
+    };
+    this.#subject = subject;
+    this.steps = new StepList(subject);
+    // The invariant must run outside the instance's environment, where its use of the clock would count as the timer's.
+    this.instance = new Instance(subject, 1, { version, onTimer: AsyncResource.bind(onTimer) });
+  }
+
+  /** The step to blame if the invariant is broken now. */
+  get culprit(): string {
+    return this.#culprit ?? this.steps.last;
+  }
+
+  /** Returns how many of the first `drawn` commands were not skipped. */
+  countAmong(drawn: number): number {
+    return this.#positions.filter((position) => position < drawn).length;
+  }
+
+  /** Returns the bytes that the caller must apply next, or null if the command is skipped. */
+  async next(drawn: unknown): Promise<Uint8Array | null> {
+    await this.instance.ready;
+    const command = this.#subject.isDefined ? await this.instance.resolve(drawn) : drawn;
+    this.#drawn += 1;
+    if (command === SKIPPED) return null;
+    this.#culprit = null;
+    this.steps.addCommand(command);
+    const bytes = encode(this.#subject, command);
+    this.#positions.push(this.#drawn - 1);
+    this.commands.push(bytes);
+    return bytes;
+  }
+
+  /** Reports an error of the last command. */
+  failThrown(error: unknown, hint = ''): never {
+    if (error instanceof FaultFound) throw error;
+    const call = `apply(${describeCommand(this.#subject, this.commands.at(-1))})`;
+    fail('throws', `${this.instance.context}${call} threw ${String(error)}${hint}${atSiteOf(error)}`);
+  }
+}

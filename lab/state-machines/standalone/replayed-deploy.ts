@@ -1,0 +1,56 @@
+// Checks the deploy of a definition whose commands are replayed. Its calls depend on the version, through the schemas of
+// old callers and the functions of inputs, so each part resolves them again.
+import { fail } from '../fault.ts';
+import type { Subject } from '../instance/subject.ts';
+import { FirstRun } from './first-run.ts';
+import type { Trial } from './trial.ts';
+import { UpgradeTrial } from './upgrade-checks.ts';
+
+/** Runs all commands under the previous version, and lets `compare` repeat them on the previous code. */
+export function checkBeforeActivation(
+  subject: Subject,
+  { commands, snapshotAfter, queries }: Trial,
+  compare: (trial: UpgradeTrial) => Promise<void>,
+): Promise<void> {
+  const run = new FirstRun(subject, { version: subject.versions.before });
+  return run.steps.explain(async () => {
+    await applyEach(run, commands, () => run.instance.tryQueries(queries));
+    await compare(new UpgradeTrial(subject, run.commands, run.countAmong(snapshotAfter), queries));
+  });
+}
+
+/** Activates the latest version in the middle of the commands. */
+export function checkActivation(
+  subject: Subject,
+  { commands, snapshotAfter, queries }: Trial,
+): Promise<void> {
+  const { before, after } = subject.versions;
+  const run = new FirstRun(subject, { version: before });
+  const { instance, steps } = run;
+  const check = (): Promise<void> => {
+    const broken = instance.isLatest ? subject.checkInvariant(instance.machine) : null;
+    if (broken !== null) fail('invariant', `${broken}, after ${run.culprit}`);
+    return instance.tryQueries(queries);
+  };
+  return steps.explain(async () => {
+    await applyEach(run, commands.slice(0, snapshotAfter), check);
+    steps.addActivation(after);
+    await instance.migrateTo(after);
+    await check();
+    await applyEach(run, commands.slice(snapshotAfter), check);
+    await new UpgradeTrial(subject, run.commands, run.countAmong(snapshotAfter), queries).checkMigrations();
+  });
+}
+
+async function applyEach(
+  run: FirstRun,
+  commands: readonly unknown[],
+  check: () => Promise<void>,
+): Promise<void> {
+  for (const drawn of commands) {
+    const bytes = await run.next(drawn);
+    if (bytes === null) continue;
+    await run.instance.apply(bytes).catch((error: unknown) => run.failThrown(error));
+    await check();
+  }
+}

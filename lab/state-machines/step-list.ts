@@ -1,0 +1,61 @@
+import { parseTimerName } from '../../src/definition/handler-meta.ts';
+import { EXPIRY_TIMER } from '../../src/definition/idempotency.ts';
+import { FaultFound } from './fault.ts';
+import { printBriefly } from './instance/print.ts';
+
+const UNNUMBERED = '  ';
+
+/** The commands, timers and activations of one run, as its failure lists them. Only the commands have numbers. */
+export class StepList {
+  commandCount = 0;
+  readonly #isDefined: boolean;
+  /** Printing a step costs more than taking it, and only a failure needs the text. */
+  readonly #steps: { readonly label: string; readonly describe: () => string }[] = [];
+
+  constructor({ isDefined }: { readonly isDefined: boolean }) {
+    this.#isDefined = isDefined;
+  }
+
+  get isEmpty(): boolean {
+    return this.#steps.length === 0;
+  }
+
+  get lines(): string[] {
+    return this.#steps.map(({ label, describe }) => `${label} ${describe()}`);
+  }
+
+  get last(): string {
+    return this.#steps.at(-1)?.describe() ?? 'the start';
+  }
+
+  addCommand(command: unknown, suffix = ''): void {
+    this.commandCount += 1;
+    this.#steps.push({ label: `${this.commandCount}.`, describe: () => printBriefly(command) + suffix });
+  }
+
+  addTimer(name: string, suffix = ''): void {
+    this.#steps.push({ label: UNNUMBERED, describe: () => this.#describeTimer(name) + suffix });
+  }
+
+  addActivation(version: number): void {
+    this.#steps.push({ label: UNNUMBERED, describe: () => `the activation of version ${version}` });
+  }
+
+  /** Runs `work`, and adds the steps to its fault, unless they are just the drawn commands of a hand-written state machine. */
+  async explain<Result>(work: () => Promise<Result>): Promise<Result> {
+    try {
+      return await work();
+    } catch (error) {
+      const isInformative = this.#isDefined || this.#steps.length > this.commandCount;
+      if (!(error instanceof FaultFound && isInformative)) throw error;
+      throw new FaultFound({ steps: this.lines, ...error.fault });
+    }
+  }
+
+  #describeTimer(name: string): string {
+    if (!this.#isDefined) return `the timer ${printBriefly(name)}`;
+    if (name === EXPIRY_TIMER) return 'the expiry of idempotency keys';
+    const [timer, id] = parseTimerName(name);
+    return `the timer ${timer}(${printBriefly(id)})`;
+  }
+}
