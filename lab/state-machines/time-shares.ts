@@ -12,6 +12,8 @@ export const STANDALONE_UNTIL = 0.3;
  */
 export const FIRST_CLUSTER_UNTIL = 0.75;
 export const CLUSTERS_UNTIL = 0.85;
+/** The random sequences get the time up to this fraction that the clusters have not used. */
+export const RESUMED_UNTIL = 0.8;
 export const SHRINK_UNTIL = 0.95;
 
 /** Divides the real time of one test among its phases. */

@@ -188,6 +188,7 @@ class Trials {
     else {
       await this.#standalone.run(this.#seed, sequencesMax);
       await this.#searchClusters();
+      await this.#standalone.resume(this.#seed);
     }
   }
 

@@ -23,6 +23,8 @@ export interface Environment {
   readonly onYield?: OnYield;
   /** Without this, the sources that are only observed, such as `node:crypto`, return their real values. */
   readonly substitute?: Substitute;
+  /** Whether errors get no stack. Capturing that of a refusal costs more than most handlers do. */
+  readonly omitsStacks?: boolean;
 }
 
 /** A timer callback that a state machine scheduled, captured so that the test can run it. */
@@ -42,7 +44,15 @@ export interface CapturedTimer {
 const current = new AsyncLocalStorage<Environment>();
 
 export function withEnvironment<T>(environment: Environment, call: () => T): T {
-  return current.run(environment, call);
+  if (environment.omitsStacks !== true) return current.run(environment, call);
+  const { stackTraceLimit } = Error;
+  // With a limit of 0, V8 would still inspect a frame.
+  Reflect.set(Error, 'stackTraceLimit', undefined);
+  try {
+    return current.run(environment, call);
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }
 
 /** Returns a random number in [0, 1) with 53 bits of precision, like `Math.random`. */

@@ -7,7 +7,7 @@ import type { Activation, Stamp } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { resolveCall, SKIPPED } from '../calls/drawn-call.ts';
-import { type Outcome, textOf } from '../cluster/calls.ts';
+import type { Outcome } from '../cluster/calls.ts';
 import { type DirectoryImage, emptyImage } from '../disk/directory-image.ts';
 import { FaultFound, fail } from '../fault.ts';
 import { atSiteOf } from '../nondeterminism/call-site.ts';
@@ -75,7 +75,7 @@ export class Instance {
   /** The last entry, if it has not been committed. */
   #uncommitted: Position | null = null;
   readonly #startsWithStamps: boolean;
-  readonly stamps = new StampDriver();
+  readonly stamps: StampDriver;
   readonly uses: InstanceUses;
   /**
    * The timers that the state machine's `apply` has set. They are captured instead of scheduled, so that the
@@ -104,12 +104,14 @@ export class Instance {
     this.#environment = {
       now: () => (nowMs += 1 + number),
       random: () => randomFraction(random),
+      omitsStacks: subject.omitsStacks,
       onUse: (use) => this.uses.note(use),
       // The I/O of a persistent state machine may need its timers.
       captureTimers: () =>
         this.uses.phase !== 'setup' && this.#store === null ? (timer) => this.timers.push(timer) : null,
     };
     this.#subject = subject;
+    this.stamps = new StampDriver({ isLazy: subject.isDefined });
     this.code = start.code ?? 'new';
     this.#created = subject.make(this.#environment, this.code, start.image ?? emptyImage);
     this.machine = this.#created.machine;
@@ -383,7 +385,7 @@ export class Instance {
     this.#index = meta.index;
     if (this.#store !== null && this.#uncommitted !== null) await this.#store.stage(this.#uncommitted);
     this.#uncommitted = meta;
-    const outcome = await this.#applyCommand(this.#subject.decode(bytes), meta);
+    const outcome = await this.#applyCommand(this.#subject.codec.decode(Buffer.from(bytes)), meta);
     const record =
       position === undefined && outcome.kind === 'result' ? this.#timed.recordAfter(meta.index) : null;
     if (record !== null) await this.applyTimeRecord(meta, record);
@@ -399,11 +401,11 @@ export class Instance {
       const value = isPromiseLike(outcome)
         ? await this.#call(`apply(${printBriefly(command)})`, () => outcome)
         : outcome;
-      return { kind: 'result', text: textOf(value), value };
+      return { kind: 'result', text: this.#subject.textOf(value), value };
     } catch (error) {
       const refusal = asRefusal(error);
       if (refusal === null) throw error;
-      return { kind: 'refusal', text: textOf(refusal), value: refusal.details };
+      return { kind: 'refusal', text: this.#subject.textOf(refusal), value: refusal.details };
     } finally {
       this.uses.phase = 'setup';
     }

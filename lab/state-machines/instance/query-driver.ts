@@ -38,7 +38,7 @@ export class QueryDriver {
   async ask(query: unknown): Promise<Outcome> {
     if (this.#subject.isDefined) {
       const outcome = this.askUnprinted(query);
-      return outcome.kind === 'result' ? resultOf(outcome.value) : outcome;
+      return outcome.kind === 'result' ? { ...outcome, text: this.#subject.textOf(outcome.value) } : outcome;
     }
     const { isPersistent } = this.#created;
     const abort = new AbortController();

@@ -18,6 +18,18 @@ export interface Reference {
   readonly state: ReadonlyMap<string, string>;
 }
 
+/**
+ * Returns an instance that has applied all commands, and whose state no query has changed. The queries of a definition
+ * cannot change its state, so its reference instance serves.
+ */
+export async function finishedInstance(subject: Subject, reference: Reference): Promise<Instance> {
+  if (subject.isDefined) return reference.instance;
+  const instance = new Instance(subject, 1);
+  await instance.ready;
+  for (const bytes of reference.commands) await instance.attempt(bytes);
+  return instance;
+}
+
 export const describeCommand = (subject: Subject, bytes: Uint8Array | undefined): string =>
   bytes === undefined ? '' : printBriefly(subject.decode(bytes));
 

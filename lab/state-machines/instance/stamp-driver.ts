@@ -3,17 +3,28 @@ import { runAtOnce } from '../../../src/platform/steps.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';
 
 const FIRST_TIME = Date.UTC(2026, 0, 1);
+/** Every instance needs the same first stamps, and each costs a SHA-256. */
+const KEPT_STAMPS = 500;
+const keptStamps = new Map<number, Stamp>();
 
 /** Returns the stamp of an entry in a standalone run. The gaps between entries grow from seconds to hours. */
 export function standaloneStamp(index: number): Stamp {
-  return deriveStamp({ time: FIRST_TIME + 1001 * index ** 3, seed: '' }, String(index));
+  const stamp =
+    keptStamps.get(index) ?? deriveStamp({ time: FIRST_TIME + 1001 * index ** 3, seed: '' }, String(index));
+  if (index < KEPT_STAMPS) keptStamps.set(index, stamp);
+  return { ...stamp };
 }
 
 /** Gives an instance without a cluster the stamps that it would get on a replica. */
 export class StampDriver {
   isActive = false;
-  readonly #table = new StampTable();
+  readonly #table: StampTable;
   #followsLog = false;
+
+  /** @param isLazy - Whether a seed is derived only when it is read, as for a definition on a replica. */
+  constructor({ isLazy }: { readonly isLazy: boolean }) {
+    this.#table = new StampTable({ isLazy });
+  }
 
   /** Takes a stamp from a real log. No more stamps are made up from then on. */
   follow(stamp: Stamp): void {

@@ -7,8 +7,9 @@ import { pluginOf } from '../../../src/node/runtime/plugin.ts';
 import { validateVersioning } from '../../../src/node/state/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
+import { AnswerTexts } from '../calls/answer-texts.ts';
 import type { QueryErrors } from '../calls/query-errors.ts';
-import type { Outcome } from '../cluster/calls.ts';
+import { type Outcome, textOf } from '../cluster/calls.ts';
 import { Directories } from '../disk/directories.ts';
 import type { DirectoryImage } from '../disk/directory-image.ts';
 import { UseLog } from '../nondeterminism/uses.ts';
@@ -61,8 +62,11 @@ export class Subject {
   queriesWait: boolean | null = null;
   /** Null in `simulate`, which judges the answers of its script itself, and repeats its queries on other states. */
   queryErrors: QueryErrors | null = null;
+  /** Whether the errors of new instances get no stack. See `quickFaultOf`. */
+  omitsStacks = false;
   /** The index before the first command of a standalone run. A stored position cannot have the index 0. */
   startIndex = 0;
+  readonly #answerTexts = new AnswerTexts();
   readonly #directories = new Directories();
   /** The state machines that have files. */
   readonly #unreleased = new Set<CreatedMachine>();
@@ -183,6 +187,10 @@ export class Subject {
   decode(bytes: Uint8Array): unknown {
     const command = this.codec.decode(Buffer.from(bytes));
     return this.isDefined ? printedAsCall(command) : command;
+  }
+
+  textOf(answer: unknown): string {
+    return this.isDefined ? this.#answerTexts.of(answer) : textOf(answer);
   }
 
   /** Counts the outcome of a command in `coverage`. */

@@ -94,6 +94,23 @@ export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | n
   }
 }
 
+/** Like `faultOf`, but errors get their stacks only in a second run of a case that has failed. */
+async function quickFaultOf(subject: Subject, trial: Trial): Promise<Fault | null> {
+  const fault = await faultWithoutStacks(subject, trial);
+  if (fault === null) return null;
+  const repeated = await faultOf(subject, trial);
+  if (repeated !== null) return repeated;
+  // The fault depends either on the missing stacks, which makes it none, or on state that the first run has changed.
+  return (await faultWithoutStacks(subject, trial))?.message === fault.message ? null : fault;
+}
+
+function faultWithoutStacks(subject: Subject, trial: Trial): Promise<Fault | null> {
+  subject.omitsStacks = true;
+  return faultOf(subject, trial).finally(() => {
+    subject.omitsStacks = false;
+  });
+}
+
 /** Runs random command sequences on the state machine until one fails, and then shrinks that sequence. */
 export async function searchStandalone(
   { subject, commands, queries }: StandaloneSearch,
@@ -128,7 +145,7 @@ export async function searchStandalone(
     if (waits !== null) return;
     skips -= 1;
     if (skips >= 0) return;
-    running = faultOf(subject, trialOf(sequence));
+    running = (kind === null && subject.isDefined ? quickFaultOf : faultOf)(subject, trialOf(sequence));
     const fault = await running.catch((error: unknown) => {
       if (error instanceof QueryWaits) waits = error;
       throw error;

@@ -5,6 +5,7 @@ import { Instance } from '../instance/instance.ts';
 import { describeQuery, printInOrder } from '../instance/print.ts';
 import {
   findQueryDifference,
+  finishedInstance,
   firstDifference,
   haveDifferentDigests,
   type Reference,
@@ -191,7 +192,7 @@ export class SnapshotTrial {
   async #checkRemainingCommands(instance: Instance): Promise<string | null> {
     const differs = await firstDifference(this.#subject, instance, this.#reference, this.#snapshotAfter);
     if (differs !== null) return differs;
-    this.#last ??= this.#runInstance(1);
+    this.#last ??= finishedInstance(this.#subject, this.#reference);
     const answer = await findQueryDifference(this.#subject, [await this.#last, instance], this.#queries);
     return answer === null ? null : `${answer} differs at the end`;
   }

@@ -3,7 +3,7 @@ import { type Fault, StateMachineAtFault } from '../fault.ts';
 import { blameOutsideState } from '../outside-state.ts';
 import { realNow } from '../real-clock.ts';
 import type { StandaloneReplay } from '../replay.ts';
-import { SHRINK_UNTIL, STANDALONE_UNTIL, type TimeShares } from '../time-shares.ts';
+import { RESUMED_UNTIL, SHRINK_UNTIL, STANDALONE_UNTIL, type TimeShares } from '../time-shares.ts';
 import { SEQUENCES } from '../warnings.ts';
 import { LargeTablesRun } from '../writes/large-tables.ts';
 import { LARGE_STATE_COMMANDS, LargeStateRun } from './large-state.ts';
@@ -49,6 +49,21 @@ export class StandalonePhase {
     if (!hasFiles) await this.#check(longTrial(this.#search, seed), seed, `long:${seed}`);
     if (!hasFiles && !isDefined) await this.#walkSeveral(seed);
     await this.#growState(seed, LARGE_STATE_COMMANDS, this.#time.allow(GROWTH_SHARE));
+  }
+
+  /** Continues the random sequences that `run` had no time for, if the clusters have left some. */
+  async resume(seed: number): Promise<void> {
+    const timeMs = this.#time.remainingMs(RESUMED_UNTIL);
+    if (this.sequences >= SEQUENCES || timeMs === 0 || this.#search.subject.hasFiles) return;
+    const { found, sequences } = await searchStandalone(this.#search, {
+      seed,
+      runsMax: SEQUENCES - this.sequences,
+      timeMs,
+      examples: [firstTrial(this.#search, seed)],
+      path: String(this.sequences),
+    });
+    this.sequences += sequences;
+    if (found !== null) this.#report(found, `alone:${seed}:${found.path}`);
   }
 
   async replay(replay: StandaloneReplay): Promise<void> {

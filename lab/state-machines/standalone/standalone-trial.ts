@@ -7,6 +7,7 @@ import {
   createModelCheck,
   describeCommand,
   findQueryDifference,
+  finishedInstance,
   firstDifference,
   haveDifferentDigests,
   type Reference,
@@ -251,8 +252,7 @@ async function checkRefusalsAreAtomic(
   const refused = [...outcomes.keys()].filter((at) => outcomes[at]?.kind === 'refusal');
   const timers = reference.instance.refusedTimers;
   if (refused.length + timers.length === 0) return;
-  const withRefused = new Instance(subject, 1);
-  for (const bytes of commands) await withRefused.attempt(bytes);
+  const withRefused = await finishedInstance(subject, reference);
   const findEffect = async (instance: Instance, skipped: readonly number[]): Promise<string | null> => {
     const differs = await firstDifference(subject, instance, reference, 0, new Set(skipped));
     const field = firstChangedKey(reference.state, subject.stateOf(instance.machine));

@@ -54,7 +54,10 @@ export class StandaloneLog {
     this.#steps = new StepList(subject);
     this.#hasBothCodes = codes.length > 1;
     this.#checksEveryEntry = checksEveryEntry;
-    this.#environment = handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), wallMs);
+    this.#environment = {
+      ...handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), wallMs),
+      omitsStacks: subject.omitsStacks,
+    };
     this.#use(codes.map((code) => this.#newInstance(1, code)));
   }
 

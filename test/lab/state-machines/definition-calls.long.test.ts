@@ -127,6 +127,12 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
     await test(stateMachine, { previous: board(), commands: { add }, replay: 'long:1' });
   });
 
+  it('a handler may read the stack of an error', () =>
+    test(board({ commands: { add: () => void new Error('a note').stack.length } }), {
+      replay: 'alone:1:0',
+      timeMs: 1000,
+    }));
+
   it('a large state passes although calls are skipped', () =>
     test(board({ commands: { add: (db, id, { index }) => db.tasks.put({ id, index }) } }), {
       commands: { add: id.map((value) => () => value || undefined) },
