@@ -50,9 +50,19 @@ export class StandaloneLeader {
     });
   }
 
-  get dueTimer(): string | undefined {
+  /** The earliest date of a pending timer, or infinity. */
+  get nextDateMs(): number {
+    return this.#evaluation.dates.nextDateMs();
+  }
+
+  /** Returns the timer that has been due for the longest time, as a real leader does. */
+  dueTimer(wallMs: number): string | undefined {
     const { timers } = this.instance.timedTables;
-    return timers.untilNextMs === 0 ? timers.first?.name : undefined;
+    const delayed = timers.untilNextMs === 0 ? timers.first : undefined;
+    const lateMs = wallMs - this.nextDateMs;
+    if (lateMs < 0 || (delayed !== undefined && timers.timeMs - delayed.dueAt >= lateMs))
+      return delayed?.name;
+    return this.#evaluation.dates.nextDatedTimer();
   }
 
   run(call: Uint8Array, index: Index): Promise<Uint8Array> {

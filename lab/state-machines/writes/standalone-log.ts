@@ -16,6 +16,13 @@ import { handlerEnvironment } from './handler-environment.ts';
 import { invariantVersion } from './invariant-version.ts';
 import { StandaloneLeader } from './standalone-leader.ts';
 
+/** The time after the last command, in which the pending timers fire. */
+const FINAL_MS = Math.max(...STEPS_MS);
+/** After that time, the clock jumps to this many dates. A timer that sets its next date would never let it stop. */
+const FINAL_DATES_MAX = 10;
+/** Later dates are not reached, because a correct handler may fail where the range of `Date` ends. */
+const LAST_DATE_MS = Date.UTC(3000, 0);
+
 interface LogOptions {
   /** Selects the handlers' random values. */
   readonly seed: number;
@@ -47,7 +54,6 @@ export class StandaloneLog {
     subject: Subject,
     { seed, version, codes = ['new'], checksEveryEntry = true, queries = [] }: LogOptions,
   ) {
-    const wallMs = (): number => NEW_YEAR_2026 + (this.#replicas[0]?.instance.timedTables.timers.timeMs ?? 0);
     this.#subject = subject;
     this.#version = version;
     this.#queries = queries;
@@ -55,7 +61,7 @@ export class StandaloneLog {
     this.#hasBothCodes = codes.length > 1;
     this.#checksEveryEntry = checksEveryEntry;
     this.#environment = {
-      ...handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), wallMs),
+      ...handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), () => this.#wallMs),
       omitsStacks: subject.omitsStacks,
     };
     this.#use(codes.map((code) => this.#newInstance(1, code)));
@@ -96,10 +102,22 @@ export class StandaloneLog {
     const settings = { cluster: 'standalone', streams: leader.instance.timedTables.events.declared };
     for (const { instance } of this.#replicas)
       await instance.applyTimeRecord(position, { elapsedMs, settings });
-    if (this.#replaysCommands && this.#checksEveryEntry) this.#checkInvariant();
-    while (!this.#replaysCommands && leader.dueTimer !== undefined) {
-      this.#steps.addTimer(leader.dueTimer, this.#inWhichCode);
-      await this.#append(await leader.fire(leader.dueTimer, this.#index + 1));
+    if (!this.#replaysCommands) await this.#fireDueTimers();
+    else if (this.#checksEveryEntry) this.#checkInvariant();
+  }
+
+  /** Lets the pending timers fire after the last command. A date can lie much further ahead than a delay does. */
+  async finish(): Promise<void> {
+    await this.passTime(FINAL_MS);
+    for (let jump = 0; jump < FINAL_DATES_MAX && this.#leader.nextDateMs < LAST_DATE_MS; jump += 1)
+      await this.passTime(this.#leader.nextDateMs - this.#wallMs);
+  }
+
+  async #fireDueTimers(): Promise<void> {
+    const leader = this.#leader;
+    for (let name = leader.dueTimer(this.#wallMs); name !== undefined; name = leader.dueTimer(this.#wallMs)) {
+      this.#steps.addTimer(name, this.#inWhichCode);
+      await this.#append(await leader.fire(name, this.#index + 1));
     }
   }
 
@@ -151,6 +169,10 @@ export class StandaloneLog {
 
   async #tryQueries(): Promise<void> {
     for (const { instance } of this.#replicas) await instance.tryQueries(this.#queries);
+  }
+
+  get #wallMs(): number {
+    return NEW_YEAR_2026 + (this.#replicas[0]?.instance.timedTables.timers.timeMs ?? 0);
   }
 
   get #leader(): StandaloneLeader {

@@ -1,12 +1,8 @@
 import type { Code, Subject } from '../instance/subject.ts';
-import { STEPS_MS } from '../instance/timed-driver.ts';
 import type { Trial } from '../standalone/trial.ts';
 import { checkChangeover } from './changeover.ts';
 import { checkNoSideEffects } from './side-effects.ts';
 import { StandaloneLog } from './standalone-log.ts';
-
-/** The time after the last command, in which the pending timers fire. */
-const FINAL_MS = Math.max(...STEPS_MS);
 
 /**
  * Tests a definition with `replicate: 'writes'` without a cluster. Its handlers need not be deterministic, nor agree with
@@ -49,7 +45,7 @@ async function runLatestVersion(
       texts.push(made.outcome.text);
     }
     if (isChecked) await log.restart();
-    await log.passTime(FINAL_MS);
+    await log.finish();
   });
   return [...texts, ...subject.stateOf(log.current.machine).values()].join('\n');
 }
@@ -64,7 +60,7 @@ async function runDeploy(subject: Subject, trial: Trial, codes: readonly Code[])
     await log.restart();
     if (before < after) await log.completeDeploy();
     for (const command of commands.slice(snapshotAfter)) await log.call(command);
-    await log.passTime(FINAL_MS);
+    await log.finish();
   });
 }
 

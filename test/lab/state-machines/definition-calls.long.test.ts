@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandRefused, defineStateMachine, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
@@ -19,6 +20,9 @@ const test = (stateMachine, options = {}) =>
 const anyTask = fc
   .nat()
   .map((at) => (db) => db.tasks.list({ limit: 5 })[at % Math.min(5, db.tasks.size)]?.id);
+
+/** Returns an invariant that records the states. Its list is out of the handlers' reach, and so is not watched. */
+const recorder = (states) => (db) => states.push(db.tasks.list());
 
 function refuse() {
   throw new CommandRefused('no');
@@ -149,6 +153,30 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
     );
   });
 
+  it.each(PHASES)('the speed of an asynchronous schema changes no call, in %s', async (replay) => {
+    const callsWith = async (wait) => {
+      const calls = [];
+      const schema = z.int().refine((id) => wait(id).then(() => id !== 2));
+      await test(
+        board({
+          inputs: { add: schema, task: schema },
+          queries: { task: (db, id) => db.tasks.get(id) },
+          commands: { add: (db, id, { index }) => db.tasks.put({ id, index }) },
+        }),
+        {
+          commands: { add: fc.oneof(id, anyTask) },
+          queries: { task: id },
+          invariant: recorder(calls),
+          replay,
+        },
+      );
+      return calls;
+    };
+    const states = await callsWith(async () => {});
+    expect(states.at(-1).map(({ id }) => id)).toEqual([0, 1, 3]);
+    expect(await callsWith((id) => sleep(3 - id))).toEqual(states);
+  });
+
   const ringing = (ring) =>
     board({
       commands: { add: (_db, id, { timers }) => timers.set('ring', String(id), 30) },
@@ -232,6 +260,39 @@ describe.each(PHASES)('replayed commands from the previous schema, in %s', (repl
       board(Tagged, (db, { id, tags }, { version }) => put(db, version < 2 ? id : tags.length), { 2: {} }),
       options,
     ));
+});
+
+describe('timers with a date', () => {
+  const reminders = (dateOf, ring) =>
+    defineStateMachine({
+      replicate: 'writes',
+      tables: {},
+      commands: { add: (_db, _id, { timers }) => timers.set('ring', String(dateOf()), new Date(dateOf())) },
+      timers: { ring },
+      queries: {},
+    });
+  const soon = () => Date.now() + 200;
+
+  it.each([
+    ['in the past', () => 0, 'long:1'],
+    ['years ahead', () => Date.UTC(2090, 0), 'long:1'],
+    ['soon, in a cluster', soon, 'cluster:1'],
+  ])('fire and are listed: %s', (_, dateOf, replay) =>
+    expect(test(reminders(dateOf, complain), { replay })).rejects.toThrow(
+      /1\. add\(\d\)\s+the timer ring\('\d+'\)/,
+    ),
+  );
+
+  it.each([0, 60_000])('are never early, and may set a date %d ms after their own', (stepMs) => {
+    function ring(_db, dateMs, { timers }) {
+      if (Date.now() < Number(dateMs)) complain();
+      timers.set('ring', dateMs, new Date(Number(dateMs) + stepMs));
+    }
+    return test(
+      reminders(() => Date.UTC(2026, 0, 2), ring),
+      { replay: 'long:1' },
+    );
+  });
 });
 
 it('a hand-written query that always throws, and runs that do not fit in `timeMs`, cause warnings', async () => {

@@ -65,9 +65,9 @@ it('the leaders of the clusters try the migration', async () => {
 it.each([
   ['changes the state', scale, scale, /tryMigrate\(\) changes `total`/],
   ['changes private state', double, double, /after tryMigrate\(\) on one, and migrate\(\) on both/],
-  ['misses a failure', reject, nothing, /too large, although tryMigrate\(\) had succeeded/],
+  ['misses a failure', reject, nothing, /too large, at .*, although tryMigrate\(\) had succeeded/],
   ['fails needlessly', nothing, reject, /too large, although migrate\(\) succeeds/],
-  ['fails as the migration does', reject, reject, /from version 1 to 2 threw Error: too large\n/],
+  ['fails as the migration does', reject, reject, /from version 1 to 2 threw Error: too large, at [^,]*\n/],
 ])('a trial that %s is reported', async (_, migrate, tryMigrate, message) => {
   await expect(
     underFaults({ ...base, stateMachine: () => new Counter(migrate, tryMigrate) }),
