@@ -68,6 +68,7 @@ export interface HooksSpec {
 /** The settings under `workload.definition`. */
 export interface DefinitionSpec {
   readonly idempotencyMs: number;
+  readonly treeEntriesMax?: number | undefined;
   readonly replicate?: 'commands' | 'writes' | 'changeover' | undefined;
 }
 

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import { type DefinedCall, type Envelope, settle } from '../../../src/definition/envelope.ts';
 import { EXPIRY_TIMER } from '../../../src/definition/idempotency.ts';
-import type { MachineInternals } from '../../../src/definition/machine.ts';
-import type { Options } from '../../../src/definition/plan.ts';
+import { DefinedMachine, type MachineInternals } from '../../../src/definition/machine.ts';
+import { type Options, planOf } from '../../../src/definition/plan.ts';
 import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
 import {
   type ApplyMeta,
@@ -15,7 +15,8 @@ import {
 } from '../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Checker } from '../../checkers/checker.ts';
-import { defineLedger, type LedgerOptions, ledgerOptions, type Transfer } from './ledger.ts';
+import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
+import { type LedgerOptions, ledgerOptions, type Transfer } from './ledger.ts';
 import { type ModelState, type Outcome, outcomeOf, PlainModel } from './plain-model.ts';
 
 /** What the replicas of one run share. */
@@ -25,13 +26,18 @@ export class LedgerChecker implements Checker {
     'A defined state machine has the outcomes, tables and timers of a plain model, and its callers get those outcomes (docs/reference/definitions.md).';
   hasExamined = false;
   readonly idempotencyMs: number;
+  readonly treeEntriesMax: number | undefined;
   readonly report: (message: string) => void;
   /** The outcomes that each request has had on any replica, as JSON. */
   readonly #outcomes = new Map<number, Set<string>>();
   readonly #indexes = new Map<number, Index>();
 
-  constructor(idempotencyMs: number, report: (checker: string, message: string) => void) {
+  constructor(
+    { idempotencyMs, treeEntriesMax }: DefinitionSpec,
+    report: (checker: string, message: string) => void,
+  ) {
     this.idempotencyMs = idempotencyMs;
+    this.treeEntriesMax = treeEntriesMax;
     this.report = (message) => report(this.name, message);
   }
 
@@ -81,7 +87,8 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
     code?: Record<'machine' | 'model', LedgerOptions>,
   ) {
     const plain = ledgerOptions(versions, checker.idempotencyMs);
-    this.machine = defineLedger(code?.machine ?? plain).create();
+    const plan = planOf((code?.machine ?? plain) as unknown as Options);
+    this.machine = new DefinedMachine({ ...plan, treeEntriesMax: checker.treeEntriesMax });
     this.model = new PlainModel((code?.model ?? plain) as unknown as Options);
     this.checker = checker;
     const own = this.machine[hooks] as Required<StateMachineHooks>;

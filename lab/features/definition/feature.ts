@@ -1,7 +1,7 @@
 import { hasStep, type ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
-import { duration, keyword, section } from '../../scenario/settings.ts';
+import { duration, integer, keyword, section } from '../../scenario/settings.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import type { Feature } from '../contract.ts';
@@ -13,13 +13,20 @@ const PER_MILLE = { withDeploy: 350, others: 40 };
 
 const definition = section({
   'keys-last': duration({ positive: true }).prefault('1s').describe('The option `idempotencyMs`.'),
+  'tree-entries': integer(3, 64)
+    .optional()
+    .describe("The most entries in a node of the tables' trees. Default: 64, as in production."),
   replicate: keyword(['commands', 'writes', 'changeover'])
     .optional()
     .describe(
       'The option `replicate`. With `changeover`, only code with a later version than the first has `writes`. Default: `commands`.',
     ),
 })
-  .transform(({ 'keys-last': idempotencyMs, ...rest }) => ({ idempotencyMs, ...rest }))
+  .transform(({ 'keys-last': idempotencyMs, 'tree-entries': treeEntriesMax, ...rest }) => ({
+    idempotencyMs,
+    treeEntriesMax,
+    ...rest,
+  }))
   .optional()
   .describe(
     'Runs a ledger from `defineStateMachine` in the first group, beside the key-value workload. `upgrade` steps deploy its versions.',
@@ -41,6 +48,10 @@ export const definitionFeature: Feature = {
         'undo.length > kept + 1',
       ],
       'a migration converts a row': 'yield decodeRow(row);',
+    },
+    'src/definition/tables/tree.js': {
+      'a tree gets a third level': ['this.#split(root, 0, key);', 'this.#height > 1'],
+      'a tree loses a level': 'this.#height -= 1;',
     },
     'src/definition/idempotency.js': {
       'a retry gets a recorded refusal': ['return settle(earlier[3]);', 'earlier[3][0] === 0'],
@@ -74,7 +85,10 @@ function generate(random: SimulatedRandom, document: ScenarioDocument): Scenario
   let deployed = document;
   if (!hasDeploy && random.chance(500))
     while (deployed === document) deployed = withUpgrades(random, document);
-  const settings = { 'keys-last': pick(random, ['200ms', '1s', '2s']) };
+  const settings = {
+    'keys-last': pick(random, ['200ms', '1s', '2s']),
+    'tree-entries': pick(random, [3, 3, 4, 8, 64]),
+  };
   return { ...deployed, workload: { ...deployed.workload, definition: settings } };
 }
 

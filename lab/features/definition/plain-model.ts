@@ -3,6 +3,7 @@ import { CommandFailed, CommandRefused } from '../../../src/common/errors.ts';
 import type { Envelope } from '../../../src/definition/envelope.ts';
 import type { Handler, Options } from '../../../src/definition/plan.ts';
 import type { Declaration } from '../../../src/definition/tables/database.ts';
+import { uniqueFunctionOf } from '../../../src/definition/tables/declarations.ts';
 import type { TimedMeta } from '../../../src/node/base/state-machine.ts';
 import { TIME_STEP_MS } from '../../../src/storage/time-record.ts';
 import { commandsOf } from './ledger.ts';
@@ -14,8 +15,8 @@ export type Outcome = { readonly result?: unknown } | { readonly refusal: unknow
 export interface ModelState {
   /** The rows of each table, in no order. A cell has at most one. */
   tables: Record<string, unknown[]>;
-  /** The time at which each pending timer is due. */
-  timers: Record<string, number>;
+  /** The log's time at which each pending timer is due, or its date. */
+  timers: Record<string, number | { readonly dateMs: number }>;
   /** The last sequences of the streams `moved` and `audited`. */
   sequence: number;
   audited?: number;
@@ -48,12 +49,14 @@ export function outcomeOf(call: () => unknown): Outcome {
 
 /**
  * Runs the handlers of a definition in the most obvious way: on arrays, with a copy of the whole state as its undo. It
- * shares no code with `src/definition`, and has only the features that the ledger uses.
+ * shares no logic with `src/definition`, and has only the features that the ledger uses.
  */
 export class PlainModel {
   state: ModelState = { tables: {}, timers: {}, sequence: 0, calls: {} };
   /** The events of the latest handler. */
   emitted: Emitted[] = [];
+  /** Whether the leader's code has the unique indexes. */
+  checksUnique = true;
   readonly db: Record<string, Record<string, (argument?: unknown) => unknown>>;
   readonly #options: Options;
 
@@ -97,10 +100,11 @@ export class PlainModel {
 
   /** Returns null if no such timer is due. */
   fire(name: string, meta: TimedMeta): Outcome | null {
-    if (!((this.state.timers[name] as number) <= meta.time)) return null;
+    const due = this.state.timers[name] ?? Infinity;
+    if (typeof due === 'number' ? meta.time < due : (meta.stamp?.time ?? 0) < due.dateMs) return null;
     delete this.state.timers[name];
     const [timer = '', id] = name.split(':');
-    const outcome = this.#run(this.#options.timers?.[timer] as Handler, id, meta);
+    const outcome = this.#run(this.#options.timers?.[timer] as Handler, id, meta, true);
     if (outcome === FAILED) this.state.timers[name] = meta.time + RETRY_MS_MIN;
     return outcome;
   }
@@ -113,11 +117,18 @@ export class PlainModel {
     await this.#options.versions?.[to]?.migrate?.(this.db);
   }
 
-  #run(handler: Handler, input: unknown, { index, version, time, stamp }: TimedMeta): Outcome {
+  #run(
+    handler: Handler,
+    input: unknown,
+    { index, version, time, stamp }: TimedMeta,
+    isTimer = false,
+  ): Outcome {
     const before = copy(this.state);
     const timers = {
-      set: (timer: string, id: string, delayMs: number) => {
-        this.state.timers[`${timer}:${id}`] = time + delayMs;
+      set: (timer: string, id: string, when: number | Date) => {
+        const isPast = isTimer && when instanceof Date && when.getTime() <= (stamp?.time ?? 0);
+        const due = when instanceof Date ? { dateMs: when.getTime() } : time + when;
+        this.state.timers[`${timer}:${id}`] = isPast ? time : due;
       },
       cancel: (timer: string, id: string) => delete this.state.timers[`${timer}:${id}`],
     };
@@ -158,9 +169,27 @@ export class PlainModel {
         .sort((a, b) => compare([...keyOf(a, index), ...keyOf(a)], [...keyOf(b, index), ...keyOf(b)]));
       return (reverse ? found.reverse() : found).slice(0, limit);
     };
+    const gainsTakenKey = (row: unknown, index: string): boolean => {
+      const holders = list({ index, prefix: keyOf(row, index) }).map((holder) => keyOf(holder)[0]);
+      return holders.length > 0 && !holders.includes(keyOf(row)[0]);
+    };
+    const uniques = Object.keys(declared.indexes).filter((index) =>
+      uniqueFunctionOf(declared.indexes[index]),
+    );
     return {
       get: (key: unknown) => rows().find((row) => keyOf(row)[0] === key),
-      put: (row: unknown) => store([...others(keyOf(row)[0]), row]),
+      put: (row: unknown) => {
+        if (this.checksUnique && uniques.some((index) => gainsTakenKey(row, index)))
+          throw new CommandRefused('taken', { reason: 'duplicate-key' });
+        store([...others(keyOf(row)[0]), row]);
+      },
+      count: (range: Range) => list(range).length,
+      // The ledger writes nothing between two pages, so a position can serve as the cursor.
+      page: ({ limit, cursor, ...range }: Range & { limit: number; cursor?: number | null }) => {
+        const all = list(range);
+        const end = (cursor ?? 0) + limit;
+        return { rows: all.slice(end - limit, end), cursor: end < all.length ? end : null };
+      },
       delete: (key: unknown) => store(others(key)),
       clear,
       list,

@@ -31,12 +31,9 @@ export class SimulatedLedger implements GroupDriver {
   readonly #ledgers = new Map<NodeId, CheckedLedger>();
   #pending = 0;
 
-  constructor(
-    { idempotencyMs, replicate = 'commands' }: DefinitionSpec,
-    run: SimulatedRun,
-    group: CheckedGroup,
-  ) {
-    this.checkers = [new LedgerChecker(idempotencyMs, run.report)];
+  constructor(spec: DefinitionSpec, run: SimulatedRun, group: CheckedGroup) {
+    const { replicate = 'commands' } = spec;
+    this.checkers = [new LedgerChecker(spec, run.report)];
     this.#run = run;
     this.#group = group;
     this.#runs =

@@ -24,6 +24,11 @@ cluster: {${CLUSTER}}
 network: {latency: 20ms..30ms}
 workload: {${WORKLOAD}, bursts: {every: 1s}, definition: {replicate: changeover}}
 timeline: [{at: 0ms, upgrade: {on: all, do: deploy, version: 2}}, {at: 2s, upgrade: {on: leader, do: activate, version: 2}}]`,
+  tables: `
+duration: 6s
+cluster: {${CLUSTER}}
+workload: {${WORKLOAD}, definition: {replicate: writes, tree-entries: 3}}
+timeline: [{at: 1s, for: 1s, clock: {on: all, offset: 2s}}, {at: 4s, transfer-leadership: one follower}]`,
   expiry: `
 duration: 4s
 cluster: {${CLUSTER}, sessions: {timeout: 1s}, options: {node: {sessionTimeStepMaxMs: 20}}}
@@ -51,6 +56,12 @@ const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
   'draft-misses-session-timestamps': ['expiry', WRONG_DRAFT],
   'draft-outlives-its-term': ['reelection', WRONG_DRAFT],
   'reads-see-the-draft': ['busy', WRONG_DRAFT],
+  'unique-index-refuses-its-holder': ['tables', WRONG_DRAFT],
+  'unique-index-is-not-checked': ['tables', WRONG_DRAFT],
+  'page-repeats-its-cursor': ['tables', WRONG_DRAFT],
+  'date-fires-early': ['tables', /the timer alarm/],
+  'date-leaves-the-delay': ['tables', /the timer alarm/],
+  'tree-changes-a-shared-child': ['tables', WRONG_DRAFT],
   'refusal-keeps-its-sequences': ['busy', /but the model has/],
 };
 

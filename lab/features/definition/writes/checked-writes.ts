@@ -88,6 +88,7 @@ export class CheckedWrites extends CheckedLedger {
   /** Runs the handler on the model. Returns the outcome of its entry, or null for a timer that is not due. */
   #repeat({ cause, draw }: HandlerRun, meta: TimedMeta): Outcome | null {
     this.model.emitted = [];
+    this.model.checksUnique = draw.isEdited;
     // The model has no limit on sizes, and a handler that exceeds the limit must end like one that throws.
     this.#ofModel.draw = draw.ending === 'writes-too-much' ? { ...draw, ending: 'throws' } : draw;
     try {

@@ -1,7 +1,8 @@
 // The ledger as the fuzzer runs it with `replicate: 'writes'`. Its handlers and migrations are random, sometimes fail, and
 // differ between two editions of the code that have the same version.
+import { CommandRefused } from '../../../../src/common/errors.ts';
 import type { AnyHandlerMeta } from '../../../../src/definition/handler-meta.ts';
-import { stream, type Tables, table } from '../../../../src/definition/tables/declarations.ts';
+import { stream, type Tables, table, unique } from '../../../../src/definition/tables/declarations.ts';
 import type { LedgerOptions, Transfer } from '../ledger.ts';
 import { PlannedFailure } from '../plain-model.ts';
 
@@ -30,10 +31,24 @@ const AUDIT_ROWS = 18;
 /** A migration with a row of this length needs several records. */
 const PADDING_LENGTH = 34_000;
 
+const GUESTS = 13;
+const SEATS = 17;
+const ALARMS = 3;
+
+interface Guest {
+  id: number;
+  seat: number;
+}
+
 const tables = {
   notes: table((note: { id: string; amount: number; padding?: string }) => note.id),
+  guests: table((guest: Guest) => guest.id, { seat: (guest) => guest.seat }),
 };
-const newTables = { audits: table((row: { slot: number; request: number }) => row.slot) };
+/** Only the edited code makes the seats unique, so it meets the duplicates that the other code has written. */
+const newTables = {
+  audits: table((row: { slot: number; request: number }) => row.slot),
+  guests: table((guest: Guest) => guest.id, { seat: unique((guest) => guest.seat) }),
+};
 
 export type ErraticDb = Tables<typeof tables & typeof newTables>;
 type Handler = (db: ErraticDb, input: never, meta: AnyHandlerMeta) => unknown;
@@ -54,7 +69,7 @@ export function erraticOptions(plain: LedgerOptions, isEdited: boolean, source: 
     tables: { ...plain.tables, ...tables, ...(isEdited && newTables) },
     events: { ...plain.events, ...(isEdited && { audited: stream({ historyEvents: 2 }) }) },
     commands: wrapAll({ ...plain.commands, ...(isEdited && { [NEW_COMMAND]: audit }) }),
-    timers: wrapAll(plain.timers),
+    timers: wrapAll({ ...plain.timers, alarm }),
     versions: Object.fromEntries(versions),
   } as LedgerOptions;
 }
@@ -70,12 +85,41 @@ function erratic(handler: Handler, source: DrawSource): Handler {
     if (draw === null) return handler(db, input, meta);
     const amount = (db.notes.get('tips')?.amount ?? 0) + draw.tip * (draw.isEdited ? 2 : 1);
     db.notes.put({ id: 'tips', amount });
+    const seating = moveGuest(db, { id: draw.tip % GUESTS, seat: amount % SEATS });
+    if (draw.tip % 2 === 0) changeAlarm(amount, meta);
     const result = handler(db, input, meta);
     if (draw.ending === 'throws') throw new PlannedFailure('this handler has a bug');
     if (draw.ending === 'writes-too-much')
       db.notes.put({ id: 'padding', amount, padding: 'x'.repeat(ENTRY_BYTES_MAX) });
-    return { result: result ?? null, amount, index: meta.index, time: meta.time };
+    return { result: result ?? null, amount, seating, index: meta.index, time: meta.time };
   };
+}
+
+/** Returns the reason of a refusal, or else the number of guests on that seat, and the second page of all guests. */
+function moveGuest({ guests }: ErraticDb, guest: Guest): unknown {
+  try {
+    if (guest.seat < 3) guests.delete(guest.id);
+    else guests.put(guest);
+  } catch (error) {
+    if (!(error instanceof CommandRefused)) throw error;
+    return Object(error.details).reason;
+  }
+  const range = { index: 'seat', reverse: guest.id % 2 === 0, limit: 2 } as const;
+  const second = guests.page({ ...range, cursor: guests.page(range).cursor });
+  return [guests.count({ index: 'seat', prefix: [guest.seat] }), ...second.rows.map(({ id }) => id)];
+}
+
+/** The alarms are few, so dates and delays often replace each other. Some dates are in the past. */
+function changeAlarm(choice: number, { timers, stamp }: AnyHandlerMeta): void {
+  const id = String(choice % ALARMS);
+  const afterMs = 100 * (choice % 11) - 100;
+  if (choice % 7 === 0) timers.cancel('alarm', id);
+  else timers.set('alarm', id, choice % 7 < 3 ? afterMs : new Date(stamp.time + afterMs));
+}
+
+/** The handler reads its stamp, so that the model can compare it with the date. */
+function alarm(db: ErraticDb, _id: string, { stamp }: AnyHandlerMeta): void {
+  db.notes.put({ id: 'alarm', amount: stamp.time });
 }
 
 function audit(db: ErraticDb, { request, amount }: Transfer, { emit }: AnyHandlerMeta): number {

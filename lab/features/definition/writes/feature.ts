@@ -20,6 +20,7 @@ export const writesFeature: Feature = {
       'a draft reaches its size limit': ['if (this.#isCopying ||', 'this.#draft !== null'],
     },
     'src/node/requests/evaluation/draft-state.js': {
+      'a date is over a second late': ['return { name: dates.nextDatedTimer()', 'lateMs > 1000'],
       'a draft skips a command of a session': ["if (verdict.kind !== 'execute'", "record.kind === 'command'"],
     },
     'src/node/requests/evaluation/member-turns.js': {
@@ -28,6 +29,10 @@ export const writesFeature: Feature = {
     'src/definition/writes/draft.js': {
       'a timer fails': 'const failure = asError(thrown);',
       "the leader's code lacks a command": 'if (command === undefined)',
+    },
+    'src/definition/tables/indexes.js': {
+      'a unique index refuses a row': 'if (entry !== null &&',
+      'a unique index takes a duplicate from the log': 'content.duplicates += change;',
     },
     'src/definition/writes/row-writes.js': {
       'an entry is applied in several slices': 'if (pause !== undefined)',

@@ -47,7 +47,7 @@ class ServiceLedger implements ServiceDriver {
 
   constructor(context: ServiceRun) {
     const { run } = context;
-    this.checkers = [new LedgerChecker(IDEMPOTENCY_MS, run.report)];
+    this.checkers = [new LedgerChecker({ idempotencyMs: IDEMPOTENCY_MS }, run.report)];
     this.#context = context;
     this.#calls = new LedgerCalls(this.checkers[0], run.simulation.random.stream('the ledger'));
     this.#bursts = run.bursts('the ledger');

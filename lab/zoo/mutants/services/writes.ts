@@ -90,4 +90,53 @@ export const writesMutants: readonly Mutant[] = [
     file: 'src/definition/writes/draft-meta.js',
     edits: [{ find: 'this.#advance(change[0], -1)', plant: '' }],
   },
+  {
+    ...common,
+    name: 'unique-index-refuses-its-holder',
+    description: 'A unique index refuses a row that already had its key.',
+    file: 'src/definition/tables/indexes.js',
+    edits: [{ find: 'entries.get(entry) === undefined', plant: 'true' }],
+  },
+  {
+    ...common,
+    name: 'unique-index-is-not-checked',
+    description: 'A leader lets a second row gain a unique key.',
+    file: 'src/definition/tables/indexes.js',
+    edits: [{ find: 'if (entry !== null &&', plant: 'if (false &&' }],
+  },
+  {
+    ...common,
+    name: 'page-repeats-its-cursor',
+    description: 'A page begins with the last row of the previous one.',
+    file: 'src/definition/tables/ranges.js',
+    edits: [{ find: 'low: `${key}\\0`', plant: 'low: key' }],
+  },
+  {
+    ...common,
+    name: 'date-fires-early',
+    description: 'A leader keeps the latest reading of a wall clock that was set back.',
+    file: DRAFT_STATE,
+    edits: [
+      {
+        find: 'Math.floor(this.#clock.wall())',
+        plant: '(this.latest = Math.max(this.latest ?? 0, Math.floor(this.#clock.wall())))',
+      },
+    ],
+  },
+  {
+    ...common,
+    name: 'date-leaves-the-delay',
+    description: 'A date does not replace a pending delay.',
+    file: 'src/definition/writes/draft-meta.js',
+    edits: [
+      { find: 'this.#dates.set(name, dateMs);', plant: 'this.#dates.set(name, dateMs); this.changes.pop();' },
+    ],
+  },
+  {
+    ...common,
+    name: 'tree-changes-a-shared-child',
+    description: 'A write copies only the root of a tree that shares its nodes.',
+    file: 'src/definition/tables/tree.js',
+    edits: [{ find: 'this.#own(node.items[at])', plant: 'node.items[at]' }],
+  },
 ];
