@@ -6,7 +6,7 @@ import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './doc
 /** Follows docs/guide/state-machine.md, which creates and tests the TypeScript template, and starts its servers. */
 export async function tryStateMachines(docs, first) {
   const [commands] = codeBlocks(join(docs, 'guide', 'state-machine.md'), 'Run it on three servers', 'sh');
-  expectIn(runShell(commands, first).stdout, 'pass 2');
+  expectIn(runShell(commands, first).stdout, 'pass 3');
   const project = join(first, 'hotel');
   const terminals = new Terminals(project);
   try {

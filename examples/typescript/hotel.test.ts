@@ -28,8 +28,8 @@ test('no night is sold twice, and all replicas agree', async () => {
   });
   await underFaults({
     stateMachine: hotel,
-    commands: { hold, confirm: id, cancel: id },
-    queries: { booking: id, totals: fc.constant(undefined) },
+    commands: { hold, confirm: id, cancel: id, markSent: fc.string() },
+    queries: { booking: id, totals: fc.constant(undefined), unsent: fc.constant(null) },
     invariant(db) {
       const nights = db.bookings
         .list()

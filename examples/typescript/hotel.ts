@@ -1,4 +1,5 @@
 // The replicated state of a hotel. A booking is held for a while, and expires unless it is confirmed.
+import { randomUUID } from 'node:crypto';
 import { CommandRefused, cell, defineStateMachine, stream, table } from 'kontiki';
 import { z } from 'zod';
 
@@ -12,6 +13,12 @@ export interface Booking {
   /** The price of the whole stay when it was booked. */
   price: number;
   state: 'held' | 'confirmed';
+}
+
+export interface Email {
+  id: string;
+  to: string;
+  text: string;
 }
 
 const PRICE_PER_NIGHT = 80;
@@ -34,12 +41,20 @@ export const hotel = defineStateMachine({
   replicate: 'writes',
   tables: {
     bookings: table((booking: Booking) => booking.id, { byRoom: (booking) => [booking.room, booking.from] }),
+    outbox: table((email: Email) => email.id),
     lastId: cell(0),
     revenue: cell(0),
   },
   events: { expired: stream<Booking>() },
   // Input comes from HTTP requests, so every handler that takes any has a schema.
-  inputs: { hold: Stay, confirm: Id, cancel: Id, booking: Id },
+  inputs: {
+    hold: Stay,
+    confirm: Id,
+    cancel: Id,
+    booking: Id,
+    markSent: z.string(),
+    unsent: z.string().nullable(),
+  },
   commands: {
     hold(db, stay, { timers }) {
       const { room, from, nights } = stay;
@@ -63,6 +78,8 @@ export const hotel = defineStateMachine({
         throw new CommandRefused(`booking ${id} is confirmed already`, { reason: 'confirmed' });
       timers.cancel('expire', String(id));
       db.revenue.set(db.revenue.get() + booking.price);
+      // A handler can run without taking effect, so it only stores the email. outbox.ts sends it.
+      db.outbox.put({ id: randomUUID(), to: booking.guest, text: `Booking ${id} is confirmed.` });
       return db.bookings.put({ ...booking, state: 'confirmed' });
     },
     cancel(db, id, { timers }) {
@@ -72,6 +89,9 @@ export const hotel = defineStateMachine({
       db.revenue.set(db.revenue.get() - refund);
       db.bookings.delete(id);
       return { refund };
+    },
+    markSent(db, id) {
+      db.outbox.delete(id);
     },
   },
   timers: {
@@ -84,6 +104,9 @@ export const hotel = defineStateMachine({
   queries: {
     booking(db, id) {
       return db.bookings.get(id) ?? notFound(id);
+    },
+    unsent(db, cursor) {
+      return db.outbox.page({ limit: 20, cursor });
     },
     totals(db) {
       return { bookings: db.bookings.size, revenue: db.revenue.get() };

@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
 import { start } from 'kontiki/service';
 import { hotel } from './hotel.ts';
+import { deliverOutbox, type Mailer } from './outbox.ts';
 
 const { HOST = '127.0.0.1', PORT = '8001' } = process.env;
 const BODY_BYTES_MAX = 10_000;
@@ -12,6 +13,14 @@ const BODY_BYTES_MAX = 10_000;
 // The replica runs in a worker thread, which loads the compiled module. This waits until the cluster can serve calls.
 const cluster = await start({ module: new URL('hotel.js', import.meta.url) });
 const desk = hotel.bind(cluster.machine());
+
+const mailer: Mailer = {
+  // Call your email provider here.
+  send: async (email) => console.log(`email: ${JSON.stringify(email)}`),
+  onError: (error) => console.error(`the outbox will be tried again: ${error}`),
+};
+const stopping = new AbortController();
+const delivery = deliverOutbox(cluster, mailer, stopping.signal);
 
 /** Returns the result of a request, or undefined if it has no route. */
 async function answer(request: IncomingMessage): Promise<object | undefined> {
@@ -71,9 +80,10 @@ const server = createServer(async (request, response) => {
 });
 server.listen(Number(PORT), HOST, () => console.log(`http://${HOST}:${PORT}`));
 
-// To shut down, first finish the requests in progress, and then transfer leadership.
+// To shut down, first finish the requests and emails in progress, and then transfer leadership.
 for (const signal of ['SIGINT', 'SIGTERM'])
   process.on(signal, () => {
     server.keepAliveTimeout = 1;
-    server.close(() => cluster.close());
+    stopping.abort();
+    server.close(() => delivery.then(() => cluster.close()));
   });

@@ -47,7 +47,7 @@ it('the template has no cast, compiles under `strict` with declarations, and pas
   const { cwd, node, compile } = newProject();
   for (const file of readdirSync(cwd).filter((name) => name.endsWith('.ts'))) {
     const code = readFileSync(join(cwd, file), 'utf8').replace(/\/\/.*|\/\*\*.*\*\//g, '');
-    expect(code, file).not.toMatch(/\bas\b|\bany\b|[\w)\]]!|@ts-/);
+    expect(code, file).not.toMatch(/\bas\b|(?<!\.)\bany\b|[\w)\]]!|@ts-/);
   }
   writeFileSync(
     join(cwd, 'exported.ts'),

@@ -44,10 +44,13 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
   [
     'typescript',
     {
-      tests: 'random commands, crashes and partitions, for ten seconds',
+      tests: 'random commands, crashes and partitions, for up to a minute',
       packages: { zod: '^4.0.0' },
       compiled: {
-        scripts: { start: 'tsc && node dist/cluster.js', test: 'tsc && node --test dist/hotel.test.js' },
+        scripts: {
+          start: 'tsc && node dist/cluster.js',
+          test: 'tsc && node --test dist/hotel.test.js dist/outbox.test.js',
+        },
         devDependencies: { '@types/node': '^20.19.0', typescript: '^5.9.0' },
       },
     },
