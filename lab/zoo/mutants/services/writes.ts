@@ -109,7 +109,7 @@ export const writesMutants: readonly Mutant[] = [
     name: 'page-repeats-its-cursor',
     description: 'A page begins with the last row of the previous one.',
     file: 'src/definition/tables/ranges.js',
-    edits: [{ find: 'low: `${key}\\0`', plant: 'low: key' }],
+    edits: [{ find: '\\0` });', plant: '` });' }],
   },
   {
     ...common,
