@@ -18,6 +18,7 @@ import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
 import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
 import { benchOpening } from './opening.ts';
+import { benchPages } from './pages.ts';
 import { benchPeers } from './peers.ts';
 import { benchReads } from './reads.ts';
 import { benchService } from './service.ts';
@@ -47,6 +48,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   },
   definitions: (rounds = 5) => benchDefinitions(scratch, rounds),
   replicate: (rounds = 5) => benchReplicate(scratch, rounds),
+  pages: async (rounds = 9) => benchPages(rounds),
   limits: () => benchLimits(scratch, cases),
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
   opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),
