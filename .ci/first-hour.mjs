@@ -19,7 +19,12 @@ function installAndRunPrograms() {
   const [install] = codeBlocks(readme, 'Install', 'sh');
   const steps = install.trimEnd().split('\n');
   const last = steps.pop();
+  // The compiler leaves the output of deleted source files, which must not be packed.
+  mkdirSync(join(checkout, 'dist'));
+  writeFileSync(join(checkout, 'dist/stale.js'), '');
   runShell(steps.join('\n'), checkout);
+  if (runShell('tar -tzf kontiki-*.tgz', checkout).stdout.includes('dist/stale.js'))
+    throw new Error('npm pack did not start from an empty dist');
   const startedAt = performance.now();
   const { stderr } = runShell(last, first);
   if (/warn/i.test(stderr)) throw new Error(`npm install printed a warning:\n${stderr}`);
