@@ -6,7 +6,7 @@ import { median } from './support/percentile.ts';
 import { row } from './support/table.ts';
 
 const SIZES = [100_000, 1_000_000];
-const PAGES = 2000;
+const CALLS = 2000;
 const range = { index: 'room', limit: 50 } as const;
 const tables = { bookings: table((booking: Booking) => booking.id, { room: ({ room }) => room }) };
 
@@ -18,26 +18,22 @@ export function benchPages(rounds: number): void {
   const cursors = all.map(cursorsOf);
   console.log('\nProcessor µs to read an index whose keys repeat');
   row('', '100,000 rows', '1,000,000', 'times');
-  const print = (
-    name: string,
-    calls: number,
-    read: (bookings: Bookings, cursor: string | undefined) => unknown,
-  ): void => {
+  const print = (name: string, read: (bookings: Bookings, cursor: string | undefined) => unknown): void => {
     const figures = Array.from({ length: rounds }, (_, round) =>
       all.map((bookings, at) => {
         const own = cursors[at] as string[];
         const before = process.cpuUsage();
-        for (let call = 0; call < calls; call += 1)
-          read(bookings, own[((round * calls + call) * 7919) % own.length]);
+        for (let call = 0; call < CALLS; call += 1)
+          read(bookings, own[((round * CALLS + call) * 7919) % own.length]);
         const { user, system } = process.cpuUsage(before);
-        return (user + system) / calls;
+        return (user + system) / CALLS;
       }),
     );
     const [small = 0, large = 0] = SIZES.map((_, at) => median(figures.map((each) => each[at] as number)));
-    row(name, small.toFixed(0), large.toFixed(0), (large / small).toFixed(2));
+    row(name, small.toFixed(1), large.toFixed(1), (large / small).toFixed(2));
   };
-  print('a page of 50 rows', PAGES, (bookings, cursor) => bookings.page({ ...range, cursor }));
-  print('a count of all rows', 100, (bookings) => bookings.count({ index: 'room' }));
+  print('a page of 50 rows', (bookings, cursor) => bookings.page({ ...range, cursor }));
+  print('a count of all rows', (bookings) => bookings.count({ index: 'room' }));
 }
 
 function filled(rows: number): Bookings {

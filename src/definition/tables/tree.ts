@@ -11,6 +11,8 @@ const ENTRIES_MAX = 64;
 interface TreeNode {
   keys: string[];
   items: (string | TreeNode)[];
+  /** The number of values in this node, or below it. */
+  size: number;
   /** Only the tree that has this token may change the node. Any other copies it first. */
   readonly owner: object;
 }
@@ -23,12 +25,11 @@ interface Span {
 }
 
 export class Tree {
-  size = 0;
   /** The total lengths of the keys and of the values. */
   keyBytes = 0;
   valueBytes = 0;
   #token: object = {};
-  #root: TreeNode = { keys: [], items: [], owner: this.#token };
+  #root: TreeNode = this.#node([], []);
   /** The number of inner nodes above each leaf. */
   #height = 0;
   readonly #entriesMax: number;
@@ -43,10 +44,13 @@ export class Tree {
     this.#entriesMin = Math.max(2, entriesMax >> 2);
   }
 
+  get size(): number {
+    return this.#root.size;
+  }
+
   /** Takes constant time. Both trees get a new token, so neither owns the nodes that they share. */
   clone(): Tree {
     const clone = new Tree(this.#entriesMax);
-    clone.size = this.size;
     clone.keyBytes = this.keyBytes;
     clone.valueBytes = this.valueBytes;
     clone.#root = this.#root;
@@ -67,7 +71,7 @@ export class Tree {
     let root = this.#own(this.#root);
     const before = this.#swapIn(root, this.#height, key, value);
     if (root.keys.length > this.#entriesMax) {
-      root = { keys: [''], items: [root], owner: this.#token };
+      root = this.#node([''], [root]);
       this.#height += 1;
       this.#split(root, 0, key);
     } else if (this.#height > 0 && root.keys.length === 1) {
@@ -101,9 +105,9 @@ export class Tree {
     return firstIn(this.#root, this.#height, from, to);
   }
 
-  /** Returns the number of `values`. It takes one step for each leaf in the range. */
+  /** Returns the number of `values`, with two searches. */
   count(from: string, to: string): number {
-    return countIn(this.#root, this.#height, from, to);
+    return Math.max(0, countBelow(this.#root, this.#height, to) - countBelow(this.#root, this.#height, from));
   }
 
   keys(from = ''): Generator<string> {
@@ -116,23 +120,25 @@ export class Tree {
     const child = this.#own(node.items[at] as TreeNode);
     node.items[at] = child;
     const before = this.#swapIn(child, level - 1, key, value);
+    node.size += Number(value !== undefined) - Number(before !== undefined);
     if (child.keys.length > this.#entriesMax) this.#split(node, at, key);
     else if (child.keys.length < this.#entriesMin) this.#merge(node, Math.max(0, at - 1));
     return before;
   }
 
-  #swapInLeaf({ keys, items }: TreeNode, at: number, key: string, value?: string): string | undefined {
+  #swapInLeaf(leaf: TreeNode, at: number, key: string, value?: string): string | undefined {
+    const { keys, items } = leaf;
     const before = at >= 0 && keys[at] === key ? (items[at] as string) : undefined;
     if (value === undefined) {
       if (before === undefined) return undefined;
       keys.splice(at, 1);
       items.splice(at, 1);
-      this.size -= 1;
+      leaf.size -= 1;
       this.keyBytes -= key.length;
     } else if (before === undefined) {
       keys.splice(at + 1, 0, key);
       items.splice(at + 1, 0, value);
-      this.size += 1;
+      leaf.size += 1;
       this.keyBytes += key.length;
     } else items[at] = value;
     this.valueBytes += (value?.length ?? 0) - (before?.length ?? 0);
@@ -146,9 +152,8 @@ export class Tree {
   #split(parent: TreeNode, at: number, newKey = ''): void {
     const { keys, items } = parent.items[at] as TreeNode;
     const cut = newKey >= (keys.at(-1) as string) ? keys.length - this.#entriesMin : keys.length >> 1;
-    const owner = this.#token;
-    const left = { keys: keys.slice(0, cut), items: items.slice(0, cut), owner };
-    const right = { keys: keys.slice(cut), items: items.slice(cut), owner };
+    const left = this.#node(keys.slice(0, cut), items.slice(0, cut));
+    const right = this.#node(keys.slice(cut), items.slice(cut));
     parent.keys.splice(at + 1, 0, keys[cut] as string);
     parent.items.splice(at, 1, left, right);
   }
@@ -158,13 +163,19 @@ export class Tree {
     const [left, right] = [parent.items[at] as TreeNode, parent.items[at + 1] as TreeNode];
     const keys = left.keys.concat(right.keys);
     parent.keys.splice(at + 1, 1);
-    parent.items.splice(at, 2, { keys, items: left.items.concat(right.items), owner: this.#token });
+    parent.items.splice(at, 2, this.#node(keys, left.items.concat(right.items)));
     if (keys.length > this.#entriesMax) this.#split(parent, at);
+  }
+
+  #node(keys: string[], items: TreeNode['items']): TreeNode {
+    const size = typeof items[0] === 'string' ? items.length : sizeOf(items);
+    return { keys, items, size, owner: this.#token };
   }
 
   #own(node: TreeNode): TreeNode {
     const owner = this.#token;
-    return node.owner === owner ? node : { keys: node.keys.slice(), items: node.items.slice(), owner };
+    if (node.owner === owner) return node;
+    return { keys: node.keys.slice(), items: node.items.slice(), size: node.size, owner };
   }
 }
 
@@ -221,20 +232,12 @@ function firstIn(node: TreeNode, level: number, from: string, to: string): strin
   }
 }
 
-function countIn(node: TreeNode, level: number, from: string, to: string): number {
-  const { first, last } = spanOf(node, level, from, to);
-  if (level === 0) return Math.max(0, last + 1 - first);
-  let count = 0;
-  for (let at = first; at <= last; at += 1) {
-    const child = node.items[at] as TreeNode;
-    count += at === first || at === last ? countIn(child, level - 1, from, to) : sizeOf(child, level - 1);
-  }
-  return count;
+function countBelow(node: TreeNode, level: number, key: string): number {
+  const at = startOf(node, level, key);
+  if (level === 0) return at;
+  return sizeOf(node.items.slice(0, at)) + countBelow(node.items[at] as TreeNode, level - 1, key);
 }
 
-function sizeOf({ items }: TreeNode, level: number): number {
-  if (level === 0) return items.length;
-  let size = 0;
-  for (const child of items) size += sizeOf(child as TreeNode, level - 1);
-  return size;
+function sizeOf(children: TreeNode['items']): number {
+  return children.reduce((size, child) => size + (child as TreeNode).size, 0);
 }
