@@ -1,0 +1,25 @@
+import { readFileSync } from 'node:fs';
+import * as library from 'kontiki';
+import * as lab from 'kontiki/lab';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { STANDALONE_UNTIL, TimeShares } from '../../../lab/state-machines/time-shares.ts';
+import { replayed } from './saved-replays.mjs';
+
+const saved = JSON.parse(readFileSync(new URL('saved-replays.json', import.meta.url), 'utf8'));
+
+it.each(saved)(
+  '$given.replay gives the commands and faults that it gave in 0.7.0: $given.kind',
+  async ({ given, expected }) => {
+    expect(await replayed(library, lab, given)).toEqual(expected);
+  },
+);
+
+it('the sequences that continue after the clusters are those for which the time was too short', async () => {
+  const remainingMs = vi
+    .spyOn(TimeShares.prototype, 'remainingMs')
+    .mockImplementation((share) => (share === STANDALONE_UNTIL ? 0 : 600_000));
+  onTestFinished(() => remainingMs.mockRestore());
+  const { given, expected } = saved.findLast(({ given }) => given.replay.startsWith('alone:3:'));
+  expect(await replayed(library, lab, { ...given, replay: undefined, seed: 3, runs: 0 })).toEqual(expected);
+  expect(remainingMs).toHaveReturnedWith(0);
+});
