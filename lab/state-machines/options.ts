@@ -94,8 +94,13 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
 }
 
 type TypesOf<Of extends Definition> = NonNullable<Of['~types']>;
+/** TypeScript checks a nested call such as `fc.nat().map(...)` before it has inferred the definition, which is `never` until then. */
+// biome-ignore lint/suspicious/noExplicitAny: with `never`, a function whose `db` has no annotation would not compile.
+type InferredOrAny<State> = [State] extends [never] ? any : State;
 type Generators<Inputs, State> = {
-  readonly [Name in keyof Inputs]?: Arbitrary<Inputs[Name] | ((db: State) => Inputs[Name] | undefined)>;
+  readonly [Name in keyof Inputs]?: Arbitrary<
+    Inputs[Name] | ((db: InferredOrAny<State>) => Inputs[Name] | undefined)
+  >;
 };
 
 /** The options of `underFaults` for the result of `defineStateMachine`. */

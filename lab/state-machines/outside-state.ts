@@ -19,8 +19,11 @@ const SYMPTOMS: readonly FaultKind[] = [
 /** Returns the fault as the author of a definition needs it, with the variables of the module that may have caused it. */
 export function blameOutsideState(subject: Subject, fault: Fault): Fault {
   if (!subject.isDefined || fault.kind === 'effect-outside') return fault;
-  const isSymptom = SYMPTOMS.includes(fault.kind) && fault.rule === undefined;
   const { direct, all } = subject.externalState.changedVariables();
+  // In a cluster, a wrong answer could also be Kontiki's own bug, so only a changed variable shifts the blame.
+  const isSymptom = SYMPTOMS.includes(fault.kind)
+    ? fault.rule === undefined
+    : fault.symptom !== undefined && direct.length > 0;
   const suspects = direct.length === 0 && isSymptom ? all : direct;
   const names = suspects.map((name) => `\`${name}\``).join(', ');
   const hint = names === '' ? '' : `. Outside the tables, ${names} changed during the test`;

@@ -237,6 +237,14 @@ void function generators(): void {
   });
   // @ts-expect-error The generator makes the input of the schema, and not its output.
   underFaults({ stateMachine: notes, commands: { count: fc.nat() } });
+  underFaults({
+    stateMachine: notes,
+    commands: { count: fc.nat().map((more) => (db) => db.count.get().toFixed(more) || undefined) },
+  });
+  // @ts-expect-error A function may only read.
+  underFaults<typeof notes>({ stateMachine: notes, commands: { count: fc.constant((db) => db.count.set) } });
+  // @ts-expect-error A function returns the input of the schema too.
+  underFaults({ stateMachine: notes, commands: { count: fc.constant(() => 1) } });
   // @ts-expect-error There is no such command.
   underFaults({ stateMachine: notes, commands: { count: fc.string(), typo: fc.nat() } });
 };

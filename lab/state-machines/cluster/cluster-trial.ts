@@ -85,6 +85,7 @@ export async function runClusterTrial(
   } finally {
     await run.cluster.release();
   }
+  if (fault !== null) subject.externalState.onFault();
   const { injections, endsAfterMs } = run;
   const { commands } = run.cluster;
   const steps = fault === null ? [] : run.cluster.steps;

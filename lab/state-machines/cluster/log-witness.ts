@@ -267,10 +267,8 @@ export class LogWitness {
         query.position = position;
       else if (nextAtMs > (response?.atMs ?? 0)) {
         if (!(await isReplicaSpecific(this.#subject, value))) {
-          fail(
-            'lost-or-late',
-            `${describeQuery(value)} returned ${response?.text}, which matches no state between its call and its return`,
-          );
+          const symptom = `${describeQuery(value)} returned ${response?.text}, which matches no state between its call and its return`;
+          fail('lost-or-late', symptom, symptom);
         }
         query.position = position;
       }

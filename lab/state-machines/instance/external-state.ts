@@ -4,6 +4,9 @@ import { EXTERNAL_DEPTH, LargeConstants } from './large-constants.ts';
 import { print } from './print.ts';
 import { internalsOf, type UntypedStateMachine } from './untyped-machine.ts';
 
+/** Reading the variables is slow, and shrinking meets hundreds of faults. */
+const INSPECTED_FAULTS_MAX = 3;
+
 /**
  * Tracks the objects that a state machine can reach but does not own: those that two new instances share, and
  * the variables that its methods capture from a module or test. If `apply` changes such an object, the side
@@ -19,6 +22,8 @@ export class ExternalState {
   readonly #functions: readonly object[];
   /** The variables of those functions as text, when the test began. */
   readonly #initial: ReadonlyMap<string, string>;
+  readonly #changed = new Set<string>();
+  #faults = 0;
 
   constructor(one: UntypedStateMachine, other: UntypedStateMachine) {
     const { commands, timers = {}, queries = {} } = internalsOf(one)?.plan.options ?? {};
@@ -55,10 +60,20 @@ export class ExternalState {
   /** Names the variables of a definition that have changed since the test began. A handler's own text mentions the `direct` ones. */
   changedVariables(): { readonly all: string[]; readonly direct: string[] } {
     const words = new Set(this.#functions.join(' ').split(/[^\w$]+/));
-    const all = [...this.#captureVariables()].flatMap(([name, text]) =>
-      this.#initial.get(name) === text ? [] : name,
-    );
+    this.#noteChanges();
+    const all = [...this.#changed];
     return { all, direct: all.filter((name) => words.has(name)) };
+  }
+
+  /** Notes the changed variables while a fault is fresh, because a cache may be empty again after shrinking. */
+  onFault(): void {
+    this.#faults += 1;
+    if (this.#faults <= INSPECTED_FAULTS_MAX) this.#noteChanges();
+  }
+
+  #noteChanges(): void {
+    for (const [name, text] of this.#captureVariables())
+      if (this.#initial.get(name) !== text) this.#changed.add(name);
   }
 
   #captureVariables(): ReadonlyMap<string, string> {

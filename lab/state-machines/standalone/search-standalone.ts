@@ -87,8 +87,9 @@ export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | n
     await (subject.logsWrites ? runWritesTrial : runStandaloneTrial)(subject, trial);
     return null;
   } catch (error) {
-    if (error instanceof FaultFound) return error.fault;
-    throw error;
+    if (!(error instanceof FaultFound)) throw error;
+    subject.externalState.onFault();
+    return error.fault;
   } finally {
     await subject.releaseAll();
   }

@@ -295,6 +295,22 @@ describe('timers with a date', () => {
   });
 });
 
+it('in a cluster, a cached answer is blamed on its variable, although commands reset that', () => {
+  let cached = null;
+  function add(db, id) {
+    cached = null;
+    put(db, id);
+  }
+  const stateMachine = defineStateMachine({
+    replicate: 'writes',
+    tables: { tasks: table((task) => task.id) },
+    commands: { add },
+    queries: { size: (db) => (cached ??= db.tasks.size) },
+  });
+  const options = { queries: { size: id }, commands: { add: fc.nat() }, replay: 'cluster:1', timeMs: 1 };
+  return expect(test(stateMachine, options)).rejects.toThrow(/no state outside the tables[\s\S]*`cached`/);
+});
+
 it('a hand-written query that always throws, and runs that do not fit in `timeMs`, cause warnings', async () => {
   const stateMachine = () => ({ apply() {}, query: (key) => key.a.b });
   const { warnings } = await test(stateMachine, { commands: id, queries: id, runs: 5, timeMs: 1 });

@@ -19,7 +19,7 @@ it('the sequences that continue after the clusters are those for which the time 
     .spyOn(TimeShares.prototype, 'remainingMs')
     .mockImplementation((share) => (share === STANDALONE_UNTIL ? 0 : 600_000));
   onTestFinished(() => remainingMs.mockRestore());
-  const { given, expected } = saved.findLast(({ given }) => given.replay.startsWith('alone:3:'));
+  const { given, expected } = saved.find(({ given }) => given.replay.startsWith('alone:3:'));
   expect(await replayed(library, lab, { ...given, replay: undefined, seed: 3, runs: 0 })).toEqual(expected);
   expect(remainingMs).toHaveReturnedWith(0);
 });
