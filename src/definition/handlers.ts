@@ -37,17 +37,18 @@ export class Handlers {
    * @throws CommandRefused, HandlerThrew, or what `find` throws.
    */
   command(call: Envelope, meta: TimedMeta, find: (name: string, meta: TimedMeta) => Handler): unknown {
+    const [, name, input] = call;
     const run = (): unknown => {
-      const handler = find(call[1], meta);
+      const handler = find(name, meta);
       try {
-        return copyData(this.#call(handler, call[2], meta), 'result');
+        return copyData(this.#call(handler, input, meta), 'result');
       } catch (error) {
-        throw failureOf('command', call[1], error);
+        throw failureOf('command', name, error);
       }
     };
-    return call.length === 3
-      ? this.database.atomically(run)
-      : this.idempotent.once({ key: call[3], hash: call[4], keepMs: call[5] }, meta.time, run);
+    if (call.length === 3) return this.database.atomically(run);
+    const [, , , key, hash, keepMs] = call;
+    return this.idempotent.once({ key, hash, keepMs }, meta.time, run);
   }
 
   hasTimer(name: string): boolean {

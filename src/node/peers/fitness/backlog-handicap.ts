@@ -118,7 +118,8 @@ export class BacklogHandicap {
   /** Records a report in which the leader says that it is handicapped, and closes this follower's gate. */
   onLeaderHandicapped({ isBusy: hasLongLog }: FitnessReport, isOwnBusy: boolean): void {
     const { term } = this.#state.hardState;
-    const [reportedAt, latest] = [this.#clock.now(), this.#reading];
+    const reportedAt = this.#clock.now();
+    const latest = this.#reading;
     const earlier = this.#leader;
     const isUnbroken = earlier?.term === term && this.#wasReportedWithin(REPORT_GAP_TIMEOUTS);
     const first = isUnbroken ? earlier.first : latest;

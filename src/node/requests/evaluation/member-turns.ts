@@ -107,7 +107,8 @@ export class MemberTurns implements BootService, AdmissionStage, Appender {
 
   #extendLater(turn: Turn, extension: Extension): void {
     const { evaluator, agreement } = this.#parts;
-    const [{ lastIndex }, { term }] = [this.#state.log, this.#state.hardState];
+    const { lastIndex } = this.#state.log;
+    const { term } = this.#state.hardState;
     evaluator.slices.later(() => {
       if (this.#actions.isOver()) return;
       const isAdjacent = this.#state.hardState.term === term && this.#state.log.lastIndex === lastIndex;

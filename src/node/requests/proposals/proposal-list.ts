@@ -41,6 +41,11 @@ export class ProposalList {
     return this.all.splice(0).filter(({ request }) => !request.settled);
   }
 
+  /** Forgets the proposals whose callers have left, wherever they are in the list. */
+  forgetAllSettled(): void {
+    this.addFirst(this.takeAll());
+  }
+
   /** Forgets only the oldest proposals whose callers have left, because every refusal calls it. */
   forgetSettled(): void {
     const first = this.all.findIndex(({ request }) => !request.settled);
