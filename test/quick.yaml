@@ -112,24 +112,24 @@ node:
   owns: [src/node, src/index.ts, test/node, test/admin]
   tests:
     - test/admin/calls.test.ts
-    - test/node/applier.test.ts
-    - test/node/boot.test.ts
+    - test/node/event-loop/applier.test.ts
+    - test/node/lifecycle/boot.test.ts
     - test/node/cluster/damaged-members.test.ts
     - test/node/cluster/joining.test.ts
     - test/node/consistency/repair.test.ts
-    - test/node/error-reasons.test.ts
+    - test/node/errors/error-reasons.test.ts
     - test/node/forwarding
     - test/node/negotiation
-    - test/node/options.test.ts
+    - test/node/errors/options.test.ts
     - test/node/persistence/records.test.ts
     - test/node/raft-node.test.ts
-    - test/node/ready.test.ts
+    - test/node/lifecycle/ready.test.ts
     - test/node/requests/membership-requests.test.ts
     - test/node/requests/pending-requests.test.ts
     - test/node/requests/proposal-queue.test.ts
     - test/node/requests/read-round-trips.test.ts
     - test/node/requests/signals.test.ts
-    - test/node/restart.test.ts
+    - test/node/lifecycle/restart.test.ts
     - test/node/sessions/client-session.test.ts
     - test/node/sessions/retry-while-unknown.test.ts
     - test/node/sessions/sessions.test.ts
@@ -138,7 +138,7 @@ node:
     - test/node/storage/repairer.test.ts
     - test/node/time/timed-state.test.ts
     - test/node/versions/activation.test.ts
-    - test/node/while-leader.test.ts
+    - test/node/lifecycle/while-leader.test.ts
 
 # A client finds the leader, retries a command without repeating its effect, and never reads backwards.
 client:
@@ -162,21 +162,21 @@ client:
 host:
   owns: [src/host, test/host]
   tests:
-    - test/host/damage.test.ts
-    - test/host/drain-unready.test.ts
+    - test/host/storage/damage.test.ts
+    - test/host/placement/drain-unready.test.ts
     - test/host/group-factory.test.ts
     - test/host/group-names.test.ts
     - test/host/group-registry.test.ts
-    - test/host/host-heartbeat.test.ts
-    - test/host/many-groups.test.ts
-    - test/host/quiescence-checks.test.ts
+    - test/host/quiescence/host-heartbeat.test.ts
+    - test/host/load/many-groups.test.ts
+    - test/host/quiescence/quiescence-checks.test.ts
     - test/host/raft-host.test.ts
-    - test/host/releasing.test.ts
+    - test/host/load/releasing.test.ts
     - test/host/reporting.test.ts
-    - test/host/restart.test.ts
+    - test/host/storage/restart.test.ts
     - test/host/shared-parts.test.ts
-    - test/host/storage-cleanup.test.ts
-    - test/host/storage-isolation.test.ts
+    - test/host/storage/storage-cleanup.test.ts
+    - test/host/storage/storage-isolation.test.ts
     - test/host/subscriptions.test.ts
     - test/host/versions.test.ts
 
@@ -208,7 +208,7 @@ sqlite:
     - test/service/start.test.ts
     - test/sqlite/commands.test.ts
     - test/sqlite/database/bytecode.test.ts
-    - test/sqlite/database/failed-statement.test.ts
+    - test/sqlite/database/transactions/failed-statement.test.ts
     - test/sqlite/database/machine.test.ts
     - test/sqlite/database/reads.test.ts
     - test/sqlite/database/statements.test.ts

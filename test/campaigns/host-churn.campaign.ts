@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { churn, expectFlat } from '../host/churn.ts';
+import { churn, expectFlat } from '../host/load/churn.ts';
 
 const CYCLES = Number(process.env.KONTIKI_CYCLES ?? 10_000);
 

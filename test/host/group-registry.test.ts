@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Machine } from '../storage/disk/machine.ts';
-import { pause, StoredGroups } from './stored-groups.ts';
+import { pause, StoredGroups } from './storage/stored-groups.ts';
 
 const power = { power: true };
 const names = ['a', 'b', 'c', 'd', 'e'];

@@ -5,7 +5,7 @@ import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import type { Storage } from '../../src/storage/contract.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { ManualClock } from '../node/manual-clock.ts';
-import { StoredGroups } from './stored-groups.ts';
+import { StoredGroups } from './storage/stored-groups.ts';
 
 it("a group hears its client's messages and disconnection, and closes only the remaining channels", () => {
   const clients = new GroupClients();

@@ -6,7 +6,7 @@ import {
   rebalanceCommand,
   replaceCommand,
 } from '../../../cli/operate/hosts/hosts.ts';
-import { PlacementCluster } from '../../host/placement-cluster.ts';
+import { PlacementCluster } from '../../host/placement/placement-cluster.ts';
 import { testMachine } from '../../lab/cli/test-machine.ts';
 import { outcomeOf } from '../../support/cli.ts';
 
