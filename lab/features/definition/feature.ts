@@ -6,7 +6,7 @@ import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import type { Feature } from '../contract.ts';
 import { withUpgrades } from '../upgrades/generate.ts';
-import { SimulatedLedger } from './simulated-ledger.ts';
+import { hasOperator, SimulatedLedger } from './simulated-ledger.ts';
 
 /** The shares of scenarios, in thousandths: of those with a deploy, and of the others. Half of the latter then get one. */
 const PER_MILLE = { withDeploy: 350, others: 40 };
@@ -71,6 +71,7 @@ export const definitionFeature: Feature = {
     const spec = run.scenario.workload.definition;
     return (
       spec && {
+        onProcessStart: () => (hasOperator(run) ? { serveAdmin: { insecure: true } } : undefined),
         drive: (group) => (group.name === firstGroup ? new SimulatedLedger(spec, run, group) : undefined),
       }
     );

@@ -13,11 +13,18 @@ import { LedgerCalls } from './ledger-calls.ts';
 import { CheckedWrites } from './writes/checked-writes.ts';
 import { doubledSession } from './writes/doubled-session.ts';
 import { HandlerRuns } from './writes/handler-runs.ts';
+import { RowOperator } from './writes/row-operator.ts';
 
 /** The number of the external client, which is above those of the other workloads. */
 const CLIENT = 4_000_000;
+const OPERATOR = CLIENT + 1;
 const INTERVAL_MS_MAX = 120;
 const SESSION = { perMille: 200, calls: 3, pauseMsMax: 1600 };
+
+/** The operator who corrects rows is an external client, and needs `replicate: 'writes'`. */
+export function hasOperator({ scenario: { workload } }: SimulatedRun): boolean {
+  return hasExternalClients(workload) && (workload.definition?.replicate ?? 'commands') !== 'commands';
+}
 
 /** `workload.definition`: calls the ledger on random members, and through a client if the workload has any. */
 export class SimulatedLedger implements GroupDriver {
@@ -76,6 +83,7 @@ export class SimulatedLedger implements GroupDriver {
 
   start(): void {
     this.#track(this.#callUntilHealed());
+    if (hasOperator(this.#run)) this.#track(this.#newOperator().correctUntil(this.#ended.signal));
   }
 
   onHealed(): void {
@@ -88,6 +96,17 @@ export class SimulatedLedger implements GroupDriver {
     return this.#runs === null || versions.max < since
       ? new CheckedLedger(versions, this.checkers[0])
       : new CheckedWrites(versions, this.checkers[0], this.#runs, since);
+  }
+
+  #newOperator(): RowOperator {
+    const { scenario, simulation, cluster } = this.#run;
+    const options = {
+      members: cluster.members.map((id) => ({ id, address: cluster.wiring.addressOf(id) })),
+      group: this.#group.name,
+      requestTimeoutMs: scenario.workload.timeoutMs,
+      platform: this.#group.platformOf(OPERATOR),
+    };
+    return new RowOperator(options, this.checkers[0], simulation.random.stream("the ledger's operator"));
   }
 
   get #statuses() {

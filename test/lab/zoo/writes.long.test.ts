@@ -29,6 +29,10 @@ duration: 6s
 cluster: {${CLUSTER}}
 workload: {${WORKLOAD}, definition: {replicate: writes, tree-entries: 3}}
 timeline: [{at: 1s, for: 1s, clock: {on: all, offset: 2s}}, {at: 4s, transfer-leadership: one follower}]`,
+  corrections: `
+duration: 6s
+cluster: {${CLUSTER}}
+workload: {${WORKLOAD}, outside: all, definition: {replicate: writes}}`,
   expiry: `
 duration: 4s
 cluster: {${CLUSTER}, sessions: {timeout: 1s}, options: {node: {sessionTimeStepMaxMs: 20}}}
@@ -55,6 +59,7 @@ const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
   'draft-asks-applied-sessions': ['busy', WRONG_DRAFT],
   'draft-misses-session-timestamps': ['expiry', WRONG_DRAFT],
   'draft-outlives-its-term': ['reelection', WRONG_DRAFT],
+  'correction-replaces-a-changed-row': ['corrections', /the correction at entry/],
   'reads-see-the-draft': ['busy', WRONG_DRAFT],
   'unique-index-refuses-its-holder': ['tables', WRONG_DRAFT],
   'unique-index-is-not-checked': ['tables', WRONG_DRAFT],

@@ -9,6 +9,7 @@ import { commandsOf, ledgerOptions, type Transfer } from '../ledger.ts';
 import { type Emitted, type Outcome, outcomeOf } from '../plain-model.ts';
 import { bonusIn, type DrawSource, type ErraticDb, erraticOptions, NEW_COMMAND } from './erratic-ledger.ts';
 import { type HandlerRun, type HandlerRuns, isNumbered, type NumberedEntry } from './handler-runs.ts';
+import { correctModel } from './row-operator.ts';
 
 /**
  * The ledger on a replica with `replicate: 'writes'`. For each entry, the model repeats the leader's handler on the
@@ -61,7 +62,7 @@ export class CheckedWrites extends CheckedLedger {
   #applyWrites(numbered: NumberedEntry, meta: TimedMeta): unknown {
     const { run, entry } = this.#runs.open(numbered);
     const { index, term, version, time, timers } = meta;
-    const what = `${typeof run.cause === 'string' ? `the timer ${run.cause}` : run.cause[1]} at entry ${index}`;
+    const what = `${nameOf(run)} at entry ${index}`;
     const emitted: Emitted[] = [];
     const emit: TimedMeta['emit'] = (stream, event, options) => {
       const sequence = meta.emit(stream, event, options);
@@ -93,6 +94,11 @@ export class CheckedWrites extends CheckedLedger {
     this.#ofModel.draw = draw.ending === 'writes-too-much' ? { ...draw, ending: 'throws' } : draw;
     try {
       if (typeof cause === 'string') return cause === EXPIRY_TIMER ? {} : this.model.fire(cause, meta) && {};
+      if ('action' in cause) {
+        const outcome = correctModel(this.model, cause);
+        this.checker.onApplied(cause.request, outcome);
+        return outcome;
+      }
       const commands = [...commandsOf(meta.version as number), ...(draw.isEdited ? [NEW_COMMAND] : [])];
       const [outcome] = this.model.apply(cause, meta, commands);
       const { request } = cause[2] as Transfer;
@@ -103,4 +109,9 @@ export class CheckedWrites extends CheckedLedger {
       this.#ofModel.draw = null;
     }
   }
+}
+
+function nameOf({ cause }: HandlerRun): string {
+  if (typeof cause === 'string') return `the timer ${cause}`;
+  return 'action' in cause ? 'the correction' : cause[1];
 }

@@ -31,8 +31,8 @@ const AUDIT_ROWS = 18;
 /** A migration with a row of this length needs several records. */
 const PADDING_LENGTH = 34_000;
 
-const GUESTS = 13;
-const SEATS = 17;
+export const GUESTS = 13;
+export const SEATS = 17;
 const ALARMS = 3;
 
 interface Guest {

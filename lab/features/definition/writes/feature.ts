@@ -34,6 +34,9 @@ export const writesFeature: Feature = {
       'a unique index refuses a row': 'if (entry !== null &&',
       'a unique index takes a duplicate from the log': 'content.duplicates += change;',
     },
+    'src/definition/admin/corrections.js': {
+      'a row changes before its correction is confirmed': 'if (isChange &&',
+    },
     'src/definition/writes/row-writes.js': {
       'an entry is applied in several slices': 'if (pause !== undefined)',
     },

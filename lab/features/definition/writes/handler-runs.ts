@@ -11,11 +11,12 @@ import type { Stamp } from '../../../../src/storage/library-format.ts';
 import { isForeignCommand } from '../../../workload/kv.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import { type Draw, type DrawSource, ENTRY_BYTES_MAX } from './erratic-ledger.ts';
+import type { GuestCorrection } from './row-operator.ts';
 
 /** The input of a leader's draft for one entry, and its digest afterwards. */
 export interface HandlerRun {
-  /** A call, or the name of a timer. */
-  readonly cause: Envelope | string;
+  /** A call, a correction, or the name of a timer. */
+  readonly cause: Envelope | GuestCorrection | string;
   readonly index: Index;
   readonly draw: Draw;
   readonly stamp: Stamp | undefined;
@@ -81,7 +82,8 @@ export class HandlerRuns {
       reset: () => draft.reset(),
       digest: () => draft.digest(),
       fire: (timer, index) => record(timer, index, () => draft.fire(timer, index)),
-      correct: (call, index) => draft.correct(call, index),
+      correct: (call, index) =>
+        record(call.request as GuestCorrection, index, () => draft.correct(call, index)),
       run(bytes, index, isInSession) {
         const command = codec.decode(bytes);
         if (!isForeignCommand(command)) return { entry: bytes, handler: 'kv', rowsRead: 0, rowsWritten: 0 };

@@ -78,6 +78,13 @@ export const writesMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'correction-replaces-a-changed-row',
+    description: 'A correction replaces a row that has changed since the operator saw it.',
+    file: 'src/definition/admin/corrections.js',
+    edits: [{ find: 'if (isChange &&', plant: 'if (false &&' }],
+  },
+  {
+    ...common,
     name: 'reads-see-the-draft',
     description: 'The draft writes to the applied tables.',
     file: 'src/definition/tables/database.js',

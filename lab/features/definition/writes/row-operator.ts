@@ -1,0 +1,97 @@
+// An operator corrects the ledger's guests through the admin API, as `kontiki rows` does, while handlers write the same rows.
+import { isDeepStrictEqual } from 'node:util';
+import { type AdminOptions, adminSettings } from '../../../../src/client/admin/admin-options.ts';
+import { AdminServers, resultOf } from '../../../../src/client/admin/admin-servers.ts';
+import { GroupCaller } from '../../../../src/client/admin/group-caller.ts';
+import { CommandRefused, InvalidOptions, KontikiError } from '../../../../src/common/errors.ts';
+import type { Correction, Preview } from '../../../../src/definition/admin/protocol.ts';
+import { decodeRow } from '../../../../src/definition/tables/row-reader.ts';
+import { type Encoded, encodeRow, itemOf } from '../../../../src/definition/tables/row-writer.ts';
+import { sleep } from '../../../../src/platform/timer.ts';
+import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
+import type { LedgerChecker } from '../checked-ledger.ts';
+import { type Outcome, outcomeOf, type PlainModel } from '../plain-model.ts';
+import { GUESTS, SEATS } from './erratic-ledger.ts';
+
+/** Kontiki ignores the further fields, from which the model repeats the correction. Null stands for no row. */
+export interface GuestCorrection extends Correction {
+  /** The number is negative, because the ledger's calls have the others. */
+  readonly request: number;
+  readonly before: unknown;
+  readonly after: unknown;
+}
+
+const PAUSE_MS_MAX = 400;
+const DELETIONS_PER_MILLE = 250;
+
+/** Returns the outcome that the entry of a correction must have. */
+export function correctModel(model: PlainModel, { key, before, after }: GuestCorrection): Outcome {
+  const { guests } = model.db;
+  const tables = { ...model.state.tables };
+  const found = guests?.get?.(key?.[0]) ?? null;
+  return outcomeOf(() => {
+    if (after === null) guests?.delete?.(key?.[0]);
+    else guests?.put?.(after);
+    if (isDeepStrictEqual(found, before) || isDeepStrictEqual(found, after)) return;
+    model.state.tables = tables;
+    throw new CommandRefused('changed', { reason: 'row-changed' });
+  });
+}
+
+export class RowOperator {
+  readonly #caller: GroupCaller;
+  readonly #checker: LedgerChecker;
+  readonly #random: SimulatedRandom;
+
+  constructor(options: AdminOptions, checker: LedgerChecker, random: SimulatedRandom) {
+    const settings = adminSettings(options);
+    this.#caller = new GroupCaller(new AdminServers(settings), settings.group, null);
+    this.#checker = checker;
+    this.#random = random;
+  }
+
+  async correctUntil(signal: AbortSignal): Promise<void> {
+    for (let request = -1; !signal.aborted; request -= 1) {
+      await this.#correct(request, signal).catch((error: unknown) => {
+        const isBug =
+          !(error instanceof KontikiError) ||
+          error instanceof InvalidOptions ||
+          Object(error).reason === 'operation-failed';
+        if (isBug) this.#checker.report(`a correction threw ${error}`);
+      });
+      await this.#pause(signal);
+    }
+    this.#caller.close();
+  }
+
+  async #correct(request: number, signal: AbortSignal): Promise<void> {
+    const id = this.#random.integer(0, GUESTS);
+    const after = this.#random.chance(DELETIONS_PER_MILLE)
+      ? null
+      : { id, seat: this.#random.integer(0, SEATS) };
+    const data = after === null ? undefined : Buffer.from(itemOf(encodeRow(after) as Encoded), 'latin1');
+    const asked: Correction = { action: after === null ? 'delete' : 'put', table: 'guests', key: [id] };
+    const previews: unknown[] = [];
+    await resultOf(this.#call('readState', asked, data), (preview) => previews.push(preview));
+    const { before: item, fingerprint } = previews.at(-1) as Preview;
+    const before = item && decodeRow(Buffer.from(item).toString('latin1'));
+    const confirmed: GuestCorrection = { ...asked, fingerprint, request, before, after };
+    await this.#pause(signal);
+    try {
+      await resultOf(this.#call('correctState', confirmed, data));
+      this.#checker.onAnswered(request, {});
+    } catch (error) {
+      if (!(error instanceof CommandRefused)) throw error;
+      this.#checker.onAnswered(request, { refusal: Object(error.details).reason });
+    }
+  }
+
+  #call(operation: string, request: Correction, data: Uint8Array | undefined): AsyncGenerator<unknown> {
+    const changes = operation === 'correctState';
+    return this.#caller.call({ operation, changes, arguments: () => ({ request, data }) }, {});
+  }
+
+  #pause(signal: AbortSignal): Promise<void> {
+    return sleep(this.#caller.servers.settings.clock, this.#random.integer(1, PAUSE_MS_MAX), signal);
+  }
+}
