@@ -102,7 +102,7 @@ export class Rollout {
     await persist(this.#run, name, async () => {
       const leader = cluster.leader();
       if (this.checker.active === last) return null;
-      const isAsked = leader !== null && scenario.cluster.hooks?.activation !== 'automatic';
+      const isAsked = leader !== null && !this.#activatesByItself;
       const why = isAsked ? await this.activate(leader, last) : `the leader is ${leader}`;
       // Only a restart makes a leader repeat a failed automatic trial. All machines get the corrected code at once,
       // because the earlier code would stop at a migration that only the corrected code has passed.
@@ -113,6 +113,14 @@ export class Rollout {
       }
       return why && `all members support version ${last}, but it is not active: ${why}`;
     });
+  }
+
+  /** A changeover to `replicate: 'writes'` cannot be undone, so it always waits for an operator. */
+  get #activatesByItself(): boolean {
+    const { cluster, workload } = this.#run.scenario;
+    const isChangeover =
+      workload.definition?.replicate === 'changeover' && this.checker.active <= this.#first;
+    return cluster.hooks?.activation === 'automatic' && !isChangeover;
   }
 
   report(message: string): void {
