@@ -19,6 +19,8 @@ const FAULTS_OF_ANOTHER_RUN: readonly FaultKind[] = ['throws', 'invariant', 'mig
  * @throws FaultFound
  */
 export async function checkCalls(subject: Subject, cluster: WitnessedCluster): Promise<void> {
+  // A script's query may rely on its earlier commands, so its errors count only in the cluster.
+  subject.queryErrors = null;
   // The standalone checks would open dozens of databases for each seed.
   if (subject.hasFiles) return cluster.check();
   const commands = cluster.commands.slice(0, STANDALONE_COMMANDS_MAX);

@@ -1,7 +1,10 @@
 import type { Fault, Scenario } from '../scenario/scenario.ts';
+import { QueryErrors } from '../state-machines/calls/query-errors.ts';
 import { tolerableFaults } from '../state-machines/cluster/search-clusters.ts';
+import type { Subject } from '../state-machines/instance/subject.ts';
 import { ignoredExpectations } from '../state-machines/warnings.ts';
 import { unsupportedIn } from '../world/subjects/limits.ts';
+import { isLoad } from './failure.ts';
 import { type AnyOptions, timedFaultsOf } from './options.ts';
 import type { ScriptRun } from './script-run.ts';
 
@@ -11,6 +14,7 @@ export class Omissions {
   readonly #ofRuns = new Set<string>();
   /** The faults of the options that began in some run. The repetitions of a step share one. */
   readonly #begun = new Set<Fault>();
+  #queryErrors: QueryErrors | null = null;
   #runs = 0;
   #lostAnswers = 0;
 
@@ -18,7 +22,14 @@ export class Omissions {
     this.#options = options;
   }
 
+  /** Makes the replicas of a run report the errors of their queries. A `TypeError` of a definition then fails the run. */
+  watchQueries(subject: Subject): void {
+    this.#queryErrors ??= new QueryErrors(subject);
+    subject.queryErrors = this.#queryErrors;
+  }
+
   add(run: ScriptRun): void {
+    this.#countAnswers(run);
     this.#runs += 1;
     this.#lostAnswers += run.lostAnswers.count;
     for (const { fault } of run.begunSteps) this.#begun.add(fault);
@@ -31,6 +42,7 @@ export class Omissions {
     const sentences = new Set([
       ...(scenario === undefined ? [] : [...ignoredExpectations(scenario), ...this.#ignoredSteps(scenario)]),
       ...this.#ofRuns,
+      ...(this.#queryErrors?.warnings() ?? []),
     ]);
     const why = this.#whyNoRandomFault();
     if (why !== null) sentences.add(`no random fault began in any seed: ${why}`);
@@ -43,6 +55,16 @@ export class Omissions {
         `only ${this.#runs} of ${runs} runs fitted in the time: raise \`timeMs\`, or leave it out`,
       );
     return sentences;
+  }
+
+  /** A script can assert that its query is refused, so only the load's refusals count as errors. */
+  #countAnswers({ cluster, calls }: ScriptRun): void {
+    for (const [at, shown] of calls.entries()) {
+      const call = cluster.clients.calls[at];
+      if (call?.kind !== 'query' || shown.outcome?.kind !== 'ok') continue;
+      const { text } = shown.outcome;
+      this.#queryErrors?.note(call.value, isLoad(shown) && text.startsWith('the refusal') ? text : null);
+    }
   }
 
   #whyNoRandomFault(): string | null {

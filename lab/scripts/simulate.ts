@@ -77,7 +77,7 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
   const uses = new Set<string>();
   for (let isLast = false; !isLast; ) {
     const beganAt = realNow();
-    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, uses, context);
+    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, { uses, untested }, context);
     if (run.failure !== null)
       throw errorOf({ ...run.failure, site: run.failure.site ?? site }, run, reportFailure(run, options));
     report.clusters += 1;
@@ -98,13 +98,14 @@ async function runSeed(
   options: AnyOptions,
   script: Script,
   seed: number,
-  uses: Set<string>,
+  { uses, untested }: { readonly uses: Set<string>; readonly untested: Omissions },
   context: TestContext,
 ): Promise<ScriptRun> {
   const subject = new Subject(options as UnderFaultsOptions<AnyStateMachine>);
   const restoreGlobals = interceptTimeAndRandomness();
   try {
     examineNewInstances(subject);
+    untested.watchQueries(subject);
     const run = new ScriptRun(subject, options, seed, context);
     await run.run(script);
     for (const use of subject.uses.describe()) uses.add(use);

@@ -43,11 +43,15 @@ export class QueryErrors {
     );
   }
 
+  /** Counts a call of a query. `error` is null if it has answered. */
+  note(query: unknown, error: string | null): void {
+    const name = this.#isDefined ? `the query ${(query as Envelope | undefined)?.[1]}` : 'query()';
+    if (this.#errors.get(name) !== null) this.#errors.set(name, error);
+  }
+
   #count(query: unknown, { kind, value, error }: Omit<Outcome, 'text'>): void {
-    const name = this.#isDefined ? `the query ${(query as Envelope)[1]}` : 'query()';
-    if (this.#errors.get(name) === null) return;
     const [isAnswer, message] = this.#isDefined && kind === 'result' ? (value as Answer) : [1];
-    if (kind === 'refusal') this.#errors.set(name, String(error));
-    else this.#errors.set(name, isAnswer === 1 ? null : `CommandRefused: ${message}`);
+    if (kind === 'refusal') this.note(query, String(error));
+    else this.note(query, isAnswer === 1 ? null : `CommandRefused: ${message}`);
   }
 }

@@ -60,7 +60,7 @@ export class Subject {
   hasFiles = false;
   /** Whether pending queries wait for later commands rather than for I/O. Null until a query is pending. */
   queriesWait: boolean | null = null;
-  /** Null in `simulate`, which judges the answers of its script itself, and repeats its queries on other states. */
+  /** Null during the final checks of `simulate`, which repeat a script's queries on states that they never met. */
   queryErrors: QueryErrors | null = null;
   /** Whether the errors of new instances get no stack. See `quickFaultOf`. */
   omitsStacks = false;
