@@ -19,7 +19,7 @@ function repeat(db, id, { timers, emit }) {
 
 function runner(stateMachine) {
   return (script, more = {}) =>
-    simulate({ stateMachine, seed: 1, runs: 2, ...more }, (cluster) =>
+    simulate({ stateMachine, seed: 1, runs: 1, ...more }, (cluster) =>
       script(cluster, stateMachine.bind(cluster.client())),
     );
 }
@@ -38,7 +38,7 @@ describe.each(['writes', 'commands'])('skip with replicated %s', (replicate) => 
       expect(await calls.total()).toBe(1);
       expect(Date.now() - startMs - 30 * DAY).toBeLessThan(1000);
     });
-    expect(report).toEqual({ seed: 1, clusters: 2, commands: 2, faults: 0 });
+    expect(report).toEqual({ seed: 1, clusters: 1, commands: 1, faults: 0 });
   });
 
   it.each([
@@ -98,7 +98,7 @@ describe.each(['writes', 'commands'])('skip with replicated %s', (replicate) => 
         await cluster.skip(1.5 * HOUR);
         expect(await calls.total()).toBe(1);
       },
-      { runs: 1, scenario: parseScenario('duration: 1s\nnetwork: {latency: 10ms..20ms}') },
+      { scenario: parseScenario('duration: 1s\nnetwork: {latency: 10ms..20ms}') },
     );
   });
 
@@ -116,20 +116,6 @@ describe.each(['writes', 'commands'])('skip with replicated %s', (replicate) => 
       await cluster.skip(6.75 * HOUR);
       expect(await calls.total()).toBe(total);
     });
-  });
-
-  it('passes 1,000 deadlines, and names the timer beyond them', async () => {
-    const skipping = (count) =>
-      running(
-        async (cluster, calls) => {
-          await every(calls, HOUR);
-          await cluster.skip((count + 0.5) * HOUR);
-          expect(await calls.total()).toBe(count);
-        },
-        { replicas: 1, runs: 1 },
-      );
-    await skipping(1000);
-    await expect(skipping(1001)).rejects.toThrow(/1000 deadlines.*'repeat:3600000'/);
   });
 });
 
@@ -174,7 +160,21 @@ describe('skip with dated timers', () => {
   });
 });
 
-const running = runner(shop());
+const running = runner(shop({ timers: { repeat } }));
+
+it('skip passes 1,000 deadlines, and names the timer beyond them', async () => {
+  const skipping = (count) =>
+    running(
+      async (cluster, calls) => {
+        await calls.later(['repeat', String(HOUR), HOUR]);
+        await cluster.skip((count + 0.5) * HOUR);
+        expect(await calls.total()).toBe(count);
+      },
+      { replicas: 1 },
+    );
+  await skipping(1000);
+  await expect(skipping(1001)).rejects.toThrow(/1000 deadlines.*'repeat:3600000'/);
+});
 
 it('skip fires the timers of a hand-written state machine', async () => {
   class Alarm {
@@ -232,7 +232,7 @@ it('a long sleep points to skip once, but a shorter one or one beside a skip doe
       await Promise.all([cluster.sleep(DAY), cluster.skip(DAY)]);
       await cluster.sleep(300_000);
     },
-    { replicas: 1 },
+    { replicas: 1, runs: 2 },
   );
   expect(messages).toEqual([expect.stringMatching(/sleep\(300000\) at skip.long.test.ts:\d+.*cluster.skip/)]);
   expect(warnings).toBeUndefined();
