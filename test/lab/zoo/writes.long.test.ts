@@ -24,6 +24,12 @@ cluster: {${CLUSTER}}
 network: {latency: 20ms..30ms}
 workload: {${WORKLOAD}, bursts: {every: 1s}, definition: {replicate: changeover}}
 timeline: [{at: 0ms, upgrade: {on: all, do: deploy, version: 2}}, {at: 2s, upgrade: {on: leader, do: activate, version: 2}}]`,
+  // Automatic activation leaves the changeover to the operator, so the lab must ask for it.
+  automatic: `
+duration: 1s
+cluster: {${CLUSTER}, hooks: {activation: automatic}}
+workload: {${WORKLOAD}, definition: {replicate: changeover}}
+timeline: [{at: 0ms, upgrade: {on: all, do: deploy, version: 2}}]`,
   tables: `
 duration: 6s
 cluster: {${CLUSTER}}
