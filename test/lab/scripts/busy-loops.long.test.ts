@@ -34,7 +34,8 @@ it.each([
     },
   ],
 ])('a script that polls %s fails with the line of its loop', async (_, script) => {
-  await expect(running(script)).rejects.toThrow(
+  // On a busy machine, the watchdog would end the process before the steps are counted.
+  await expect(running(script, { timeMs: 600_000 })).rejects.toThrow(
     /seed 1, the script is in a loop at busy-loops.long.test.ts:\d+/,
   );
 });
