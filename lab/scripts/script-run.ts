@@ -7,6 +7,7 @@ import { abbreviate } from '../state-machines/describe-failure.ts';
 import { FaultFound, ruleOf, StateMachineAtFault } from '../state-machines/fault.ts';
 import { printBriefly } from '../state-machines/instance/print.ts';
 import type { Subject } from '../state-machines/instance/subject.ts';
+import { blameOutsideState } from '../state-machines/outside-state.ts';
 import type { Injection } from '../world/results/run-result.ts';
 import type { ShownCall } from '../world/results/shown-call.ts';
 import { SimulatedClock } from '../world/simulated/engine/clock.ts';
@@ -119,9 +120,10 @@ export class ScriptRun {
       await this.#play(script);
     } catch (error) {
       if (!(error instanceof FaultFound)) throw error;
-      const { kind, message } = error.fault;
+      const fault = blameOutsideState(this.#subject, error.fault);
+      const { kind, message } = fault;
       this.#thread.fail({
-        message: `this rule was violated: ${ruleOf(error.fault)}\n  ${abbreviate(message)}`,
+        message: `this rule was violated: ${ruleOf(fault)}\n  ${abbreviate(message)}`,
         cause: new StateMachineAtFault(abbreviate(message), kind),
         site: this.#thread.site,
       });
