@@ -64,6 +64,8 @@ export class Subject {
   queryErrors: QueryErrors | null = null;
   /** Whether the errors of new instances get no stack. See `quickFaultOf`. */
   omitsStacks = false;
+  /** Whether the invariant has failed in a run with timers. Only then is it also evaluated before each timer. */
+  seeksCulprit = false;
   /** The index before the first command of a standalone run. A stored position cannot have the index 0. */
   startIndex = 0;
   readonly #answerTexts = new AnswerTexts();

@@ -11,7 +11,7 @@ import { encode } from './trial.ts';
 interface FirstRunOptions {
   /** Default: the latest. */
   readonly version?: number;
-  /** Whether the invariant is evaluated before each timer, to find the step that breaks it. Default: true. */
+  /** Whether the invariant is evaluated before each timer, to find the step that breaks it. Default: `seeksCulprit`. */
   readonly findsCulprit?: boolean;
 }
 
@@ -33,7 +33,7 @@ export class FirstRun {
 
   constructor(
     subject: Subject,
-    { version = subject.versions.after, findsCulprit = true }: FirstRunOptions = {},
+    { version = subject.versions.after, findsCulprit = subject.seeksCulprit }: FirstRunOptions = {},
   ) {
     const onTimer = (name: string): void => {
       if (findsCulprit && !subject.isPersistent && this.instance.isLatest)

@@ -83,6 +83,14 @@ export function longTrial(search: StandaloneSearch, seed: number): Trial {
 
 /** Runs one test case on the state machine, without a cluster, and returns the bug that it finds, or null. */
 export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | null> {
+  const fault = await runOnce(subject, trial);
+  const mayBlameTimer = fault?.kind === 'invariant' && fault.steps !== undefined && !subject.logsWrites;
+  if (!mayBlameTimer || subject.seeksCulprit) return fault;
+  subject.seeksCulprit = true;
+  return (await runOnce(subject, trial)) ?? fault;
+}
+
+async function runOnce(subject: Subject, trial: Trial): Promise<Fault | null> {
   try {
     await (subject.logsWrites ? runWritesTrial : runStandaloneTrial)(subject, trial);
     return null;

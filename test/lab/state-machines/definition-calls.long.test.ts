@@ -188,6 +188,15 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
       /broken, after (the timer ring\('\d'\))[\s\S]*\. add\(\d\)\s+\1/,
     ));
 
+  it('a timer is not blamed for the command before it', () => {
+    const add = (db, _id, { timers }) =>
+      put(db, db.tasks.size) && timers.set('ring', String(db.tasks.size), 0);
+    const stateMachine = board({ commands: { add }, timers: { ring() {} } });
+    return expect(test(stateMachine, { invariant: (db) => db.tasks.size < 3, timeMs: 1 })).rejects.toThrow(
+      'broken, after add(',
+    );
+  });
+
   it('a timer that throws is shown with its line', () =>
     expect(test(ringing(complain))).rejects.toThrow(new RegExp(String.raw`${LINE}[\s\S]*the timer ring\('`)));
 
