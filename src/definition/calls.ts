@@ -1,5 +1,6 @@
 // The caller's side of a definition. It needs no replica, so it also runs in a client's process.
 
+import { isDeepStrictEqual } from 'node:util';
 import { CommandRefused, ReadFailed } from '../common/errors.ts';
 import { type GiveUp, giveUpProposal, type RequestOptions, refusalOf } from '../common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
@@ -17,7 +18,7 @@ import {
 } from './envelope.ts';
 import type { Plan } from './plan.ts';
 import { inactiveCommand, invalidValue, unknownCommand, withDateAdvice } from './refusals.ts';
-import { outputOf } from './standard-schema.ts';
+import { outputOf, type Validation } from './standard-schema.ts';
 import { hashData } from './tables/row-writer.ts';
 import { failureIn } from './writes/entry.ts';
 
@@ -54,7 +55,23 @@ export function callOf(
   const result = schema['~standard'].validate(given);
   const hash = key === undefined ? null : hashOfGiven(name, given);
   if (!isPromiseLike(result)) return envelopeOf(plan, name, outputOf(result), key, hash);
-  return Promise.resolve(result).then((later) => envelopeOf(plan, name, outputOf(later), key, hash));
+  const original = copyOfGiven(given);
+  const finish = (validation: Validation): DefinedCall =>
+    envelopeOf(plan, name, outputOf(validation), key, hash);
+  return Promise.resolve(result).then((later) => {
+    if (original === null || isDeepStrictEqual(original, copyOfGiven(given))) return finish(later);
+    // The caller has changed its input meanwhile. A schema's output can share objects with its input, as Yup's does.
+    return Promise.resolve(schema['~standard'].validate(original)).then(finish);
+  });
+}
+
+/** Returns null if the caller's input is not data. */
+function copyOfGiven(given: unknown): unknown {
+  try {
+    return copyData(given, 'input');
+  } catch {
+    return null;
+  }
 }
 
 /** @param hash - If it is null, the call is recognized by `output`. */

@@ -12,7 +12,7 @@ export interface Schema<Input = unknown, Output = Input> {
   };
 }
 
-interface Validation {
+export interface Validation {
   readonly value?: unknown;
   readonly issues?: readonly Issue[] | undefined;
 }

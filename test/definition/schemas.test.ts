@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { withCluster } from './cluster.ts';
 import { shop } from './writes/shop.ts';
@@ -41,6 +41,32 @@ it('a call with a synchronous schema is sent at once, also behind an asynchronou
   expect(sent).toEqual(['add', 'total', 'remove']);
   await Promise.all(calls);
   expect(sent.at(-1)).toBe('put');
+});
+
+it('a call keeps its input if the caller changes that while an asynchronous schema runs', async () => {
+  // Like Yup, this schema checks at once, and later returns the objects that it was given.
+  const validate = vi.fn(async (value) =>
+    value.item.id > 0 ? { value: { ...value } } : { issues: [{ message: 'must be positive' }] },
+  );
+  const echo = { propose: async (call) => call[2], read: async (call) => [1, call[2]] };
+  const api = shop({ inputs: { put: schemaOf(validate), items: schemaOf(validate) } }).bind(echo);
+  const item = { id: 1 };
+  await api.put({ item, absent: undefined, ratio: Number.NaN });
+  expect(validate).toHaveBeenCalledTimes(1);
+  for (const last of [-3, new Map()]) {
+    item.id = 1;
+    const calls = [api.put({ item })];
+    item.id = 2;
+    calls.push(api.items({ item }));
+    item.id = last;
+    expect(await Promise.all(calls)).toEqual([{ item: { id: 1 } }, { item: { id: 2 } }]);
+  }
+});
+
+it('an asynchronous schema can turn an instance of a class into data', async () => {
+  const { api, sent } = recorded({ put: schemaOf(async (url) => ({ value: url.href })) });
+  await api.put(new URL('https://example.org'));
+  expect(sent).toEqual(['put']);
 });
 
 it('a call is not sent if its schema rejects, or its signal is aborted meanwhile', async () => {
