@@ -8,7 +8,7 @@ import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { copyData } from '../data.ts';
-import { Database } from '../tables/database.ts';
+import { Database, type Declaration } from '../tables/database.ts';
 import type { Cell, Table } from '../tables/declarations.ts';
 import { decodeRow } from '../tables/row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from '../tables/row-writer.ts';
@@ -75,7 +75,7 @@ function write(tables: Tables, { request, data }: OperatorCall): Preview {
   return {
     kind,
     key: partsOf(key),
-    before: before === undefined ? null : shownItem(before, kind),
+    before: shownItem(before, tables.plan.tables.get(store.name)),
     isChange: before !== after,
     fingerprint: fingerprintOf([store.name, key, before ?? '', after ?? '']),
   };
@@ -104,9 +104,12 @@ function remove({ database }: Tables, store: Store, key: string | null): string 
   return key;
 }
 
-function shownItem(row: Encoded, kind: Preview['kind']): Uint8Array {
-  const shown = kind === 'cell' ? (encodeRow((decodeRow(row) as unknown[])[0]) as Encoded) : row;
-  return Buffer.from(itemOf(shown), 'latin1');
+/** A cell without a row shows its initial value, because a `put` replaces that. */
+function shownItem(row: Encoded | undefined, declaration: Declaration | undefined): Uint8Array | null {
+  let shown = row ?? null;
+  if (declaration?.kind === 'cell')
+    shown = encodeRow(row === undefined ? declaration.initial : (decodeRow(row) as unknown[])[0]);
+  return shown === null ? null : Buffer.from(itemOf(shown), 'latin1');
 }
 
 function fingerprintOf(texts: readonly string[]): string {

@@ -38,7 +38,7 @@ export interface TableSummary {
 export interface Preview {
   readonly kind: TableSummary['kind'];
   readonly key: KeyParts;
-  /** The stored row as an item, or null if the key has none. */
+  /** The stored row or the cell's value as an item, or null if the key has no row. */
   readonly before: Uint8Array | null;
   readonly isChange: boolean;
   /** A hash of the table, the key, and the row before and after the correction. */

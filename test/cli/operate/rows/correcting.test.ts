@@ -106,7 +106,7 @@ it('a row with an edited key is announced as a new one, and the old one can be d
 
 it('a cell is set, seen by the next handler, and reset', () =>
   withRows(async ({ api, correct, rows }) => {
-    await correct(['put', 'total', '40']);
+    expect((await correct(['put', 'total', '40'])).out).toContain('before  0\n  after   40\n');
     expect(await api.add(2)).toBe(42);
     expect((await rows(['total'])).out).toBe('42\n');
     expect((await correct(['delete', 'total'])).out).toContain('before  42\n');
