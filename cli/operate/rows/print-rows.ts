@@ -83,7 +83,8 @@ class RowPrinter implements RowSink {
   add(key: string, row: unknown): Promise<void> | undefined {
     this.#rows.push([key, row]);
     this.#json += `${formatValue(row)}\n`;
-    if (this.#json.length < BATCH_CHARACTERS) return;
+    // The first row waits for a second, which decides whether a table shortens its values.
+    if (this.#json.length < BATCH_CHARACTERS || this.#hasOneRow) return;
     this.#printing.output.progress(() => `printed ${formatCount(this.count)}${this.#total} rows`);
     return this.flush();
   }
@@ -92,10 +93,14 @@ class RowPrinter implements RowSink {
     const { env, output, signal } = this.#printing;
     if (this.#rows.length === 0) return;
     if (env.isOutputTerminal) output.clearProgress();
-    env.print(this.#isTable ? `${rowTable(this.#rows).join('\n')}\n` : this.#json);
+    env.print(this.#isTable ? `${rowTable(this.#rows, this.#hasOneRow).join('\n')}\n` : this.#json);
     this.count += this.#rows.length;
     this.#rows = [];
     this.#json = '';
     await env.drained?.(signal);
+  }
+
+  get #hasOneRow(): boolean {
+    return this.count + this.#rows.length === 1;
   }
 }

@@ -8,14 +8,12 @@ export type KeyedRow = readonly [sortKey: string, row: unknown];
 const COLUMNS_MAX = 24;
 const WIDTH_MAX = 60;
 
-/** Returns the lines of a table with a column for each field. Long values are shortened, unless there is only one row. */
-export function rowTable(rows: readonly KeyedRow[]): string[] {
+/** Returns the lines of a table with a column for each field. Long values are shortened, except in the only selected row. */
+export function rowTable(rows: readonly KeyedRow[], isOnlyRow: boolean): string[] {
   const names = [...new Set(rows.flatMap(([, row]) => (hasFields(row) ? Object.keys(row) : [])))];
   const hasColumns = names.length <= COLUMNS_MAX && rows.every(([, row]) => hasFields(row));
   const fit = (text: string): string =>
-    rows.length === 1 || text.length <= WIDTH_MAX
-      ? text
-      : `${text.slice(0, WIDTH_MAX - 3).toWellFormed()}...`;
+    isOnlyRow || text.length <= WIDTH_MAX ? text : `${text.slice(0, WIDTH_MAX - 3).toWellFormed()}...`;
   const cellsOf = (row: unknown): string[] =>
     hasColumns && hasFields(row)
       ? names.map((name) => (Object.hasOwn(row, name) ? shown(row[name]) : ''))

@@ -48,6 +48,15 @@ it('gives a terminal a table that a row cannot control', () =>
     ]);
   }));
 
+it('shortens large rows on a terminal, unless there is only one', () =>
+  withRows(async ({ api, rows, operator }) => {
+    const large = 'x'.repeat(100_000);
+    const shown = async (...words) => (await rows(words, {}, operator.environment({ liveColumns: 80 }))).out;
+    await api.fill([3, large]);
+    expect((await shown('items')).match(/x\.{3}$/gm)).toHaveLength(3);
+    expect(await shown('items', '1')).toContain(large);
+  }));
+
 /** Exports many chunks, and runs `meanwhile` while the reader pauses after the first. */
 async function exportWith({ api, rows, operator }, meanwhile) {
   await api.fill([200, TEXT]);
