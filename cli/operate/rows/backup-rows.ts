@@ -22,6 +22,8 @@ import type { RowSink, RowSource } from './row-source.ts';
 interface BackupOptions extends Pick<ClusterContext, 'output' | 'signal'> {
   readonly path: string;
   readonly group: string | undefined;
+  /** The id of any group of a service stands for the whole service. */
+  readonly clusterId: string | undefined;
 }
 
 /** Reads the rows in a backup, once its checksums are verified. A backup is a snapshot, and has no later log entries. */
@@ -77,6 +79,11 @@ export class BackupRows implements RowSource {
     const found = groups.find(({ header }) => header.group === wanted);
     if (found === undefined)
       throw new Error(`the backup has no group ${wanted}, only ${names.join(' and ')}`);
+    const { clusterId } = this.#options;
+    if (clusterId !== undefined && !groups.some(({ header }) => header.clusterId === clusterId))
+      throw new Error(
+        `expected cluster ${clusterId}, but the backup is of cluster ${found.header.clusterId}`,
+      );
     return found;
   }
 

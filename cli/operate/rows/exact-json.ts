@@ -56,7 +56,8 @@ function lossIn(text: string): string | null {
   return null;
 }
 
-function isExact(text: string): boolean {
+function isExact(given: string): boolean {
+  const text = given.replace(/\.0+$/, '');
   const number = Number(text);
   return (
     Number.isFinite(number) &&

@@ -44,10 +44,10 @@ async function run(
       await printRows(rows, selection, { ...context, env });
       return exitCode.ok;
     });
-  await printRows(new BackupRows({ ...own, path: args.backup, group: args.group }), selection, {
-    ...own,
-    env,
-  });
+  if (args.key !== undefined && args.cert === undefined)
+    throw new InvalidInput("--key names the private key for TLS. Write a row's key after its table");
+  const backup = new BackupRows({ ...own, path: args.backup, group: args.group, clusterId: args.clusterId });
+  await printRows(backup, selection, { ...own, env });
   return exitCode.ok;
 }
 

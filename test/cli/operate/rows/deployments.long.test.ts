@@ -147,6 +147,18 @@ it('a closed pipe ends the export on the member, and a damaged backup prints no 
   }
 });
 
+it('a backup is refused with the id of another cluster, or with --key for the key of a row', async () => {
+  const { node } = await serve(shop().create());
+  await shop().bind(node).put({ id: 1 });
+  const file = await backupOf(node);
+  const read = (...flags) => kontiki('rows', 'items', '--backup', file, ...flags);
+  const { clusterId } = node.status();
+  const refused = (text) => ({ code: 2, out: '', err: expect.stringContaining(text) });
+  expect(await read('--cluster-id', '0123456789abcdef')).toEqual(refused(clusterId));
+  expect(await read('--key', '2')).toEqual(refused('after its table'));
+  expect((await read('--cluster-id', clusterId, '--cert', 'a.pem', '--key', 'a.key')).out).toBe('{"id":1}\n');
+});
+
 it('the backup of another state machine is refused', async () => {
   const { node } = await serve(new Total());
   expect((await kontiki('rows', '--backup', await backupOf(node))).err).toContain(

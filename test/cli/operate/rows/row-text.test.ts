@@ -68,6 +68,7 @@ it('a key that only resembles a number stays text', () => {
 it.each([
   ['{"a":1,"\\u0061":2}', 'appears twice'],
   ['{"a":9007199254740993}', 'cannot hold 9007199254740993'],
+  ['{"a":9007199254740993.0}', 'cannot hold 9007199254740993.0'],
   ['{"a":1e999}', 'cannot hold 1e999'],
   ['{"a":{"$date":"2027-02-30T00:00:00Z"}}', 'row.a.$date: expected a valid time'],
   ['{"a":{"$date":"2027-02-01T10:00:00"}}', 'with its zone'],
@@ -83,11 +84,12 @@ it.each([
 
 it('harmless spellings are accepted', () => {
   const given =
-    '\ufeff{"a":{"a":9007199254740992},"b":"\\"a\\":1e999","c":{"$date":"2027-03-01 00:30+0100"},"d":1.10}\r\n\x1a';
+    '\ufeff{"a":{"a":9007199254740992},"b":"\\"a\\":1e999","c":{"$date":"2027-03-01 00:30+0100"},"d":1.10,"e":-20.0}\r\n\x1a';
   expect(parseValue(given, 'row')).toEqual({
     a: { a: 2 ** 53 },
     b: '"a":1e999',
     c: new Date('2027-02-28T23:30Z'),
     d: 1.1,
+    e: -20,
   });
 });
