@@ -32,7 +32,7 @@ export async function deliverOutbox(cluster: Service, mailer: Mailer, signal: Ab
   }
 }
 
-/** An email that fails stays for the next pass, and holds up no other. */
+/** An email that fails stays for the next pass, and delays the next page by at most its timeout. */
 async function deliverAll(cluster: Service, mailer: Mailer, signal: AbortSignal): Promise<void> {
   const desk = hotel.bind(cluster.machine());
   const deliver = async (email: Email): Promise<void> => {
