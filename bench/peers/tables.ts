@@ -53,13 +53,14 @@ export function formatHeadline({ machine, systems }: Results): string {
   const writes = (id: SystemId, callers: number): string =>
     formatNumber(find(id)?.closed[callers]?.perSecond ?? Number.NaN);
   const failover = (id: SystemId): string => formatMs(find(id)?.outages?.failoverMs.median ?? Number.NaN);
+  const nameOf = (id: SystemId): string => find(id)?.name.replace(/,.*/, '') ?? '';
   const beside = (id: SystemId, sentence: string): string =>
     find(id) === undefined ? '' : `\n  ${sentence}`;
   return [
-    `- Three replicas on one machine with ${machine.replace(/ \(.*/, '')} commit ${writes('kontiki', 1)} durable writes/s for one caller, and ${writes('kontiki', 256)} for 256 callers.` +
-      beside('c-raft', `C raft commits ${writes('c-raft', 1)} and ${writes('c-raft', 256)}.`),
+    `- With a hand-written counter and no snapshots, three replicas on one machine with ${machine.replace(/ \(.*/, '')}\n  commit ${writes('kontiki', 1)} durable writes/s for one caller, and ${writes('kontiki', 256)} for 256 callers.` +
+      beside('c-raft', `${nameOf('c-raft')} commits ${writes('c-raft', 1)} and ${writes('c-raft', 256)}.`),
     `- A client's writes resume ${failover('kontiki-client')} after \`kill -9\` of the leader (median).` +
-      beside('etcd', `With etcd they resume after ${failover('etcd')}.`),
+      beside('etcd', `With ${nameOf('etcd')} they resume after ${failover('etcd')}.`),
   ].join('\n');
 }
 
