@@ -7,7 +7,10 @@ import { runProgram } from './program.ts';
 const BROKEN_PIPE_EXIT_CODE = 141;
 for (const output of [process.stdout, process.stderr]) {
   output.on('error', (error: NodeJS.ErrnoException) => {
-    process.exit(error.code === 'EPIPE' ? BROKEN_PIPE_EXIT_CODE : exitCode.labFailed);
+    if (error.code === 'EPIPE') process.exit(BROKEN_PIPE_EXIT_CODE);
+    if (output === process.stdout)
+      console.error(`error: the output is incomplete, because it could not be written: ${error.message}`);
+    process.exit(exitCode.labFailed);
   });
 }
 
