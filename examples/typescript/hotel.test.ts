@@ -26,9 +26,15 @@ test('no night is sold twice, and all replicas agree', async () => {
     from: fc.nat(10),
     nights: fc.integer({ min: 1, max: 3 }),
   });
-  await underFaults({
+  await underFaults<typeof hotel>({
     stateMachine: hotel,
-    commands: { hold, confirm: id, cancel: id, markSent: fc.string() },
+    commands: {
+      hold,
+      confirm: id,
+      cancel: id,
+      // The ids of emails are random, so this input is read from the tables just before the call.
+      markSent: fc.constant((db) => db.outbox.list({ limit: 1 })[0]?.id ?? 'unknown'),
+    },
     queries: { booking: id, totals: fc.constant(undefined), unsent: fc.constant(null) },
     invariant(db) {
       const nights = db.bookings

@@ -10,6 +10,10 @@ export interface Mailer {
   onError(error: unknown): void;
 }
 
+/** When each email that has failed is tried again. A new worker tries all of them at once. */
+type Retries = Map<string, { atMs: number; delayMs: number }>;
+
+const RETRY_MS_MAX = 300_000;
 const POLL_MS = 1000;
 const SEND_TIMEOUT_MS = 10_000;
 
@@ -19,8 +23,9 @@ export async function deliverOutbox(cluster: Service, mailer: Mailer, signal: Ab
     try {
       await cluster.locks.request('outbox', { signal }, async (lock) => {
         const ended = AbortSignal.any([signal, lock.signal]);
+        const retries: Retries = new Map();
         while (!ended.aborted) {
-          await deliverAll(cluster, mailer, ended);
+          await deliverAll(cluster, mailer, retries, ended);
           await sleep(POLL_MS, undefined, { signal: ended });
         }
       });
@@ -32,12 +37,24 @@ export async function deliverOutbox(cluster: Service, mailer: Mailer, signal: Ab
   }
 }
 
-/** An email that fails stays for the next pass, and delays the next page by at most its timeout. */
-async function deliverAll(cluster: Service, mailer: Mailer, signal: AbortSignal): Promise<void> {
+/** An email that fails stays for a later pass, and delays the next page by at most its timeout. */
+async function deliverAll(
+  cluster: Service,
+  mailer: Mailer,
+  retries: Retries,
+  signal: AbortSignal,
+): Promise<void> {
   const desk = hotel.bind(cluster.machine());
   const deliver = async (email: Email): Promise<void> => {
+    const { atMs = 0, delayMs = POLL_MS } = retries.get(email.id) ?? {};
+    if (performance.now() < atMs) return;
+    retries.set(email.id, {
+      atMs: performance.now() + delayMs,
+      delayMs: Math.min(2 * delayMs, RETRY_MS_MAX),
+    });
     await mailer.send(email, AbortSignal.timeout(SEND_TIMEOUT_MS));
     await desk.markSent(email.id);
+    retries.delete(email.id);
   };
   let cursor: string | null = null;
   do {
