@@ -91,7 +91,7 @@ it('a date or a boolean in a key gives one error, which says what to write', () 
     };
     export const read = (db: Tables<typeof tables>) => [db.c.list({ index: 'id' }), db.d.list({ index: 'done', prefix: [true] })];
     export const generic = <Key extends string>(key: (task: Task) => Key) => table(key, { key });`;
-  expect(typeErrors({ 'keys.mts': code }).match(/^keys.*/gm)).toEqual(
-    [4, 5, 6, 7, 8].map((line) => expect.stringMatching(`^keys.mts.${line},.*write Number.value.`)),
+  expect(typeErrors({ 'keys.mts': code }).match(/^keys.*(\n .*)*/gm)).toEqual(
+    [4, 5, 6, 7, 8].map((line) => expect.stringMatching(`^keys.mts.${line},[^]*write Number.value.`)),
   );
 });

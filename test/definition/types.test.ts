@@ -165,6 +165,8 @@ defineStateMachine({
   versions: { 2: { migrate: (db) => db.users.delete(0) } },
 });
 
+void ([(note) => note.id] satisfies Parameters<typeof table<Note, number>>);
+
 const shared = {
   tables: {
     users: table((user: { id: number; team: string; email?: string }) => user.id, {

@@ -183,11 +183,9 @@ export function table<
   IndexKeys extends Record<string, Key> = Record<string, any>,
 >(
   key: (((row: Row) => RowKey) & OnlyData<Row>) | Advice,
-  indexes:
-    | undefined
-    | ({
-        readonly [Name in keyof IndexKeys]: ((row: Row) => IndexKeys[Name] | null | undefined) | Advice;
-      } & Record<string, ((row: Row) => Key | null | undefined) | Advice>),
+  indexes?: {
+    readonly [Name in keyof IndexKeys]: ((row: Row) => IndexKeys[Name] | null | undefined) | Advice;
+  } & Record<string, ((row: Row) => Key | null | undefined) | Advice>,
 ): TableDeclaration<Row, RowKey, IndexKeys>;
 export function table(key: unknown, indexes?: object): object {
   return { kind: 'table', key, indexes: indexes ?? {} };
