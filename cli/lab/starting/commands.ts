@@ -23,14 +23,14 @@ export const init = {
   description: 'Create a small working project with three servers and a test.',
   parameters: {
     '[folder]': { help: 'project directory; created if it does not exist', default: '.' },
-    '--template <name>': 'counters (the default), typescript, service or coordination',
+    '--template <name>': 'typescript, service, counters (the default) or coordination',
   },
   help: `
-  kontiki init shop --template service
+  kontiki init hotel --template typescript
 
 Templates:
-  counters      a state machine of your own, with a fault-injection test
-  typescript    a hotel from defineStateMachine, with timers, retries and tests
+  typescript    start here: a hotel from defineStateMachine, with timers and tests
   service       a Fastify service with a job, flags, a lock and container files
+  counters      a hand-written state machine, with a fault-injection test
   coordination  a job that runs on one instance at a time, and watched configuration`,
 } as const satisfies CommandDefinition;

@@ -61,11 +61,18 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
 const IGNORED =
   'node_modules/\ndata/\nkontiki-data/\ncerts/\nbackups/\nrestored/\n/left/\nrecovered/\n*.backup\n';
 
+/** Scripts rely on this default, so `init` keeps it, and only recommends another template. */
+const DEFAULT_TEMPLATE = 'counters';
+const DEFAULT_ADVICE =
+  `The default template, ${DEFAULT_TEMPLATE}, has a hand-written state machine. For a new service, prefer\n` +
+  'defineStateMachine: run `npx kontiki init FOLDER --template typescript` with another folder.\n\n';
+
 /** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
 export function initCommand(
-  { folder: directory, template = 'counters' }: ArgumentsOf<typeof init>,
+  { folder: directory, template: requested }: ArgumentsOf<typeof init>,
   env: CliEnvironment,
 ): ExitCode {
+  const template = requested ?? DEFAULT_TEMPLATE;
   const chosen = templates.get(template);
   if (chosen === undefined) {
     const names = [...templates.keys()].join(', ').replace(/, (\w+)$/, ' or $1');
@@ -93,6 +100,7 @@ export function initCommand(
     const others = writeIfMissing(folder, '.gitignore', compiled ? `${IGNORED}dist/\n` : IGNORED);
     if (template === 'service') others.push(...writeIfMissing(folder, '.dockerignore', IGNORED));
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, chosen));
+    if (requested === undefined) env.print(DEFAULT_ADVICE);
     env.print(formatNextSteps([...programs, ...folders, ...others], folder, chosen));
   } catch (error) {
     env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);

@@ -51,6 +51,15 @@ it('init writes the chosen template, and names its group after the directory', (
   expect(readFileSync(join(folder, 'server.mjs'), 'utf8')).toContain("group: 'reports'");
 });
 
+it('init recommends the template with a definition only if none was chosen', () => {
+  const byDefault = testMachine();
+  initCommand({ folder: temporaryFolder() }, byDefault);
+  expect(byDefault.printed.join('')).toContain('--template typescript');
+  const byChoice = testMachine();
+  initCommand({ folder: temporaryFolder(), template: 'counters' }, byChoice);
+  expect(byChoice.printed.join('')).not.toContain('--template typescript');
+});
+
 it.each(['locks', 'sql', '..'])('init refuses the template %s, and writes nothing', (template) => {
   const folder = temporaryFolder();
   const machine = testMachine();
