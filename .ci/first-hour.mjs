@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import '../test/seed.mjs';
 import { codeBlocks, expectIn, fetchWithRetry, runShell, sectionOf, Terminals } from './doc-steps.mjs';
-import { tryOperations, tryStateMachines } from './guides.mjs';
+import { tryOperations, tryQuickStart } from './guides.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const work = mkdtempSync(join(tmpdir(), 'kontiki-first-hour-'));
@@ -38,7 +38,7 @@ function installAndRunPrograms() {
 
 /** Saves the files of a section of the README, runs the commands that it gives for them, and returns their output. */
 function runPrograms(section) {
-  const files = /[Ss]ave (?:this|it) as `(\S+)`(?:, and run `([^`]+)`)?:\n\n```\w+\n([\s\S]*?)```/g;
+  const files = /[Ss]ave\s(?:this|it)\sas\s`(\S+)`(?:,\sand\srun\s`([^`]+)`)?:\n\n```\w+\n([\s\S]*?)```/g;
   let output = '';
   for (const [, name, command, code] of sectionOf(readme, section).matchAll(files)) {
     writeFileSync(join(first, name), code);
@@ -50,12 +50,10 @@ function runPrograms(section) {
   return output;
 }
 
-async function tryNextSteps() {
-  const commandsOf = (section) => codeBlocks(join(checkout, 'docs/guide/quick-start.md'), section, 'sh');
-  const [init, requests] = commandsOf('Replicate a state machine');
+/** Follows docs/guide/hand-written.md, and returns the folder of the project that it creates. */
+async function tryCounters() {
+  const [init, requests] = codeBlocks(join(checkout, 'docs/guide/hand-written.md'), 'Run it', 'sh');
   runShell(init, first);
-  runShell(commandsOf('Run a fault scenario')[0], first);
-  runShell(commandsOf('Use the ready-made service').at(-1), first);
   const project = join(first, 'counters');
   runShell('node --test', project);
   const terminals = new Terminals(project);
@@ -148,10 +146,10 @@ function installFromGit() {
 
 try {
   installAndRunPrograms();
-  const project = await tryNextSteps();
+  await tryQuickStart(join(checkout, 'docs'), first);
+  const project = await tryCounters();
   cloneProject(project);
   await tryOperations(join(checkout, 'docs'), project);
-  await tryStateMachines(join(checkout, 'docs'), first);
   compileAndLint();
   tryCommonJsAndBundle();
   installFromGit();

@@ -3,25 +3,24 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './doc-steps.mjs';
 
-/** Follows docs/guide/state-machine.md, which creates and tests the TypeScript template, and starts its servers. */
-export async function tryStateMachines(docs, first) {
-  const [commands] = codeBlocks(join(docs, 'guide', 'state-machine.md'), 'Run it on three servers', 'sh');
-  expectIn(runShell(commands, first).stdout, 'pass 3');
+/** Follows docs/guide/quick-start.md, which creates the TypeScript template, calls its servers and tests it. */
+export async function tryQuickStart(docs, first) {
+  const commandsOf = (section) => codeBlocks(join(docs, 'guide', 'quick-start.md'), section, 'sh');
+  const [init, , requests] = commandsOf('Replicate a state machine');
+  runShell(init, first);
   const project = join(first, 'hotel');
   const terminals = new Terminals(project);
   try {
     terminals.start('dist/cluster.js');
     for (const id of initialIds) await fetchWithRetry(`${http(id)}/ready`);
-    runShell(
-      `curl --fail -d '{"room":"101","guest":"Ada","from":1,"nights":2}' ${http('n1')}/bookings`,
-      project,
-    );
-    await fetchWithRetry(`${http('n2')}/bookings/1/confirm`, 'POST');
-    expectIn(await fetchWithRetry(`${http('n3')}/totals`), '"revenue":160');
+    expectIn(runShell(requests, project).stdout, '"revenue":160');
     await terminals.stopAll();
   } finally {
     terminals.killAll();
   }
+  runShell(commandsOf('Run a fault scenario')[0], project);
+  expectIn(runShell(commandsOf('Test a property')[0], project).stdout, 'pass 3');
+  runShell(commandsOf('Use the ready-made service')[0], first);
 }
 
 /**

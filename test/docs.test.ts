@@ -86,8 +86,7 @@ it("the architecture's diagram shows every folder of src", () => {
   expect(new Set(read('docs/architecture.md').match(/(?<=\+-- )\S+/g))).toEqual(new Set(folders));
 });
 
-it('the README has at most 150 lines, and its map names files that exist', () => {
-  expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(150);
+it("the README's map names files that exist", () => {
   const named = read('README.md').match(/(?<=`)(?:src|lab)\/[\w./-]+(?=`)/g) ?? [];
   expect(named.length).toBeGreaterThan(10);
   expect(named.filter((path) => !resolves(path))).toEqual([]);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { DIST } from '../service/support.ts';
+import { blocksOf } from '../support/doc-programs.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
 const ENTRIES = 1_000_000;
@@ -12,8 +13,8 @@ const ENTRIES = 1_000_000;
 it("the guide's state machine with a million entries takes ten snapshots and sends one, with no election and no failed write", async () => {
   // Inside the package, the guide's file can import the build as `kontiki`.
   const folder = temporaryFolder(DIST);
-  const guide = readFileSync(new URL('../../docs/guide/state-machine.md', import.meta.url), 'utf8');
-  writeFileSync(join(folder, 'seats.mjs'), /```js\n(.*?)```/s.exec(guide)[1]);
+  const guide = readFileSync(new URL('../../docs/guide/hand-written.md', import.meta.url), 'utf8');
+  writeFileSync(join(folder, 'seats.mjs'), blocksOf(guide).find(({ name }) => name === 'seats.mjs').code);
   const servers = (await freePorts(4)).map((port, at) => ({
     id: `n${at + 1}`,
     address: `127.0.0.1:${port}`,

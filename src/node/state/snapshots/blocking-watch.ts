@@ -79,6 +79,6 @@ export class BlockingWatch {
 export function describeBlocking(forMs: number): string {
   return (
     `snapshot() or one of its chunks blocked the event loop for ${Math.round(forMs)} ms. A leader that is blocked for an election ` +
-    'timeout is replaced, and writes then fail. Return `encodeItems(items)` from snapshot(), with many small items (docs/guide/state-machine.md)'
+    'timeout is replaced, and writes then fail. Return `encodeItems(items)` from snapshot(), with many small items (docs/guide/hand-written.md)'
   );
 }
