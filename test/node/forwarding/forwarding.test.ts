@@ -389,7 +389,7 @@ it('a request that is repeated while it waits in the admission stage keeps its p
     stages: {
       offer(_source, proposals, batch) {
         release = () => batch.release(proposals);
-        return isHeld ? 'held' : 'passed';
+        return isHeld ? 'waiting' : 'passed';
       },
     },
   });

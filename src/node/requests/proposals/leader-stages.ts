@@ -30,13 +30,17 @@ export class LeaderStages {
   }
 
   /**
-   * Proposals that an activation has `paused` must be offered again. If they are `held`, `batch.release` is
+   * Proposals that an activation has `paused` must be offered again. If they are `waiting`, `batch.release` is
    * called later.
    */
-  offer(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): 'paused' | 'held' | 'passed' {
+  offer(
+    source: NodeId,
+    proposals: readonly Proposed[],
+    batch: WaitingBatch,
+  ): 'paused' | 'waiting' | 'passed' {
     const { agreement, admission } = this.#parts;
     if (agreement.holdsProposals) return 'paused';
-    return admission?.holds(source, proposals, batch) ? 'held' : 'passed';
+    return admission?.holds(source, proposals, batch) ? 'waiting' : 'passed';
   }
 
   /** See `AdmissionStage.extend`. */
