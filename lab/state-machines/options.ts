@@ -94,12 +94,16 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
 }
 
 type TypesOf<Of extends Definition> = NonNullable<Of['~types']>;
-/** TypeScript checks a nested call such as `fc.nat().map(...)` before it has inferred the definition, which is `never` until then. */
-// biome-ignore lint/suspicious/noExplicitAny: with `never`, a function whose `db` has no annotation would not compile.
-type InferredOrAny<State> = [State] extends [never] ? any : State;
+/**
+ * TypeScript checks a nested call such as `fc.nat().map(...)` before it has inferred the definition, whose state is `never`
+ * until then. This type stands in meanwhile, so that `db` needs no annotation. It has every key, because a nested
+ * `fc.record` would otherwise infer from it that none of its fields is required.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: the real types are checked once the definition is inferred.
+type UninferredInput = ((db: any) => any) & Record<PropertyKey, any>;
 type Generators<Inputs, State> = {
   readonly [Name in keyof Inputs]?: Arbitrary<
-    Inputs[Name] | ((db: InferredOrAny<State>) => Inputs[Name] | undefined)
+    Inputs[Name] | ([State] extends [never] ? UninferredInput : (db: State) => Inputs[Name] | undefined)
   >;
 };
 

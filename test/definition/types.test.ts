@@ -243,6 +243,14 @@ void function generators(): void {
     stateMachine: notes,
     commands: { count: fc.nat().map((more) => (db) => db.count.get().toFixed(more) || undefined) },
   });
+  const sums = defineStateMachine({
+    tables: {},
+    commands: { add: (_db, { a, b }: { a: number; b: number }) => a + b },
+    queries: {},
+  });
+  underFaults({ stateMachine: sums, commands: { add: fc.record({ a: fc.nat(), b: fc.nat() }) } });
+  // @ts-expect-error The record lacks a field.
+  underFaults({ stateMachine: sums, commands: { add: fc.record({ a: fc.nat() }) } });
   // @ts-expect-error A function may only read.
   underFaults<typeof notes>({ stateMachine: notes, commands: { count: fc.constant((db) => db.count.set) } });
   // @ts-expect-error A function returns the input of the schema too.
