@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serviceUnderFaults } from 'kontiki/lab';
@@ -17,9 +18,15 @@ test('every confirmed booking gets its email', async () => {
         const { id } = await desk.hold({ room, guest: 'Ada', from: 1, nights: 1 });
         await desk.confirm(id);
       };
+      const stopping = new AbortController();
+      const delivery = deliverOutbox(cluster, mailer, stopping.signal);
       const room = world.rooms.pop();
       // A fault can make a booking fail, and the check counts only those that were confirmed.
-      await Promise.all([deliverOutbox(cluster, mailer, signal), room && book(room).catch(() => {})]);
+      if (room) await book(room).catch(() => {});
+      // After the faults, an email may still wait for its retry. The test fails if the outbox never drains.
+      while (!signal.aborted || (await desk.unsent(null)).rows.length > 0) await sleep(1000);
+      stopping.abort();
+      await delivery;
     },
     async check(cluster, { sent }) {
       const desk = hotel.bind(cluster.machine());
@@ -28,7 +35,6 @@ test('every confirmed booking gets its email', async () => {
         (one) => one.status === 'fulfilled' && one.value.state === 'confirmed',
       );
       assert.equal(sent.size, confirmed.length);
-      assert.deepEqual((await desk.unsent(null)).rows, []);
     },
     rounds: 1,
   });
