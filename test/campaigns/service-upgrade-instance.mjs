@@ -3,8 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 process.on('disconnect', () => process.exit());
-const { start } = await import(pathToFileURL(`${process.argv[2]}/dist/src/service/index.js`));
-const cluster = await start(JSON.parse(process.argv[3]));
+const { start } = await import(pathToFileURL(`${process.env.UPGRADE_BUILD}/dist/src/service/index.js`));
+const options = JSON.parse(process.argv[2]);
+const cluster = await start(options);
 const INSERT = 'INSERT INTO notes VALUES (?)';
 const writes = {
   put: (name) => cluster.kv.put(name, 1),
@@ -17,6 +18,11 @@ const writes = {
       .finally(() => tx.close());
   },
 };
+if (options.module) {
+  const { machine } = await import(pathToFileURL(options.module));
+  const { note } = machine.bind(cluster.machine());
+  writes.note = (name) => note(name, { idempotencyKey: name });
+}
 let isRunning = true;
 process.once('message', () => (isRunning = false));
 await Promise.all(

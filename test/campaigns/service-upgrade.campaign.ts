@@ -6,19 +6,23 @@ import { builtRelease, noHistory } from '../promises/releases.ts';
 import { commandsFor, PATIENTLY, sql } from '../service/backup/support.ts';
 import { DIST, endpointsOf, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
+import { machine } from './service-upgrade-notes.mjs';
 
 const CURRENT = join(DIST, '..');
-const GROUPS = ['default', 'sql'];
+const NOTES = join(import.meta.dirname, 'service-upgrade-notes.mjs');
 
 it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const)(
-  'a service with SQL upgrades from %s under load, one member at a time, goes back, and loses no write',
+  'a service with SQL, and since 0.7.0 a definition, upgrades from %s under load, one member at a time, goes back, and loses no write',
   async (name) => {
     const release = (await builtRelease(name)) ?? expect.fail(noHistory);
     const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b', 'c')];
     const [acknowledged, failures]: string[][] = [[], []];
+    const module = name >= '0.7.0' ? NOTES : undefined;
+    const groups = ['default', 'sql', ...(module ? ['machine'] : [])];
     const launch = (id: string, build: string) => {
-      const options = JSON.stringify({ id, endpoints, sql, directory: join(folder, id) });
-      const child = fork(new URL('service-upgrade-instance.mjs', import.meta.url), [build, options], {
+      const options = JSON.stringify({ id, endpoints, sql, module, directory: join(folder, id) });
+      const child = fork(new URL('service-upgrade-instance.mjs', import.meta.url), [options], {
+        env: { ...process.env, UPGRADE_BUILD: build },
         execArgv: [],
       });
       onTestFinished(() => void child.kill('SIGKILL'));
@@ -39,7 +43,7 @@ it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const)(
     const deploy = async (build: string) => {
       for (const [id, former] of members) {
         // The other release must read a snapshot of this one, and not only its log.
-        for (const group of GROUPS) await kontiki.ok('snapshot', '--member', id, '--group', group);
+        for (const group of groups) await kontiki.ok('snapshot', '--member', id, '--group', group);
         former.send('stop');
         expect(await once(former, 'exit')).toEqual([0, null]);
         members.set(id, launch(id, build));
@@ -48,13 +52,15 @@ it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const)(
     };
     const expectNoLoss = async (phase: string) => {
       const expected = [...acknowledged];
-      const client = await started({ endpoints, sql, role: 'client' });
+      const client = await started({ endpoints, sql, module, role: 'client' });
       const rows = (await client.sql.execute('SELECT text FROM notes')).rows.map(({ text }) => text);
+      if (module) rows.push(...(await machine.bind(client.machine()).texts()));
+      expect(expected.some((one) => one.startsWith('note '))).toBe(module !== undefined);
       const stored = new Set([...rows, ...(await client.kv.mirror('put ')).keys()]);
       await client.close();
       expect(expected.filter((name) => !stored.has(name))).toEqual([]);
       expect(new Set(rows).size).toBe(rows.length);
-      for (const group of GROUPS) await kontiki.ok('check', '--group', group);
+      for (const group of groups) await kontiki.ok('check', '--group', group);
       console.log(
         `${phase}: ${expected.length} writes were acknowledged, and ${failures.length} failed`,
         new Set(failures),
