@@ -27,7 +27,8 @@ export function simulateTimers(patches: TimerPatches): void {
           if (name === 'setInterval') timeout.refresh();
           callback.apply(timeout, values);
         }, 'KontikiTimer');
-        const timeout: Timeout = new Timeout(clock, delayMs, fire, numbered);
+        const Handle = name === 'setImmediate' ? Immediate : Timeout;
+        const timeout: Timeout = new Handle(clock, delayMs, fire, numbered);
         return timeout.refresh();
       });
       patches.substitute(object, name.replace('set', 'clear'), (_thread, [handle], real) => {
@@ -59,7 +60,9 @@ function simulatePromises(patches: TimerPatches): void {
     wait(clock, delayOf(ms), options),
   );
   patches.substitute(timerPromises.scheduler, 'yield', ({ clock }) => wait(clock, IMMEDIATE_MS, {}));
-  patches.substitute(AbortSignal, 'timeout', ({ clock }, [ms]) => {
+  patches.substitute(AbortSignal, 'timeout', ({ clock }, [ms], real) => {
+    // Unlike `setTimeout`, this function throws unless the delay is an unsigned 32-bit integer.
+    if (typeof ms !== 'number' || ms >>> 0 !== ms) return real();
     const controller = new AbortController();
     clock.setTimer(delayOf(ms), () =>
       controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')),
@@ -93,7 +96,7 @@ function wait(
   });
 }
 
-/** The simulated counterpart of Node's `Timeout` and `Immediate`. */
+/** The simulated counterpart of Node's `Timeout`. */
 class Timeout {
   readonly #timer: Timer;
   readonly #delayMs: number;
@@ -109,6 +112,20 @@ class Timeout {
     this.#delayMs = delayMs;
     this.#fire = fire;
     this.#numbered = numbered;
+  }
+
+  /** Node's own `clearTimeout`, which a module may have saved or imported, erases this field. */
+  get _onTimeout(): unknown {
+    return this.#isClosed ? null : this.#fire;
+  }
+
+  set _onTimeout(_erased: unknown) {
+    this.close();
+  }
+
+  /** Node then leaves its own lists of timers alone. */
+  get _destroyed(): boolean {
+    return this.#isClosed;
   }
 
   refresh(): this {
@@ -144,5 +161,18 @@ class Timeout {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+}
+
+/**
+ * Node's own `clearImmediate` must find this handle destroyed, or it would miscount the real immediates, which then stop
+ * running. It writes nothing to such a handle, so its read is the only sign of the call.
+ */
+class Immediate extends Timeout {
+  readonly _onImmediate = true;
+
+  override get _destroyed(): boolean {
+    this.close();
+    return true;
   }
 }

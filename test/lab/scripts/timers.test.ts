@@ -62,6 +62,23 @@ it.each([
   expect(seen).toEqual(['immediate', 'tick', 'tick', 'timeout', 'refreshed']);
 });
 
+it('a saved function clears the timer of a global one', async () => {
+  const callback = vi.fn();
+  await simulate(single, async (cluster) => {
+    saved.clearTimeout(setTimeout(callback, 1));
+    saved.clearInterval(setInterval(callback, 1));
+    saved.clearImmediate(setImmediate(callback));
+    await cluster.sleep(10);
+  });
+  expect(callback).not.toHaveBeenCalled();
+});
+
+it('`AbortSignal.timeout` refuses the delays that Node refuses', () =>
+  simulate(single, async () => {
+    for (const ms of [1.5, -1, '5', undefined]) expect(() => AbortSignal.timeout(ms)).toThrow('delay');
+    await once(AbortSignal.timeout(0), 'abort');
+  }));
+
 it('a timer stays real if a package has saved its function, as a test runner does', async () => {
   const callback = vi.fn();
   await simulate(single, async (cluster) => {
