@@ -29,6 +29,7 @@ export async function checkCalls(subject: Subject, cluster: WitnessedCluster): P
     commands,
     snapshotAfter: Math.ceil(commands.length / 2),
     queries: queries.slice(0, STANDALONE_QUERIES_MAX),
+    isScripted: true,
   };
   // The standalone checks come first, because they also learn which fields may differ between replicas.
   const check = async (): Promise<void> => {

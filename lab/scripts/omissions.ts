@@ -1,6 +1,7 @@
 import type { Fault, Scenario } from '../scenario/scenario.ts';
 import { QueryErrors } from '../state-machines/calls/query-errors.ts';
 import { tolerableFaults } from '../state-machines/cluster/search-clusters.ts';
+import { generatorsOf } from '../state-machines/definition.ts';
 import type { Subject } from '../state-machines/instance/subject.ts';
 import { ignoredExpectations } from '../state-machines/warnings.ts';
 import { unsupportedIn } from '../world/subjects/limits.ts';
@@ -42,6 +43,7 @@ export class Omissions {
     const sentences = new Set([
       ...(scenario === undefined ? [] : [...ignoredExpectations(scenario), ...this.#ignoredSteps(scenario)]),
       ...this.#ofRuns,
+      ...(generatorsOf(this.#options)?.skipWarnings() ?? []),
       ...(this.#queryErrors?.warnings() ?? []),
     ]);
     const why = this.#whyNoRandomFault();

@@ -51,10 +51,9 @@ export function withoutDefinition(given: object, { needsCommands = true } = {}):
   } as unknown as AnyOptions;
 }
 
-/** Names the handlers that got no call, given the options that `withoutDefinition` has returned. */
-export function uncalledHandlers(options: AnyOptions): string[] {
-  const generators: CallGenerators | undefined = Reflect.get(options, generatorsKey);
-  return generators?.warnings() ?? [];
+/** Returns a definition's generators, given the options that `withoutDefinition` has returned. */
+export function generatorsOf(options: object): CallGenerators | undefined {
+  return Reflect.get(options, generatorsKey);
 }
 
 function modeProblems(plan: Plan, deployed: Plan): string[] {

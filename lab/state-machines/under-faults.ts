@@ -8,7 +8,7 @@ import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluste
 import { RESTARTING } from './cluster/generate-faults.ts';
 import type { ScenarioPlayOptions } from './cluster/scenario-play.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
-import { uncalledHandlers, withoutDefinition } from './definition.ts';
+import { generatorsOf, withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { type Fault, StateMachineAtFault } from './fault.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
@@ -178,7 +178,10 @@ class Trials {
   }
 
   #untestedHandlers(): string[] {
-    return [...uncalledHandlers(this.#options), ...(this.#subject.queryErrors?.warnings() ?? [])];
+    return [
+      ...(generatorsOf(this.#options)?.warnings() ?? []),
+      ...(this.#subject.queryErrors?.warnings() ?? []),
+    ];
   }
 
   async #runPhases(sequencesMax: number): Promise<void> {

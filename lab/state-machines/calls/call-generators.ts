@@ -37,10 +37,14 @@ export class CallGenerators {
       ...untested.map(
         ([name]) => `the command ${name} was never called: give it an arbitrary in \`commands\``,
       ),
-      ...[...this.#skips].flatMap(([name, why]) =>
-        why === null ? [] : `every call of ${name} was skipped, because ${why}`,
-      ),
+      ...this.skipWarnings(),
     ];
+  }
+
+  skipWarnings(): string[] {
+    return [...this.#skips].flatMap(([name, why]) =>
+      why === null ? [] : `every call of ${name} was skipped, because ${why}`,
+    );
   }
 
   #callsTo(section: Section, name: string, inputs: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {

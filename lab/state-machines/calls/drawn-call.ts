@@ -67,9 +67,18 @@ export class DeferredCall {
     try {
       if (typeof input === 'function') input = skippedIfUndefined(input(tables));
     } catch (error) {
-      if (mayHaveOldRows) return null;
+      if (mayHaveOldRows) {
+        this.source.onResolved(`its function threw ${String(error)}`);
+        return null;
+      }
       throw new InvalidOptions([
         `${this.source.option}: the function threw ${String(error)}${atSiteOf(error)}. It may only read, and returns undefined to skip a call`,
+      ]);
+    }
+    if (input instanceof Promise) {
+      input.catch(() => {});
+      throw new InvalidOptions([
+        `${this.source.option}: the function returned a promise. Make it synchronous`,
       ]);
     }
     const call = input === SKIPPED ? input : this.#callFor(input);
@@ -104,7 +113,7 @@ export class DeferredCall {
  * Returns a drawn command or query as it travels, or `SKIPPED`. The result is a promise only if a schema is asynchronous.
  * A call from another run is resolved again, because the ids of that run may have been random.
  *
- * @throws InvalidOptions if the input's function throws.
+ * @throws InvalidOptions if the input's function throws, or is asynchronous.
  */
 export function resolveCall(drawn: unknown, situation: Situation): unknown {
   const deferred = drawn instanceof DeferredCall ? drawn : origins.get(drawn as object);

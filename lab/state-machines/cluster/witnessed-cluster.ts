@@ -61,6 +61,7 @@ export class WitnessedCluster {
   readonly rollout: Rollout;
   readonly #options: WitnessedClusterOptions;
   #found: Fault | null = null;
+  #firstVersion = 0;
 
   constructor(subject: Subject, options: WitnessedClusterOptions) {
     const { scenario, seed, steps, mayQueriesWait = false } = options;
@@ -118,7 +119,7 @@ export class WitnessedCluster {
     try {
       const call = resolveCall(drawn, {
         machine: replica.machine,
-        mayHaveOldRows: hasPrevious || versions.before < versions.after,
+        mayHaveOldRows: hasPrevious || this.#firstVersion < versions.after,
         hasOldCallers: replica.code === 'previous' || !this.#subject.outlivesOldCallers,
       });
       return call instanceof Promise
@@ -202,6 +203,7 @@ export class WitnessedCluster {
 
   /** Starts the replicas, and waits until they have a leader and have activated `version`. */
   async start(version: number): Promise<void> {
+    this.#firstVersion = version;
     this.world.start();
     await this.runUntil(FIRST_LEADER_WITHIN_MS, () => this.world.leader() !== null);
     this.rollout.activate(version);

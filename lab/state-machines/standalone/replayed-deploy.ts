@@ -9,12 +9,12 @@ import { UpgradeTrial } from './upgrade-checks.ts';
 /** Runs all commands under the previous version, and lets `compare` repeat them on the previous code. */
 export function checkBeforeActivation(
   subject: Subject,
-  { commands, snapshotAfter, queries }: Trial,
+  { commands, snapshotAfter, queries, isScripted = false }: Trial,
   compare: (trial: UpgradeTrial) => Promise<void>,
 ): Promise<void> {
   const run = new FirstRun(subject, { version: subject.versions.before });
   return run.steps.explain(async () => {
-    await applyEach(run, commands, () => run.instance.tryQueries(queries));
+    await applyEach(run, commands, () => run.instance.tryQueries(queries), isScripted);
     await compare(new UpgradeTrial(subject, run.commands, run.countAmong(snapshotAfter), queries));
   });
 }
@@ -22,7 +22,7 @@ export function checkBeforeActivation(
 /** Activates the latest version in the middle of the commands. */
 export function checkActivation(
   subject: Subject,
-  { commands, snapshotAfter, queries }: Trial,
+  { commands, snapshotAfter, queries, isScripted = false }: Trial,
 ): Promise<void> {
   const { before, after } = subject.versions;
   const run = new FirstRun(subject, { version: before });
@@ -33,11 +33,11 @@ export function checkActivation(
     return instance.tryQueries(queries);
   };
   return steps.explain(async () => {
-    await applyEach(run, commands.slice(0, snapshotAfter), check);
+    await applyEach(run, commands.slice(0, snapshotAfter), check, isScripted);
     steps.addActivation(after);
     await instance.migrateTo(after);
     await check();
-    await applyEach(run, commands.slice(snapshotAfter), check);
+    await applyEach(run, commands.slice(snapshotAfter), check, isScripted);
     await new UpgradeTrial(subject, run.commands, run.countAmong(snapshotAfter), queries).checkMigrations();
   });
 }
@@ -46,11 +46,13 @@ async function applyEach(
   run: FirstRun,
   commands: readonly unknown[],
   check: () => Promise<void>,
+  mayThrow: boolean,
 ): Promise<void> {
   for (const drawn of commands) {
     const bytes = await run.next(drawn);
     if (bytes === null) continue;
-    await run.instance.apply(bytes).catch((error: unknown) => run.failThrown(error));
+    if (mayThrow) await run.instance.attempt(bytes);
+    else await run.instance.apply(bytes).catch((error: unknown) => run.failThrown(error));
     await check();
   }
 }

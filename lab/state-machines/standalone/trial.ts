@@ -9,6 +9,8 @@ export interface Trial {
   /** The number of commands after which a snapshot is taken. */
   readonly snapshotAfter: number;
   readonly queries: readonly unknown[];
+  /** Whether the commands come from a script. They may then rely on earlier ones, which an older version refuses. */
+  readonly isScripted?: boolean;
 }
 
 export function encode(subject: Subject, command: unknown): Uint8Array {
