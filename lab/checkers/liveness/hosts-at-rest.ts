@@ -46,17 +46,18 @@ const SNAPSHOTS_PER_LOG = 3;
 /**
  * Describes what a host at rest has too much of, or returns null if it is within its bounds.
  *
- * @param connections - The number of TCP connections that the host dials. Each has a keep-alive timer.
+ * @param furtherTimers - Each TCP connection that the host dials has a keep-alive timer, and each replica with a quarantined
+ *   copy has one that lists the copies again.
  */
 export function findExcess(
   id: NodeId,
   groups: readonly GroupId[],
   usage: HostUsage,
-  connections = 0,
+  furtherTimers = 0,
 ): string | null {
   if (usage.groups.toSorted().join() !== groups.toSorted().join())
     return `${id} lists the nodes of ${usage.groups.join(', ')}, but runs ${groups.join(', ')}`;
-  const timersMax = TIMERS_PER_HOST + TIMERS_PER_GROUP * groups.length + connections;
+  const timersMax = TIMERS_PER_HOST + TIMERS_PER_GROUP * groups.length + furtherTimers;
   return usage.timers > timersMax
     ? `${id} has ${usage.timers} timers; at most ${timersMax} were allowed`
     : null;

@@ -175,13 +175,15 @@ export class HostChecks {
     const connections = cluster.wiring.timersPerPeer * (cluster.machines.size - 1);
     for (const machine of cluster.machines.values()) {
       const { id, hostUsage } = machine;
+      const withCopies = groups.filter((group) => machine.nodeOf(group)?.status().quarantined !== undefined);
       // A replica on a rolled-back volume quarantines its log, and must report that copy.
       const keepsRolledBackLog = (group: GroupId): boolean =>
-        hasFault(scenario, 'old-volume') && machine.nodeOf(group)?.status().quarantined !== undefined;
+        hasFault(scenario, 'old-volume') && withCopies.includes(group);
       const mayKeepFiles = (group: GroupId): boolean =>
         scenario.cluster.deletesLogs === false || machine.hadStorageFault(group) || keepsRolledBackLog(group);
       const message =
-        findExcess(id, groups, hostUsage, connections) ?? findLeftovers(id, hostUsage, mayKeepFiles);
+        findExcess(id, groups, hostUsage, connections + withCopies.length) ??
+        findLeftovers(id, hostUsage, mayKeepFiles);
       if (message !== null) return message;
     }
     return null;
