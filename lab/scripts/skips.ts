@@ -9,6 +9,8 @@ import { ANSWER_US, checkDuration, isDelay, type ScriptThread, type Wait } from 
 const DEADLINES_MAX = 1_000;
 /** A skip stops for this many of the script's delays of a similar length. A worker that polls would never let it jump. */
 const STOPS_PER_LENGTH_MAX = 100;
+/** A delay of at least this length is taken for a schedule, of which each round matters, and not for polling. */
+const SCHEDULE_MS_MIN = 60_000;
 /** Timers that are due within this time of a stop fire at that stop. It covers the rounding of the log's time. */
 const SLACK_MS = 50;
 /** A jump ends this many election timeouts before a deadline. A split vote then only delays that timer a little. */
@@ -124,6 +126,10 @@ export class Skips {
         this.warnings.add(
           'skip() had to jump while a follower was behind, so timers may have fired late: end the calls and the faults first',
         );
+      if (thread.waits.some((wait) => isSchedule(wait) && wait.dueMs < landingMs))
+        this.warnings.add(
+          `skip() stopped for only ${STOPS_PER_LENGTH_MAX} rounds of a timer of the script, and jumped over later ones: skip less time at once`,
+        );
       checkers.allowForJumps();
       simulation.jumpTo(Math.round(landingMs * 1000));
     }
@@ -146,6 +152,10 @@ export class Skips {
     }
     return true;
   }
+}
+
+function isSchedule(wait: Wait): boolean {
+  return isDelay(wait) && Math.round(wait.dueMs - wait.sinceMs) >= SCHEDULE_MS_MIN;
 }
 
 /** Delays within a factor of about two count as one length, so that jitter makes no difference. */

@@ -88,6 +88,18 @@ describe.each(['writes', 'commands'])('skip with replicated %s', (replicate) => 
     });
   });
 
+  it.each([
+    [HOUR, 1],
+    [1000, 0],
+  ])('that jumps over rounds of an interval of %i ms gives %i warnings', async (intervalMs, count) => {
+    const { warnings = [] } = await running(async (cluster, calls) => {
+      await calls.add(1);
+      setInterval(() => {}, intervalMs);
+      await cluster.skip(7 * DAY);
+    });
+    expect(warnings.filter((text) => text.includes('jumped over'))).toHaveLength(count);
+  });
+
   it('loses no time beside a worker that writes without a pause', async () => {
     await running(
       async (cluster, calls) => {
