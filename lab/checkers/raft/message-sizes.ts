@@ -14,29 +14,37 @@ export class MessageSizes implements Checker {
   readonly name = 'message-sizes';
   readonly property =
     'Entries and snapshots are sent in as few messages as the size limits allow, and no fewer.';
-  readonly watches = ['sent', 'step'] as const;
+  readonly watches = ['sent', 'write', 'step'] as const;
   hasExamined = false;
-  /** The messages with entries or data that each replica has sent since its last step. */
-  readonly #sent = new Map<NodeId, Envelope[]>();
+  /**
+   * The messages with entries or data that each replica has sent since its last step, in batches. A write ends a batch,
+   * because it is the core's last effect. On a busy host, a leader can append and send many times between two steps.
+   */
+  readonly #sent = new Map<NodeId, Envelope[][]>();
 
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { replica, observation } = world;
-    const sent = this.#sent.get(replica);
-    if (observation.kind === 'sent') {
-      const { envelope } = observation;
-      const { kind } = envelope.message;
-      if (kind === 'AppendEntries' || kind === 'InstallSnapshot')
-        this.#sent.set(replica, [...(sent ?? []), envelope]);
-    } else if (observation.kind === 'step' && sent !== undefined) {
-      this.#sent.delete(replica);
-      this.hasExamined = true;
+    const batches = this.#sent.get(replica);
+    if (observation.kind === 'sent') this.#onSent(replica, observation.envelope);
+    if (observation.kind === 'write') batches?.push([]);
+    if (observation.kind !== 'step' || batches === undefined) return null;
+    this.#sent.delete(replica);
+    this.hasExamined = true;
+    for (const sent of batches)
       for (const [at, envelope] of sent.entries()) {
         const problem = findWrongSize(envelope, sent.slice(at + 1, at + 3), observation.state.options);
         if (problem !== null) return `${replica} sent ${envelope.to.id} ${problem}`;
       }
-    }
     return null;
+  }
+
+  #onSent(replica: NodeId, envelope: Envelope): void {
+    const { kind } = envelope.message;
+    if (kind !== 'AppendEntries' && kind !== 'InstallSnapshot') return;
+    const batches = this.#sent.get(replica) ?? [[]];
+    batches.at(-1)?.push(envelope);
+    this.#sent.set(replica, batches);
   }
 }
 
