@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { serviceUnderFaults } from 'kontiki/lab';
 import { hotel } from './hotel.ts';
 import { deliverOutbox, type Mailer } from './outbox.ts';

@@ -134,19 +134,23 @@ it.each([
   ['n1', 5],
   ['n1', 100],
   ['n2', 100],
-])('calls that are cancelled by hand on %s after %i ms fail no later call of a burst that fits', (id, ageMs) =>
-  SlowCluster.play(async (cluster) => {
-    await cluster.lead('n1', equals);
-    cluster.setApplyMs(APPLY_MS);
-    const node = cluster.node(id);
-    const earlier = await cluster.offer(node, { perSecond: 150, seconds: 2, timeoutMs: 10_000 });
-    const controllers = Array.from({ length: 5 }, () => new AbortController());
-    const cancelled = Promise.allSettled(controllers.map(({ signal }) => node.propose(1, { signal })));
-    await cluster.sleep(ageMs);
-    for (const controller of controllers) controller.abort();
-    expect((await cancelled).map(({ reason }) => reason?.reason)).toEqual(Array(5).fill('aborted'));
-    const propose = (amount: number) => node.propose(amount, { signal: new AbortController().signal });
-    const later = await cluster.offer({ propose }, { perSecond: 100, seconds: 1 });
-    expect([countOf(await earlier.outcomes, 'ok'), countOf(await later.outcomes, 'ok')]).toEqual([300, 100]);
-  }),
+])(
+  'calls that are cancelled by hand on %s after %i ms fail no later call of a burst that fits',
+  (id, ageMs) =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.setApplyMs(APPLY_MS);
+      const node = cluster.node(id);
+      const earlier = await cluster.offer(node, { perSecond: 150, seconds: 2, timeoutMs: 10_000 });
+      const controllers = Array.from({ length: 5 }, () => new AbortController());
+      const cancelled = Promise.allSettled(controllers.map(({ signal }) => node.propose(1, { signal })));
+      await cluster.sleep(ageMs);
+      for (const controller of controllers) controller.abort();
+      expect((await cancelled).map(({ reason }) => reason?.reason)).toEqual(Array(5).fill('aborted'));
+      const propose = (amount: number) => node.propose(amount, { signal: new AbortController().signal });
+      const later = await cluster.offer({ propose }, { perSecond: 100, seconds: 1 });
+      expect([countOf(await earlier.outcomes, 'ok'), countOf(await later.outcomes, 'ok')]).toEqual([
+        300, 100,
+      ]);
+    }),
 );
