@@ -46,7 +46,7 @@ function newProject() {
 it('the template has no cast, compiles under `strict` with declarations, and passes its tests', async () => {
   const { cwd, node, compile } = newProject();
   for (const file of readdirSync(cwd).filter((name) => name.endsWith('.ts'))) {
-    const code = readFileSync(join(cwd, file), 'utf8').replace(/\/\/.*|\/\*\*.*\*\//g, '');
+    const code = readFileSync(join(cwd, file), 'utf8').replace(/^import .*|\/\/.*|\/\*\*.*\*\//gm, '');
     expect(code, file).not.toMatch(/\bas\b|(?<!\.)\bany\b|[\w)\]]!|@ts-/);
   }
   writeFileSync(
