@@ -11,11 +11,11 @@ import { faultFamilies } from '../state-machines/options.ts';
 import { anArbitrary, integer, validateOptions } from '../state-machines/validate-options.ts';
 
 /** The options that `underFaults` lacks, or for which it has other defaults. */
-interface ScriptOptions<Commands> {
+interface ScriptOptions<Commands, CallFault> {
   /** Generates a background load. Default: only the script makes calls. */
   readonly commands?: Commands;
   /** The kinds of fault to inject at random, beside those of the script. Default: none. */
-  readonly faults?: readonly (FaultFamily | 'lost-answer')[];
+  readonly faults?: readonly (FaultFamily | CallFault)[];
   /** The number of seeds, each with a new cluster. Default: 5, or as many of those as fit in `timeMs`. */
   readonly runs?: number;
   /**
@@ -27,22 +27,30 @@ interface ScriptOptions<Commands> {
   readonly html?: string | undefined;
 }
 
-type Replaced = keyof ScriptOptions<unknown> | 'replay';
+type Replaced = keyof ScriptOptions<unknown, never> | 'replay';
 
-/** The options of `simulate` for a hand-written state machine. Only `stateMachine` is required. */
-export interface SimulateOptions<Machine extends AnyStateMachine>
+/**
+ * The options of `simulate` for a hand-written state machine. Only `stateMachine` is required.
+ *
+ * @typeParam CallFault - Lets `faults` name `'lost-answer'`. Without it, the faults also suit `underFaults`.
+ */
+export interface SimulateOptions<Machine extends AnyStateMachine, CallFault extends 'lost-answer' = never>
   extends Omit<UnderFaultsOptions<Machine>, Replaced>,
-    ScriptOptions<UnderFaultsOptions<Machine>['commands']> {}
+    ScriptOptions<UnderFaultsOptions<Machine>['commands'], CallFault> {}
 
-/** The options of `simulate` for the result of `defineStateMachine`. */
-export interface DefinitionSimulateOptions<Of extends Definition>
+/**
+ * The options of `simulate` for the result of `defineStateMachine`.
+ *
+ * @typeParam CallFault - Lets `faults` name `'lost-answer'`. Without it, the faults also suit `underFaults`.
+ */
+export interface DefinitionSimulateOptions<Of extends Definition, CallFault extends 'lost-answer' = never>
   extends Omit<DefinitionUnderFaultsOptions<Of>, Replaced>,
-    ScriptOptions<DefinitionUnderFaultsOptions<Of>['commands']> {}
+    ScriptOptions<DefinitionUnderFaultsOptions<Of>['commands'], CallFault> {}
 
 /** Statistics of a `simulate` test that passed. `seed` is that of the first cluster. */
 export interface SimulateReport extends Omit<UnderFaultsReport, 'sequences'> {}
 
-export type AnyOptions = SimulateOptions<AnyStateMachine>;
+export type AnyOptions = SimulateOptions<AnyStateMachine, 'lost-answer'>;
 
 export const TIME_MS = 4_000;
 const FAULTS: readonly string[] = [...faultFamilies, 'lost-answer'];

@@ -47,12 +47,12 @@ const BLOCKED_MAX_MS = 10_000;
  * @throws InvalidOptions listing every problem in the options.
  */
 export function simulate<Machine extends AnyStateMachine>(
-  options: SimulateOptions<Machine>,
+  options: SimulateOptions<Machine, 'lost-answer'>,
   script: (cluster: ScriptedCluster<Machine>) => Promise<unknown>,
 ): Promise<SimulateReport>;
 /** Tests the result of `defineStateMachine` in the same way. Pass a client or a node to its `bind`. */
 export function simulate<Of extends Definition>(
-  options: DefinitionSimulateOptions<Of>,
+  options: DefinitionSimulateOptions<Of, 'lost-answer'>,
   script: (cluster: ScriptedCluster) => Promise<unknown>,
 ): Promise<SimulateReport>;
 export async function simulate(given: object, script: (cluster: never) => unknown): Promise<SimulateReport> {

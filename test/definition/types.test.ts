@@ -1,4 +1,5 @@
 // `npm run check` compiles this file, which has no cast.
+
 import {
   cell,
   type Definition,
@@ -14,7 +15,13 @@ import {
   unique,
 } from 'kontiki';
 import { connect } from 'kontiki/client';
-import { type DefinitionUnderFaultsOptions, fc, underFaults } from 'kontiki/lab';
+import {
+  type DefinitionSimulateOptions,
+  type DefinitionUnderFaultsOptions,
+  fc,
+  simulate,
+  underFaults,
+} from 'kontiki/lab';
 import { start } from 'kontiki/service';
 import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
@@ -257,4 +264,10 @@ void function generators(): void {
   underFaults({ stateMachine: notes, commands: { count: fc.constant(() => 1) } });
   // @ts-expect-error There is no such command.
   underFaults({ stateMachine: notes, commands: { count: fc.string(), typo: fc.nat() } });
+};
+
+void function sharedOptions(options: DefinitionSimulateOptions<typeof hotel>): void {
+  underFaults({ ...options, commands: { pay: fc.string() } });
+  simulate(options, async () => {});
+  simulate({ ...options, faults: ['lost-answer'] }, async () => {});
 };
