@@ -25,7 +25,7 @@ const NO_DEADLINE: Deadline = { timer: '', atMs: Number.POSITIVE_INFINITY };
 export class Deadlines {
   readonly #cluster: WitnessedCluster;
   readonly #replicas = new Map<NodeId, Replica>();
-  /** The log's time stands still between two time records, so the moment of its last advance is needed too. */
+  /** The log's time does not advance between two time records, so the moment of its last advance is needed too. */
   #logTime = { ms: 0, reachedAtMs: 0 };
 
   constructor(cluster: WitnessedCluster) {

@@ -96,7 +96,7 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
 type TypesOf<Of extends Definition> = NonNullable<Of['~types']>;
 /**
  * TypeScript checks a nested call such as `fc.nat().map(...)` before it has inferred the definition, whose state is `never`
- * until then. This type stands in meanwhile, so that `db` needs no annotation. It has every key, because a nested
+ * until then. This type is used meanwhile, so that `db` needs no annotation. It has every key, because a nested
  * `fc.record` would otherwise infer from it that none of its fields is required.
  */
 // biome-ignore lint/suspicious/noExplicitAny: the real types are checked once the definition is inferred.

@@ -2,7 +2,7 @@
 //
 //     a big-endian hash of 4 bytes, then the row's sort key in the table or index
 //
-// It needs no state on a member, and outlives its row. In an index, the sort key ends with the row's own, so rows with equal
+// A cursor needs no state on a member, and outlives its row. In an index, the sort key ends with the row's own, so rows with equal
 // keys have different positions. Users keep cursors in links and rows, so later releases must read this form.
 import { invalidValue } from '../refusals.ts';
 import { finish, hashKey } from './hash.ts';
