@@ -72,6 +72,20 @@ const COMPARISON_TIMEOUTS = 5;
  *
  * A successor does not hand back for its priority at once either, because its predecessor would fall behind
  * again.
+ *
+ * A successor goes through four phases. They follow from the times in the fields, so no field stores the phase.
+ * In this hand-over, A is behind, and B has time to spare:
+ *
+ *     A  reports its handicap | hands over, and forwards the commands that it held
+ *     B  observing            | inheriting      | comparing       | staying         | an ordinary leader
+ *
+ * 1. **Observing.** B follows, and measures its own pace between A's reports (`#leader`).
+ * 2. **Inheriting.** B leads, and applies A's backlog (`#inherited`). It already compares its two paces.
+ * 3. **Comparing.** For `COMPARISON_TIMEOUTS` after that backlog, B revises its verdict (`#isSlowedByRole`).
+ * 4. **Staying.** The verdict is fixed. The stay ends `STAY_TIMEOUTS` after A's last report, or after B's role
+ *    last kept it behind (`#staysUntil`).
+ *
+ * `#holdsBurst` and `#closedAt` belong to no phase. They let any leader finish a burst before it hands over.
  */
 export class BacklogHandicap {
   readonly #state: RaftState;
