@@ -26,7 +26,8 @@ interface Shell {
  */
 export class Deployment {
   readonly folder = temporaryFolder();
-  readonly #guide = new Guide(['service.md', 'operations.md', 'backup-and-recovery.md']);
+  /** The first matching block counts, and `service.md` only summarizes some commands of the other pages. */
+  readonly #guide = new Guide(['backup-and-recovery.md', 'operations.md', 'service.md']);
   readonly #addresses = new Map<string, string>();
   readonly #instances = new Map<string, Shell>();
 
