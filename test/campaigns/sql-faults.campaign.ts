@@ -5,9 +5,12 @@ import { firstServiceViolation } from '../lab/zoo/service-search.ts';
 import { SEED } from '../seed.mjs';
 
 const RUNS = Number(process.env.KONTIKI_SIMULATIONS ?? 100);
+/** The seeds that have passed without a mutant. A simulation is deterministic, so none of them needs a second run. */
+const passedSeeds = new Set<number>();
 
 it(`${RUNS} service scenarios violate nothing`, async () => {
   expect(await firstServiceViolation(SEED, RUNS)).toBeNull();
+  for (let run = 0; run < RUNS; run += 1) passedSeeds.add(SEED + run);
 });
 
 /** Maps the names of mutants to the setting that exposes them. Scenarios without that setting are skipped to save time. */
@@ -38,6 +41,7 @@ it.each([...serviceMutants, ...sqlDatabaseMutants])('service scenarios detect $n
   console.log(`${name}: ${violation?.slice(0, 200)}`);
   expect(violation).not.toBeNull();
   // The violation shows the mutant only if its seed passes without the mutant.
-  const [, seed] = /^seed (\d+):/.exec(violation);
-  expect(await firstServiceViolation(Number(seed), 1)).toBeNull();
+  const seed = Number(/^seed (\d+):/.exec(violation)[1]);
+  if (!passedSeeds.has(seed)) expect(await firstServiceViolation(seed, 1)).toBeNull();
+  passedSeeds.add(seed);
 });
