@@ -27,6 +27,23 @@ export function onAbort(signal: AbortSignal | undefined, listener: AbortListener
   };
 }
 
+/**
+ * Settles as `promise` does, or resolves with undefined as soon as `signal` is aborted, even if it already was.
+ *
+ * Use it instead of a `Promise.race` against a long-lived promise. Each race leaves a reaction on that promise, which keeps
+ * the result of the race alive.
+ */
+export function unlessAborted<Result>(
+  promise: Promise<Result>,
+  signal: AbortSignal,
+): Promise<Result | undefined> {
+  return new Promise((resolve, reject) => {
+    if (signal.aborted) resolve(undefined);
+    const stopListening = onAbort(signal, () => resolve(undefined));
+    void promise.then(resolve, reject).then(stopListening);
+  });
+}
+
 function createRegistry(signal: AbortSignal): Registry {
   const entries: Registry['entries'] = new Set();
   const dispatch = (): void => {

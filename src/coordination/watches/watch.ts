@@ -222,9 +222,10 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
         initial.add(this.#revisionOf(next.value));
       }
     };
-    const listed = await Promise.race([listing, collect()]);
+    // `collect` stays pending until the next event, and would keep the result of the race alive for that long.
+    await Promise.race([listing.then(() => {}), collect()]);
     isListed = true;
-    return new Slices(clock).run(initial.merge(listed));
+    return new Slices(clock).run(initial.merge(await listing));
   }
 
   /** Repeats a step of the start until the cluster answers. An established subscription waits in the same way. */

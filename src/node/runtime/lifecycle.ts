@@ -1,5 +1,5 @@
 import { BackupFailed, Closed, InvalidOptions, Retired } from '../../common/errors.ts';
-import { onAbort } from '../../platform/on-abort.ts';
+import { unlessAborted } from '../../platform/on-abort.ts';
 import { asError } from '../../platform/thrown-value.ts';
 import { sleep } from '../../platform/timer.ts';
 import { StorageRefused } from '../../storage/errors.ts';
@@ -203,8 +203,7 @@ export class Lifecycle {
     if (signal.aborted) return;
     const { clusterId, putAside } = ended.instance.identity;
     const wasMember = clusterId !== null || putAside !== undefined || Boolean(ended.orphan);
-    const stopped = new Promise<null>((resolve) => onAbort(signal, () => resolve(null)));
-    const folder = await Promise.race([loss.abandon(wasMember), stopped]);
+    const folder = (await unlessAborted(loss.abandon(wasMember), signal)) ?? null;
     throw new Retired(
       `${ended.self.id} has lost its data directory ${loss.directory} (${loss.what}), and holds no data that the other members lack; ` +
         (folder === null ? '' : `any files that are left go to ${folder}; `) +

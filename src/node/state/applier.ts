@@ -2,6 +2,7 @@ import { type ApplyOutcome, refusalOf, resultOf } from '../../common/apply-outco
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { messageOf, StateMachineFailed } from '../../common/errors.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
+import { unlessAborted } from '../../platform/on-abort.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import { type SliceClock, Slices } from '../../platform/slices.ts';
 import type { Steps } from '../../platform/steps.ts';
@@ -74,10 +75,7 @@ export class Applier<Command, Result> {
   #midCommand = false;
   #isTorn = false;
   #stopped = false;
-  #onStopped: () => void = () => {};
-  readonly #whenStopped = new Promise<void>((resolve) => {
-    this.#onStopped = resolve;
-  });
+  readonly #stopping = new AbortController();
 
   constructor(
     stateMachine: ApplyingStateMachine<Command, Result>,
@@ -157,7 +155,7 @@ export class Applier<Command, Result> {
 
   /** Resolves once no call to the user's state machine is in progress, or once the applier is stopped. */
   async idle(): Promise<void> {
-    await Promise.race([this.#running, this.#whenStopped]);
+    await unlessAborted(this.#running, this.#stopping.signal);
     while (this.#held !== null) await this.#held;
   }
 
@@ -180,7 +178,7 @@ export class Applier<Command, Result> {
     const release = (): void => {
       if (this.#held === held) this.#held = null;
     };
-    const held = Promise.race([Promise.allSettled([promise, this.#held]), this.#whenStopped]).then(release);
+    const held = unlessAborted(Promise.allSettled([promise, this.#held]), this.#stopping.signal).then(release);
     this.#held = held;
   }
 
@@ -212,7 +210,7 @@ export class Applier<Command, Result> {
   /** Stops applying. The entry in progress, if any, is the last one applied. */
   stop(): void {
     this.#stopped = true;
-    this.#onStopped();
+    this.#stopping.abort();
   }
 
   /**
@@ -280,8 +278,7 @@ export class Applier<Command, Result> {
     let head: Awaited<ReturnType<typeof restoreState>> | undefined;
     try {
       // A `restore` that never settles must not prevent the node from closing.
-      const stopped = this.#whenStopped.then(() => undefined);
-      head = await Promise.race([restoreState(target, meta, content), stopped]);
+      head = await unlessAborted(restoreState(target, meta, content), this.#stopping.signal);
     } finally {
       this.#midCommand = false;
     }

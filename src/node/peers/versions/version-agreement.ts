@@ -270,6 +270,8 @@ export class VersionAgreement implements BootService {
 
   afterDrain(): boolean {
     this.#advance();
+    // The trial of a dry run holds all writes of its migration, and is of no use once the log has grown.
+    if (this.#passed?.lastIndex !== this.#state.log.lastIndex) this.#passed = null;
     const { versions } = this.#parts;
     const before = versions.takeChange();
     if (before !== null) this.#actions.emit('version-activated', { before, active: versions.active });
