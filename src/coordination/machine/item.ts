@@ -1,3 +1,4 @@
+import { textMemoryBytes } from '../../platform/bytes/text-memory.ts';
 import { sortKey } from '../key-order.ts';
 import type { Row, Stored } from '../protocol.ts';
 import { sizeOf } from './checks.ts';
@@ -31,12 +32,9 @@ export function itemOf(row: Row): Item {
   return { key, value, createRevision, modRevision, version, lease, bytes, memoryBytes, hash: hashRow(row) };
 }
 
-const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
-
-/** One character beyond Latin-1 makes V8 use two bytes for every character of the string. */
 function memorySizeOf(stored: Stored, bytes: number): number {
-  const isWide = typeof stored === 'string' && bytes > stored.length && BEYOND_LATIN_1.test(stored);
-  return isWide ? Math.max(bytes, 2 * stored.length) : bytes;
+  const mayBeWide = typeof stored === 'string' && bytes > stored.length;
+  return mayBeWide ? Math.max(bytes, textMemoryBytes(stored)) : bytes;
 }
 
 /** Returns a row for a snapshot, which only encodes it. */

@@ -178,7 +178,9 @@ export class Applier<Command, Result> {
     const release = (): void => {
       if (this.#held === held) this.#held = null;
     };
-    const held = unlessAborted(Promise.allSettled([promise, this.#held]), this.#stopping.signal).then(release);
+    const held = unlessAborted(Promise.allSettled([promise, this.#held]), this.#stopping.signal).then(
+      release,
+    );
     this.#held = held;
   }
 

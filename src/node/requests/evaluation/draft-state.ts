@@ -16,7 +16,7 @@ import type { Timer } from '../../base/timed-hooks.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { SessionTable } from '../../sessions/session-table.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
-import { TimerTable } from '../../state/time/timer-table.ts';
+import type { TimerTable } from '../../state/time/timer-table.ts';
 import { correctionFor } from './correction-tokens.ts';
 import type { HandlerReports } from './handler-reports.ts';
 
@@ -53,8 +53,7 @@ export class DraftState {
   static *copy(applied: Position, source: DraftSource): Steps<DraftState> {
     const content = yield* source.sessions.table.content();
     const sessions = yield* SessionTable.restored(content, { expired: 0, evicted: 0, repeated: 0 });
-    const timers = new TimerTable();
-    yield* timers.load(source.timed.timers.freeze());
+    const timers = yield* source.timed.timers.copy();
     return new DraftState(applied, source, sessions, timers);
   }
 

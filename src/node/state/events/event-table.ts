@@ -1,4 +1,5 @@
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
+import { ownCopy } from '../../../platform/bytes/own-copy.ts';
 import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
 import { type Steps, sortInSteps } from '../../../platform/steps.ts';
 import { EVENT_TABLE, type StreamSettings } from '../../../storage/time-record.ts';
@@ -168,5 +169,5 @@ function parseEvent(sequence: number, bytes: Buffer): StoredEvent {
     keys.push(bytes.toString('utf8', at + 4, end));
     at = end;
   }
-  return { sequence, keys, bytes: bytes.subarray(at) };
+  return { sequence, keys, bytes: ownCopy(bytes.subarray(at)) };
 }

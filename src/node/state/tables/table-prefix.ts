@@ -1,6 +1,6 @@
 import type { ChunkReader } from '../../../common/chunk-reader.ts';
 import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
-import { sortInSteps } from '../../../platform/steps.ts';
+import { runAtOnce, type Steps, sortInSteps } from '../../../platform/steps.ts';
 import { StorageRefused } from '../../../storage/errors.ts';
 import {
   type ActiveVersions,
@@ -9,10 +9,10 @@ import {
   parseTablesPrefix,
   VERSIONS_PREFIX_BYTES,
 } from '../../../storage/library-format.ts';
-import type { Row } from './library-table.ts';
+import type { FrozenRows, Row } from './library-table.ts';
 
 /** The rows of the library tables that follow table 0, by table number. */
-export type TableRows = ReadonlyMap<number, Iterable<Row>>;
+export type TableRows = ReadonlyMap<number, FrozenRows>;
 
 const TABLE_HEAD_BYTES = 9;
 const ROW_HEAD_BYTES = 6;
@@ -25,16 +25,15 @@ export function* encodePrefix(
   versions: ActiveVersions,
   tables: TableRows = new Map(),
 ): Generator<Uint8Array | undefined, void, void> {
-  const filled: { number: number; rows: Row[]; length: number }[] = [];
+  const filled: { number: number; rows: Iterable<Row>; length: number }[] = [];
   for (const [number, frozen] of [...tables].sort(([a], [b]) => a - b)) {
-    const rows: Row[] = [];
+    const rows = yield* frozen.sorted?.() ?? sortRows(frozen);
     let length = 0;
-    for (const row of frozen) {
-      rows.push(row);
-      length += ROW_HEAD_BYTES + row[0].length + row[1].length;
+    for (const [key, bytes] of rows) {
+      length += ROW_HEAD_BYTES + key.length + bytes.length;
       yield;
     }
-    if (length > 0) filled.push({ number, rows: yield* sortInSteps(rows, byKey), length });
+    if (length > 0) filled.push({ number, rows, length });
   }
   yield encodeTablesPrefix(
     versions,
@@ -80,34 +79,62 @@ export async function readPrefix(
   const bytes = head.length + readIntegerLE(head, 5);
   if (!Number.isSafeInteger(bytes) || bytes < VERSIONS_PREFIX_BYTES || bytes > contentBytes)
     throw damaged(`their declared length is ${bytes}, in a snapshot of ${contentBytes} bytes`);
-  const tables = new Map<number, Row[]>();
+  const tables = new Map<number, Iterable<Row>>();
   let left = bytes - VERSIONS_PREFIX_BYTES;
-  const take = async (length: number, lengthMax: number): Promise<Buffer> => {
-    const taken = length > lengthMax ? null : await reader.take(length);
-    if (taken === null) throw damaged('they end in the middle of a table');
+  const take = async (length: number): Promise<Buffer> => {
+    const taken = length > left ? null : await reader.take(length);
+    if (taken === null) throw cutOff();
     left -= length;
     return taken;
   };
   for (let previous = 0; left > 0; ) {
-    const tableHead = await take(TABLE_HEAD_BYTES, left);
+    const tableHead = await take(TABLE_HEAD_BYTES);
     const number = tableHead.readUInt8(0);
     const end = left - readIntegerLE(tableHead, 1);
     if (number <= previous || !Number.isSafeInteger(end) || end < 0 || end >= left)
       throw damaged(`table ${number} is out of order or has an invalid length`);
-    const rows: Row[] = [];
-    while (left > end) {
-      const rowHead = await take(ROW_HEAD_BYTES, left - end);
-      const key = await take(rowHead.readUInt16LE(0), left - end);
-      rows.push([key.toString('latin1'), await take(rowHead.readUInt32LE(2), left - end)]);
-    }
-    tables.set(number, rows);
+    // The rows stay encoded, because an object for each would take several times the memory of the table itself.
+    const encoded = await take(left - end);
+    if (reader.slices === undefined) runAtOnce(checkRows(encoded));
+    else await reader.slices.run(checkRows(encoded));
+    tables.set(number, { [Symbol.iterator]: () => rowsIn(encoded) });
     previous = number;
   }
   return { versions, tables, bytes };
 }
 
-function byKey(a: Row, b: Row): number {
-  return a[0] < b[0] ? -1 : 1;
+function* sortRows(frozen: Iterable<Row>): Steps<Row[]> {
+  const rows: Row[] = [];
+  for (const row of frozen) {
+    rows.push(row);
+    yield;
+  }
+  return yield* sortInSteps(rows, (a, b) => (a[0] < b[0] ? -1 : 1));
+}
+
+/** @throws StorageRefused unless the bytes consist of complete rows. */
+function* checkRows(encoded: Buffer): Steps {
+  for (let at = 0; at < encoded.length; at = endOfRow(encoded, at)) yield;
+}
+
+function* rowsIn(encoded: Buffer): Generator<Row> {
+  for (let at = 0; at < encoded.length; ) {
+    const keyAt = at + ROW_HEAD_BYTES;
+    const bytesAt = keyAt + encoded.readUInt16LE(at);
+    at = endOfRow(encoded, at);
+    yield [encoded.toString('latin1', keyAt, bytesAt), encoded.subarray(bytesAt, at)];
+  }
+}
+
+function endOfRow(encoded: Buffer, at: number): number {
+  if (at + ROW_HEAD_BYTES > encoded.length) throw cutOff();
+  const end = at + ROW_HEAD_BYTES + encoded.readUInt16LE(at) + encoded.readUInt32LE(at + 2);
+  if (end > encoded.length) throw cutOff();
+  return end;
+}
+
+function cutOff(): StorageRefused {
+  return damaged('they end in the middle of a table');
 }
 
 function damaged(detail: string): StorageRefused {

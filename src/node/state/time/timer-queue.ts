@@ -1,4 +1,5 @@
 import { RenewedMap } from '../../../common/collections/renewed-map.ts';
+import { textMemoryBytes } from '../../../platform/bytes/text-memory.ts';
 import type { Timer } from '../../base/timed-hooks.ts';
 
 export interface PendingTimer extends Timer {
@@ -12,8 +13,8 @@ interface HeapNode extends PendingTimer {
 
 /** The pending timers, by name and in a binary heap by deadline. Every change takes logarithmic time. */
 export class TimerQueue {
-  /** The total length of the names. */
-  nameLength = 0;
+  /** The memory that the characters of the names take. */
+  nameBytes = 0;
   readonly #byName = new RenewedMap<string, HeapNode>();
   readonly #heap: HeapNode[] = [];
 
@@ -40,8 +41,10 @@ export class TimerQueue {
    */
   add({ name, dueAt, ordinal }: PendingTimer): PendingTimer | undefined {
     const replaced = this.#byName.get(name);
-    const node = { name, dueAt, ordinal, position: replaced?.position ?? this.#heap.length };
-    if (replaced === undefined) this.nameLength += name.length;
+    // The map keeps its first key, so a second copy of the name would stay alive beside it.
+    const position = replaced?.position ?? this.#heap.length;
+    const node = { name: replaced?.name ?? name, dueAt, ordinal, position };
+    if (replaced === undefined) this.nameBytes += textMemoryBytes(name);
     this.#byName.set(name, node);
     this.#heap[node.position] = node;
     this.#settle(node);
@@ -52,7 +55,7 @@ export class TimerQueue {
     const node = this.#byName.get(name);
     if (node === undefined) return undefined;
     this.#byName.delete(name);
-    this.nameLength -= name.length;
+    this.nameBytes -= textMemoryBytes(name);
     const last = this.#heap.pop() as HeapNode;
     if (last !== node) {
       last.position = node.position;

@@ -1,13 +1,14 @@
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
-import type { Steps } from '../../../platform/steps.ts';
+import { textMemoryBytes } from '../../../platform/bytes/text-memory.ts';
+import { type Steps, sortInSteps } from '../../../platform/steps.ts';
 import type { ClusterId } from '../../../raft/identity.ts';
 import { TIME_STEP_MS, TIMER_TABLE } from '../../../storage/time-record.ts';
-import type { LibraryTable, Row, RowListener } from '../tables/library-table.ts';
+import type { FrozenRows, LibraryTable, Row, RowListener } from '../tables/library-table.ts';
 import { type PendingTimer, TimerQueue } from './timer-queue.ts';
 
 const CLOCK_KEY = 'clock';
-/** The memory that a timer takes besides its name. */
+/** The memory that a timer takes besides the characters of its name. It varies by 20 bytes with the load of V8's map. */
 const TIMER_BYTES = 150;
 
 /**
@@ -44,12 +45,12 @@ export class TimerTable implements LibraryTable {
   }
 
   get memoryBytes(): number {
-    return this.#queue.nameLength + TIMER_BYTES * this.size;
+    return this.#queue.nameBytes + TIMER_BYTES * this.size;
   }
 
   /** Returns by how much `memoryBytes` grows if this timer becomes pending, or stops being so. */
   growthOf(name: string, isPending: boolean): number {
-    return (Number(isPending) - Number(this.#queue.has(name))) * (name.length + TIMER_BYTES);
+    return (Number(isPending) - Number(this.#queue.has(name))) * (textMemoryBytes(name) + TIMER_BYTES);
   }
 
   get first(): PendingTimer | undefined {
@@ -94,8 +95,29 @@ export class TimerTable implements LibraryTable {
     return first !== undefined && this.untilNextMs === 0 ? this.cancel(first.name) : undefined;
   }
 
-  freeze(): Iterable<Row> {
-    return this.#cluster === null ? [] : rowsOf(this.#clockRow(), this.#queue.list());
+  /** Returns a table with the same time and timers, which shares their names. This table must not change until the last step. */
+  *copy(): Steps<TimerTable> {
+    const copy = new TimerTable();
+    copy.#timeMs = this.#timeMs;
+    copy.#lastOrdinal = this.#lastOrdinal;
+    for (const timer of this.#queue.list()) {
+      copy.#queue.add(timer);
+      yield;
+    }
+    return copy;
+  }
+
+  freeze(): FrozenRows {
+    if (this.#cluster === null) return [];
+    const clock = this.#clockRow();
+    const timers = this.#queue.list();
+    return {
+      [Symbol.iterator]: () => rowsOf(timers, clock),
+      *sorted() {
+        const sorted = yield* sortInSteps(timers, (a, b) => compareDigits(a.ordinal, b.ordinal));
+        return { [Symbol.iterator]: () => rowsOf(sorted, clock) };
+      },
+    };
   }
 
   *load(rows: Iterable<Row>): Steps {
@@ -125,9 +147,24 @@ export class TimerTable implements LibraryTable {
   }
 }
 
-function* rowsOf(clock: Row, timers: readonly PendingTimer[]): Generator<Row> {
-  yield clock;
+/** The key of the clock sorts after all digits. */
+function* rowsOf(timers: readonly PendingTimer[], clock: Row): Generator<Row> {
   for (const timer of timers) yield rowOf(timer);
+  yield clock;
+}
+
+/** Compares two positive integers as their decimal texts compare, without making those texts. */
+function compareDigits(a: number, b: number): number {
+  const [unitOfA, unitOfB] = [highestUnitOf(a), highestUnitOf(b)];
+  const difference = unitOfA < unitOfB ? a * (unitOfB / unitOfA) - b : a - b * (unitOfA / unitOfB);
+  return difference || a - b;
+}
+
+/** Returns the largest power of ten that is at most `value`. */
+function highestUnitOf(value: number): number {
+  let unit = 1;
+  while (unit * 10 <= value) unit *= 10;
+  return unit;
 }
 
 function rowOf({ name, dueAt, ordinal }: PendingTimer): Row {
