@@ -72,7 +72,7 @@ export function parseTimerName(name: string): readonly [timer: string, id: strin
 export function handlerMeta(current: () => CallMeta, isTimer: (name: string) => boolean): AnyHandlerMeta {
   const nameOf = (timer: string, id: string): string => {
     if (!isTimer(timer)) throw new TypeError(`the timer ${String(timer)} is not declared in \`timers\``);
-    return `${timer}:${keptText(id, `${timer}.id`)}`;
+    return detached(`${timer}:${checkedText(id, `${timer}.id`)}`);
   };
   return Object.freeze<AnyHandlerMeta>({
     get index() {
@@ -107,18 +107,21 @@ export function handlerMeta(current: () => CallMeta, isTimer: (name: string) => 
     emit(stream, event, options) {
       const keys = options?.keys ?? [];
       if (!Array.isArray(keys)) throw invalidValue(`${stream}.keys`, 'must be a list');
-      const kept = Array.from(keys, (key, at) => keptText(key, `${stream}.keys[${at}]`));
+      const kept = Array.from(keys, (key, at) => detached(checkedText(key, `${stream}.keys[${at}]`)));
       return current().emit(stream, copyData(event, stream), { keys: kept });
     },
   });
 }
 
 /**
- * Returns a copy of a string that the node will keep. The original can be a slice that keeps its whole
- * command alive.
+ * Returns a flat copy of a string that the node will keep. The original can be a slice that keeps its whole command or
+ * entry alive.
  */
-function keptText(text: unknown, field: string): string {
-  if (typeof text === 'string' && Buffer.byteLength(text) <= KEY_BYTES_MAX)
-    return Buffer.from(text).toString();
+export function detached(text: string): string {
+  return Buffer.from(text).toString();
+}
+
+function checkedText(text: unknown, field: string): string {
+  if (typeof text === 'string' && Buffer.byteLength(text) <= KEY_BYTES_MAX) return text;
   throw invalidValue(field, `must be a string of at most ${KEY_BYTES_MAX} bytes`);
 }

@@ -5,7 +5,7 @@ import type { Stamp } from '../../storage/library-format.ts';
 import { copyData } from '../data.ts';
 import type { CallMeta } from '../handler-meta.ts';
 import type { DatedTimers } from './dated-timers.ts';
-import type { Change } from './entry.ts';
+import { type Change, isEvent, isTimerCancelled, isTimerSet } from './entry.ts';
 
 /** The `meta` of the handlers on a draft. It collects one handler's timers and events, until they are kept or dropped. */
 export class DraftMeta implements CallMeta {
@@ -71,7 +71,7 @@ export class DraftMeta implements CallMeta {
   /** Returns by how many bytes the changes enlarge the timers. */
   timerGrowth(): number {
     const pending = new Map<string, boolean>();
-    for (const change of this.changes) if (change.length < 3) pending.set(change[0], change.length === 2);
+    for (const change of this.changes) if (!isEvent(change)) pending.set(change[0], isTimerSet(change));
     let bytes = 0;
     for (const [name, isPending] of pending) bytes += this.#context.timers.growthOf(name, isPending);
     return bytes;
@@ -79,13 +79,13 @@ export class DraftMeta implements CallMeta {
 
   keep(): void {
     for (const change of this.changes) {
-      if (change.length === 2) this.#context.timers.set(...change);
-      else if (change.length === 1) this.#context.timers.cancel(...change);
+      if (isTimerSet(change)) this.#context.timers.set(...change);
+      else if (isTimerCancelled(change)) this.#context.timers.cancel(...change);
     }
   }
 
   drop(): void {
-    for (const change of this.changes.splice(0)) if (change.length === 3) this.#advance(change[0], -1);
+    for (const change of this.changes.splice(0)) if (isEvent(change)) this.#advance(change[0], -1);
   }
 
   #advance(stream: string, by: number): number {

@@ -16,7 +16,7 @@ import { digestOf } from '../tables/snapshot.ts';
 import type { Store, Write } from '../tables/store.ts';
 import { DatedTimers } from './dated-timers.ts';
 import { DraftMeta } from './draft-meta.ts';
-import { ENTRY_FORMAT, failureOutcome, type WritesEntry } from './entry.ts';
+import { ENTRY_FORMAT, failureOutcome, isEvent, type WritesEntry } from './entry.ts';
 import { PARTS_TABLE } from './logged-migrations.ts';
 import { encodeWrites } from './row-writes.ts';
 import { TimerRetries } from './timer-retries.ts';
@@ -164,7 +164,7 @@ export class TableDraft implements Draft {
     try {
       return this.#database.atomically(() => {
         const outcome = work();
-        for (const change of this.#meta.changes) if (change.length < 3) this.#retries.forget(change[0]);
+        for (const change of this.#meta.changes) if (!isEvent(change)) this.#retries.forget(change[0]);
         const entry = this.#encode(head, outcome);
         // The expiry of records has a bound of its own, and must proceed under any limit.
         if (entry.length <= entryBytesMax || head.handler === EXPIRY_TIMER) return entry;

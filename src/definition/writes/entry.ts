@@ -12,10 +12,15 @@ export const ENTRY_FORMAT = 2;
 export const WRITES_MANIFEST = String(ENTRY_FORMAT);
 
 /** Cancels a timer, sets one, or emits an event. */
-export type Change =
-  | readonly [timer: string]
-  | readonly [timer: string, delayMs: number]
-  | readonly [stream: string, event: unknown, keys: readonly string[]];
+export type Change = TimerCancelled | TimerSet | Emitted;
+
+type TimerCancelled = readonly [timer: string];
+type TimerSet = readonly [timer: string, delayMs: number];
+type Emitted = readonly [stream: string, event: unknown, keys: readonly string[]];
+
+export const isTimerCancelled = (change: Change): change is TimerCancelled => change.length === 1;
+export const isTimerSet = (change: Change): change is TimerSet => change.length === 2;
+export const isEvent = (change: Change): change is Emitted => change.length === 3;
 
 export type WritesEntry = readonly [
   format: typeof ENTRY_FORMAT,

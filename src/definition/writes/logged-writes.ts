@@ -1,10 +1,11 @@
 import type { Migration, TimedMeta } from '../../node/base/state-machine.ts';
 import { settle } from '../envelope.ts';
+import { detached } from '../handler-meta.ts';
 import type { Handlers } from '../handlers.ts';
 import { malformedCall } from '../refusals.ts';
 import type { Database } from '../tables/database.ts';
 import { DatedTimers } from './dated-timers.ts';
-import { isWritesEntry, type WritesEntry } from './entry.ts';
+import { isEvent, isTimerSet, isWritesEntry, type WritesEntry } from './entry.ts';
 import { LoggedMigrations } from './logged-migrations.ts';
 import { applyWrites } from './row-writes.ts';
 import { TimerRetries } from './timer-retries.ts';
@@ -30,7 +31,8 @@ export class LoggedWrites {
   apply(entry: unknown, meta: TimedMeta): unknown {
     // Code without the option can append a call, if it is elected before it has applied the activation.
     if (!isWritesEntry(entry)) throw malformedCall();
-    const writing = applyWrites(this.#database, entry[4]);
+    const [, , , , rows] = entry;
+    const writing = applyWrites(this.#database, rows);
     return writing === undefined ? finish(entry, meta) : writing.then(() => finish(entry, meta));
   }
 
@@ -39,16 +41,11 @@ export class LoggedWrites {
   }
 }
 
-function finish(entry: WritesEntry, { timers, emit }: TimedMeta): unknown {
-  for (const change of entry[5]) {
-    if (change.length === 3) emit(change[0], change[1], { keys: change[2].map(detached) });
-    else if (change.length === 2) timers.set(detached(change[0]), change[1]);
+function finish([, , , outcome, , changes]: WritesEntry, { timers, emit }: TimedMeta): unknown {
+  for (const change of changes) {
+    if (isEvent(change)) emit(change[0], change[1], { keys: change[2].map(detached) });
+    else if (isTimerSet(change)) timers.set(detached(change[0]), change[1]);
     else timers.cancel(change[0]);
   }
-  return settle(entry[3]);
-}
-
-/** A decoded string can be a slice that keeps its whole entry alive. */
-function detached(text: string): string {
-  return Buffer.from(text).toString();
+  return settle(outcome);
 }
