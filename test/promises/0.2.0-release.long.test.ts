@@ -6,7 +6,14 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { eventually } from '../node/nodes.ts';
 import { WorkloadCluster } from './0.2.0-cluster.ts';
 import { current, type FullLibrary, release0_2_0, type WorkloadName, workloads } from './0.2.0-workloads.ts';
-import { release0_3_0, release0_4_0, release0_5_0, release0_6_0, release0_7_0 } from './0.3.0-workloads.ts';
+import {
+  release0_3_0,
+  release0_4_0,
+  release0_5_0,
+  release0_6_0,
+  release0_7_0,
+  release0_8_0,
+} from './0.3.0-workloads.ts';
 import { isMixedInThisRun } from './releases.ts';
 
 // Replicas, hosts, clients, coordinators and admin clients of 0.2.0 work with current ones
@@ -20,6 +27,7 @@ const releases = (
     ['0.5.0', release0_5_0],
     ['0.6.0', release0_6_0],
     ['0.7.0', release0_7_0],
+    ['0.8.0', release0_8_0],
   ] as const
 ).filter(([name]) => isMixedInThisRun(name));
 
@@ -147,6 +155,12 @@ it.for(
       tls: true,
       activatedBy: { sqlite: 'n1', level: 'n3', coordination: null },
       release: release0_7_0,
+    },
+    {
+      what: 'hosts of 0.8.0 with TLS',
+      tls: true,
+      activatedBy: { sqlite: 'n3', level: 'n1', coordination: null },
+      release: release0_8_0,
     },
   ].filter(({ release = release0_2_0 }) => releases.some(([, due]) => due === release)),
 )(

@@ -13,6 +13,7 @@ import {
   release0_5_0,
   release0_6_0,
   release0_7_0,
+  release0_8_0,
   type ServiceLibrary,
   startService,
   writeService,
@@ -81,6 +82,7 @@ const releases = (
     ['0.5.0', release0_5_0],
     ['0.6.0', release0_6_0],
     ['0.7.0', release0_7_0],
+    ['0.8.0', release0_8_0],
   ] as const
 ).filter(([name]) => isMixedInThisRun(name));
 

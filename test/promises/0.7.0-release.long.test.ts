@@ -3,43 +3,13 @@ import { expect, it } from 'vitest';
 import { temporaryFolder } from '../support/folders.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { closedLater, current, release0_7_0, type ServiceLibrary } from './0.3.0-workloads.ts';
+import { deploy, expectAgreement, lead, members } from './definition-cluster.ts';
 
 // A definition runs on replicas and clients of 0.7.0 together with current ones. 0.2.0-release.long.test.ts and
 // 0.3.0-release.long.test.ts run the hosts and services of this release.
 
 const fixtures = `${import.meta.dirname}/../fixtures/0.7.0`;
 const { openWarehouse, readWarehouse, warehouse, writeRound } = await import(`${fixtures}/warehouse.mjs`);
-
-const members = ['a', 'b', 'c'].map((id) => ({ id, address: id }));
-
-/** Starts or restarts a member with a version of the warehouse, on the storage that it had before. */
-async function deploy(cluster: VirtualCluster, id: string, kontiki: ServiceLibrary, version: number) {
-  await cluster.stop(id);
-  const { clock, random } = cluster.clientPlatform;
-  const storage = cluster.storages.get(id) ?? kontiki.memoryStorage();
-  cluster.storages.set(id, storage);
-  const node = await kontiki.RaftNode.open<number, number, string, number>({
-    id,
-    bootstrap: { members },
-    storage,
-    transport: cluster.network.transport(id),
-    stateMachine: warehouse(kontiki, version).create(),
-    snapshots: kontiki.snapshotPolicy({ keepEntries: 0 }),
-    serveClients: true,
-    // Few heartbeats make it cheap to wait for the timers.
-    raft: { heartbeatIntervalMs: 500, electionTimeoutMinMs: 2000, electionTimeoutMaxMs: 3000 },
-    platform: { clock, random },
-  });
-  cluster.nodes.push(node);
-  return node;
-}
-
-async function lead(cluster: VirtualCluster, id: string): Promise<void> {
-  await cluster.settle();
-  if (cluster.leader.id !== id) await cluster.leader.transferLeadership(id);
-  await cluster.settle();
-  expect(cluster.leader.id).toBe(id);
-}
 
 /** Runs the members `a` and `b` with `majority`, and `c` with `minority`. Returns all that the clients saw. */
 async function historyOf(majority: ServiceLibrary, minority: ServiceLibrary): Promise<unknown[]> {
@@ -51,21 +21,21 @@ async function historyOf(majority: ServiceLibrary, minority: ServiceLibrary): Pr
       history.push(await writeRound(kontiki, client, number), await readWarehouse(kontiki, client));
       await client.close();
     };
-    const expectAgreement = async (): Promise<void> => {
-      await cluster.settle();
-      expect(await cluster.leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
+    const start = (id: string, version: number) => {
+      const kontiki = id === 'c' ? minority : majority;
+      return deploy(cluster, id, kontiki, warehouse(kontiki, version));
     };
 
-    await Promise.all(members.map(({ id }) => deploy(cluster, id, id === 'c' ? minority : majority, 1)));
+    await Promise.all(members.map(({ id }) => start(id, 1)));
     await lead(cluster, 'a');
     await round(minority, 1);
-    await expectAgreement();
+    await expectAgreement(cluster);
 
     // Both builds must report the same commands for version 2, and migrate alike.
-    for (const { id } of members) await deploy(cluster, id, id === 'c' ? minority : majority, 2);
+    for (const { id } of members) await start(id, 2);
     await lead(cluster, 'a');
     await cluster.leader.activateVersion(2);
-    await expectAgreement();
+    await expectAgreement(cluster);
 
     await cluster.stop('c');
     await round(minority, 2);
@@ -73,15 +43,15 @@ async function historyOf(majority: ServiceLibrary, minority: ServiceLibrary): Pr
     await cluster.sleep(120_000);
     for (const node of cluster.nodes) await node.snapshot();
     let installed = 0;
-    (await deploy(cluster, 'c', minority, 2)).on('snapshot-installed', () => void installed++);
-    await expectAgreement();
+    (await start('c', 2)).on('snapshot-installed', () => void installed++);
+    await expectAgreement(cluster);
     expect(installed).toBe(1);
 
     // The receiver of the snapshot fires its timers, and answers retries from its idempotency records.
     await lead(cluster, 'c');
     await cluster.sleep(310_000);
     await round(majority, 3);
-    await expectAgreement();
+    await expectAgreement(cluster);
     await cluster.close();
   });
   return history;

@@ -1,0 +1,47 @@
+import type { Definition } from 'kontiki';
+import { expect } from 'vitest';
+import type { VirtualCluster } from '../support/virtual-cluster.ts';
+import type { ServiceLibrary } from './0.3.0-workloads.ts';
+
+// The steps of a virtual cluster whose members run a definition with different releases.
+
+export const members = ['a', 'b', 'c'].map((id) => ({ id, address: id }));
+
+/** Starts or restarts a member with a definition of this library, on the storage that it had before. */
+export async function deploy(
+  cluster: VirtualCluster,
+  id: string,
+  kontiki: ServiceLibrary,
+  definition: Definition,
+) {
+  await cluster.stop(id);
+  const { clock, random } = cluster.clientPlatform;
+  const storage = cluster.storages.get(id) ?? kontiki.memoryStorage();
+  cluster.storages.set(id, storage);
+  const node = await kontiki.RaftNode.open({
+    id,
+    bootstrap: { members },
+    storage,
+    transport: cluster.network.transport(id),
+    stateMachine: definition.create(),
+    snapshots: kontiki.snapshotPolicy({ keepEntries: 0 }),
+    serveClients: true,
+    // Few heartbeats make it cheap to wait for the timers.
+    raft: { heartbeatIntervalMs: 500, electionTimeoutMinMs: 2000, electionTimeoutMaxMs: 3000 },
+    platform: { clock, random },
+  });
+  cluster.nodes.push(node as never);
+  return node;
+}
+
+export async function lead(cluster: VirtualCluster, id: string): Promise<void> {
+  await cluster.settle();
+  if (cluster.leader.id !== id) await cluster.leader.transferLeadership(id);
+  await cluster.settle();
+  expect(cluster.leader.id).toBe(id);
+}
+
+export async function expectAgreement(cluster: VirtualCluster): Promise<void> {
+  await cluster.settle();
+  expect(await cluster.leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
+}
