@@ -1,16 +1,20 @@
-import { type AcceptedKind, acceptedKindOf, type Case } from './accepted.ts';
 import type { Build } from './build.ts';
-import { describeDifference, differencesOf } from './differences.ts';
+import { type Difference, describeDifference, differencesOf } from './differences.ts';
 import type { Runs } from './figures.ts';
 import { type Outcome, runWorkload } from './run.ts';
 import type { Workload } from './workload.ts';
 
 export interface Comparison {
-  /** One line for each difference that no accepted kind includes. */
+  /** One line for each difference that every repetition has shown. */
   readonly regressions: readonly string[];
-  readonly accepted: ReadonlySet<AcceptedKind>;
   /** The first repetition, whose figures the regressions quote. */
   readonly runs: Runs;
+}
+
+/** A difference from one release. */
+interface Case {
+  readonly difference: Difference;
+  readonly release: string;
 }
 
 /** An election or an estimate can be unlucky in any build, so a difference counts only if each repetition shows it. */
@@ -22,24 +26,14 @@ export async function compare(
   build: Build,
   releases: ReadonlyMap<string, Build>,
 ): Promise<Comparison> {
-  const accepted = new Set<AcceptedKind>();
-  const unlistedOf = (repeated: Runs): Case[] => {
-    const unlisted: Case[] = [];
-    for (const one of casesOf(workload, repeated)) {
-      const kind = acceptedKindOf(one);
-      if (kind === undefined) unlisted.push(one);
-      else accepted.add(kind);
-    }
-    return unlisted;
-  };
   const runs = await runOnAll(workload, build, releases, 0);
-  let suspects = unlistedOf(runs);
+  let suspects = casesOf(runs);
   for (let repetition = 1; repetition < REPETITIONS && suspects.length > 0; repetition += 1) {
-    const unlisted = unlistedOf(await runOnAll(workload, build, releases, repetition));
-    suspects = suspects.filter((suspect) => unlisted.some((one) => isSameRespect(one, suspect)));
+    const repeated = casesOf(await runOnAll(workload, build, releases, repetition));
+    suspects = suspects.filter((suspect) => repeated.some((one) => isSameRespect(one, suspect)));
   }
   const regressions = suspects.map(({ difference, release }) => describeDifference(difference, release));
-  return { regressions, accepted, runs };
+  return { regressions, runs };
 }
 
 async function runOnAll(
@@ -54,16 +48,9 @@ async function runOnAll(
   return { ours, outcomes };
 }
 
-function casesOf(workload: Workload, { ours, outcomes }: Runs): Case[] {
+function casesOf({ ours, outcomes }: Runs): Case[] {
   return Object.entries(outcomes).flatMap(([release, theirs]) =>
-    differencesOf(ours, theirs).map((difference) => ({
-      workload,
-      difference,
-      release,
-      ours,
-      theirs,
-      outcomes,
-    })),
+    differencesOf(ours, theirs).map((difference) => ({ difference, release })),
   );
 }
 

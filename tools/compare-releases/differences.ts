@@ -35,20 +35,18 @@ export function differencesOf(ours: Outcome, theirs: Outcome): Difference[] {
   return differences;
 }
 
-export function isClearlyFewer(ours: Tally, { completed, failed }: Tally): boolean {
+function isClearlyFewer(ours: Tally, { completed, failed }: Tally): boolean {
   const { min, ofCompleted, ofFailed } = CALLS_MARGIN;
   return completed - ours.completed > Math.max(min, ofCompleted * completed, ofFailed * failed);
 }
 
 /** Returns the tally of one group, or of all. */
-export function tallyOf({ groups }: Outcome, group: number | null): Tally {
+function tallyOf({ groups }: Outcome, group: number | null): Tally {
   const counted = group === null ? groups : groups.slice(group, group + 1);
-  const sum = { completed: 0, failed: 0, slowest: 0, nearLimit: 0 };
-  for (const { completed, failed, slowest, nearLimit } of counted) {
+  const sum = { completed: 0, failed: 0 };
+  for (const { completed, failed } of counted) {
     sum.completed += completed;
     sum.failed += failed;
-    sum.nearLimit += nearLimit;
-    sum.slowest = Math.max(sum.slowest, slowest);
   }
   return sum;
 }

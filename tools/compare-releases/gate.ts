@@ -3,8 +3,8 @@ import { DEFAULT_TIMEOUT_MS, ordinaryWrite, WEB_REQUEST_MS } from './draw.ts';
 import type { CallerGroup, Workload } from './workload.ts';
 
 /**
- * Seeds whose workloads show only accepted differences, so that a failure points to the change under test. The
- * list skips the seeds that show other differences, and those that take longest.
+ * Seeds whose workloads show no difference, so that a failure points to the change under test. The
+ * list skips the seeds that show one, and those that take longest.
  */
 export const gateSeeds: readonly number[] = [
   3, 4, 5, 6, 7, 8, 10, 11, 14, 15, 16, 17, 18, 19, 20, 21, 22, 24, 27, 28, 30, 33, 34, 35, 36, 38, 39, 40,

@@ -7,7 +7,6 @@ import { tuneV8ForShortRuns } from '../../lab/short-runs.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { builtRelease, noHistory, type ReleaseName, releaseNames } from '../releases.ts';
 import { refuseInput, runTool } from '../tool.ts';
-import { type AcceptedKind, acceptedKinds } from './accepted.ts';
 import { type Build, loadBuild } from './build.ts';
 import { type Comparison, compare } from './compare.ts';
 import { drawWorkload } from './draw.ts';
@@ -95,13 +94,11 @@ async function compareAll(
   releases: ReadonlyMap<string, Build>,
   env: CliEnvironment,
 ): Promise<{ readonly worse: number; readonly collapsed: number }> {
-  const counts = new Map<AcceptedKind, number>();
   let [worse, collapsed] = [0, 0];
   const runs = trials.length;
   for (const [at, trial] of trials.entries()) {
     const workload = trial.workload();
     const comparison = await compare(workload, build, releases);
-    for (const kind of comparison.accepted) counts.set(kind, (counts.get(kind) ?? 0) + 1);
     worse += Number(comparison.regressions.length > 0);
     collapsed += Number(hasCollapsed(workload, comparison));
     const lines = reportOf(workload, comparison, trial.showsFigures);
@@ -109,9 +106,6 @@ async function compareAll(
     const done = at + 1;
     if (done % RUNS_PER_PROGRESS_LINE === 0 && done < runs) env.printError(`${done} of ${runs} workloads\n`);
   }
-  for (const kind of acceptedKinds)
-    if (counts.has(kind))
-      env.print(`accepted in ${counts.get(kind)} workloads, ${kind.name}: ${kind.reason}\n`);
   env.print(
     `${worse} of ${runs} workloads did worse than under ${[...releases.keys()].join(' or ')}, and ${collapsed} collapsed\n`,
   );

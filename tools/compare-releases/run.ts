@@ -20,10 +20,6 @@ export interface Outcome {
 export interface Tally {
   completed: number;
   failed: number;
-  /** The longest time that a call has taken, as a share of its timeout or of the time of its signal. */
-  slowest: number;
-  /** The completed calls that have taken more than `NEAR_LIMIT` of that time. */
-  nearLimit: number;
 }
 
 export interface GroupOutcome extends Tally {
@@ -33,8 +29,6 @@ export interface GroupOutcome extends Tally {
 
 type CallLimit = { readonly timeoutMs: number } | { readonly signal: AbortSignal };
 
-/** The share of its timeout beyond which a call counts as near it. */
-export const NEAR_LIMIT = 0.8;
 /** How often calls at a fixed rate are made. */
 const TICK_MS = 20;
 /** How long a caller waits after a failure. */
@@ -101,8 +95,7 @@ class Run {
   async #runGroup(group: CallerGroup, name: string): Promise<GroupOutcome> {
     const { load, fromMs, toMs } = group;
     const cluster = this.#cluster;
-    const tally: Tally = { completed: 0, failed: 0, slowest: 0, nearLimit: 0 };
-    const limitMs = group.signalMs ?? group.timeoutMs;
+    const tally: Tally = { completed: 0, failed: 0 };
     const latenciesMs: number[] = [];
     const makeCall = this.#callerOf(group, name);
     const call = async (): Promise<void> => {
@@ -110,7 +103,6 @@ class Run {
       const [{ status }] = await Promise.allSettled([makeCall(this.#limitOf(group))]);
       const tookMs = this.#nowMs - begunAt;
       tally[status === 'fulfilled' ? 'completed' : 'failed'] += 1;
-      tally.slowest = Math.max(tally.slowest, tookMs / limitMs);
       if (status === 'rejected') await cluster.sleep(PAUSE_MS);
       else latenciesMs.push(tookMs);
     };
@@ -125,7 +117,6 @@ class Run {
       await cluster.sleep(TICK_MS);
     }
     await Promise.all(running);
-    tally.nearLimit = latenciesMs.filter((ms) => ms > NEAR_LIMIT * limitMs).length;
     return { ...tally, latency: latencyOf(latenciesMs) };
   }
 
