@@ -220,6 +220,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     { signal, timeoutMs, priority }: ProposeOptions,
     caller: Caller<unknown>,
   ): Caller<unknown> | null {
+    if (this.hold === null) this.#deadlines.onGateOpen();
     if (this.hold === null || !signal || timeoutMs !== undefined || priority === 'high') return null;
     return this.#deadlines.watch(signal, caller);
   }
