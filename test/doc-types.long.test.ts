@@ -95,3 +95,23 @@ it('a date or a boolean in a key gives one error, which says what to write', () 
     [4, 5, 6, 7, 8].map((line) => expect.stringMatching(`^keys.mts.${line},[^]*write Number.value.`)),
   );
 });
+
+it('the advice in the error of a key fits a list, an optional part and an optional date', () => {
+  const cases = [
+    ['(post: Post) => post.id, { id: (post) => post.id, tags: (post) => post.tags }', 'table of their own'],
+    ['(post: Post) => post.id, { tags: unique((post) => [post.id, post.tags]) }', 'table of their own'],
+    ['(post: Post) => post.tags', 'table of their own'],
+    ['(post: Post) => post.id, { editor: (post) => [post.editor, post.id] }', 'default with ??'],
+    ['(post: Post) => post.id, { editor: unique((post) => [post.editor, post.id]) }', 'default with ??'],
+    ['(post: Post) => post.editor', 'default with ??'],
+    ['(post: Post) => post.id, { closed: (post) => post.closedAt }', 'value?.getTime()'],
+  ];
+  const code = `import { table, unique } from 'kontiki';
+    interface Post { id: string; tags: string[]; editor?: string; closedAt: Date | null }
+    ${cases.map(([parameters]) => `table(${parameters});`).join('\n')}`;
+  const errors = typeErrors({ 'keys.mts': code });
+  expect(errors.match(/^keys.*(\n .*)*/gm)).toEqual(
+    cases.map(([, advice = '']) => expect.stringContaining(advice)),
+  );
+  expect(errors).not.toContain('Number(value)');
+});

@@ -216,6 +216,22 @@ void async function severalFiles(): Promise<void> {
   api.leave('1');
 };
 
+void function callableParameters<Id extends string>(
+  [key, indexes]: Parameters<typeof table<Note, number>>,
+  [, named]: Parameters<typeof table<Note, number, { author: string }>>,
+  [uniqueIndex]: Parameters<typeof unique<Note, string>>,
+  [generic]: Parameters<typeof table<Note, Id>>,
+  [anyKey]: Parameters<typeof table>,
+  note: Note,
+): void {
+  expectTypeOf(key(note)).toEqualTypeOf<number>();
+  indexes?.any?.(note);
+  expectTypeOf(named?.author(note)).toEqualTypeOf<string | null | undefined>();
+  expectTypeOf(uniqueIndex(note)).toEqualTypeOf<string | null | undefined>();
+  generic(note) satisfies Id;
+  anyKey(note);
+};
+
 void function mistakes(): void {
   // @ts-expect-error There is no such command.
   defineStateMachine({ tables, commands: { a() {} }, queries: {}, versions: { 2: { retired: ['typo'] } } });

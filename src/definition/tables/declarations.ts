@@ -152,8 +152,34 @@ type OnlyData<Value> = [Value] extends [Data<Value>]
   ? unknown
   : 'expected plain objects, arrays, primitives, dates and bytes';
 
-/** This alternative to a function exists only so that the compiler prints it, if the function returns no key. */
-type Advice = 'a key holds strings and numbers: write Number(value) for a date or a boolean';
+/**
+ * An alternative to a key function that exists only so that the compiler prints it. It is `never` for a function that
+ * returns a key, so the type of such a parameter stays callable.
+ */
+type KeyAdvice<Returned> = Returned extends Key
+  ? never
+  : PartAdvice<Returned extends readonly [unknown, ...unknown[]] ? Returned[number] : Returned>;
+
+type PartAdvice<Part> = Part extends Date | boolean
+  ? 'a key holds strings and numbers: write Number(value) for a date or a boolean'
+  : Part extends null | undefined
+    ? 'no part of a key is optional: give it a default with ??, or let an index return null for such a row'
+    : Part extends readonly unknown[]
+      ? 'a row has one key, and not one for each item of a list: put the items, such as tags, in a table of their own'
+      : never;
+
+/** An index may return no key. An optional date has its own advice, because `Number(null)` would index it as 1970. */
+type IndexAdvice<Returned> = [Extract<Returned, null | undefined>] extends [never]
+  ? KeyAdvice<Returned>
+  : Returned extends Date
+    ? 'a key holds strings and numbers: write value?.getTime() for an optional date'
+    : KeyAdvice<NonNullable<Returned>>;
+
+/**
+ * Is always `never`, but lets the compiler infer `Returned` from a function. The inferred key cannot choose the advice,
+ * because the compiler replaces an invalid one with `Key`.
+ */
+type InferReturned<Row, Returned> = [Returned] extends [never] ? ((row: Row) => Returned) & Returned : never;
 
 /**
  * Declares a table, which holds plain objects in the order of their keys.
@@ -164,7 +190,7 @@ export function table<
   Row extends object,
   RowKey extends Key,
   IndexKeys extends Record<string, Key> = Record<never, never>,
->(key: (((row: Row) => RowKey) & OnlyData<Row>) | Advice): TableDeclaration<Row, RowKey, IndexKeys>;
+>(key: ((row: Row) => RowKey) & OnlyData<Row>): TableDeclaration<Row, RowKey, IndexKeys>;
 /**
  * Declares a table with indexes.
  *
@@ -175,17 +201,27 @@ export function table<
  * @param key - Returns the key of a row. It cannot change once the table has rows.
  * @param indexes - Each function returns the key of a row in one index. Several rows may have the same one, unless the index
  *   is `unique`. A row for which it returns no key, such as `null` or `undefined`, is left out of the index.
+ * @typeParam Returned - Only chooses the advice in a type error, as `ReturnedByIndex` does. Leave both out.
  */
 export function table<
   Row extends object,
   RowKey extends Key,
   // biome-ignore lint/suspicious/noExplicitAny: the compiler uses this after an error in one index, and then reports no more.
   IndexKeys extends Record<string, Key> = Record<string, any>,
+  Returned = never,
+  ReturnedByIndex = unknown,
 >(
-  key: (((row: Row) => RowKey) & OnlyData<Row>) | Advice,
+  key: (((row: Row) => RowKey) & OnlyData<Row>) | KeyAdvice<Returned> | InferReturned<Row, Returned>,
   indexes?: {
-    readonly [Name in keyof IndexKeys]: ((row: Row) => IndexKeys[Name] | null | undefined) | Advice;
-  } & Record<string, ((row: Row) => Key | null | undefined) | Advice>,
+    readonly [Name in keyof IndexKeys]:
+      | ((row: Row) => IndexKeys[Name] | null | undefined)
+      | IndexAdvice<ReturnedByIndex[Name & keyof ReturnedByIndex]>;
+  } & {
+    readonly [Name in keyof ReturnedByIndex]:
+      | ((row: Row) => Key | null | undefined)
+      | IndexAdvice<ReturnedByIndex[Name]>
+      | InferReturned<Row, ReturnedByIndex[Name]>;
+  } & Record<string, (row: Row) => Key | null | undefined>,
 ): TableDeclaration<Row, RowKey, IndexKeys>;
 export function table(key: unknown, indexes?: object): object {
   return { kind: 'table', key, indexes: indexes ?? {} };
@@ -204,15 +240,17 @@ const UNIQUE = Symbol.for('kontiki.unique');
  * table((user: User) => user.id, { email: unique((user) => user.email.toLowerCase()) })
  * ```
  *
+ * @typeParam Returned - Only chooses the advice in a type error. Leave it out.
  * @throws InvalidOptions if `index` is not a function.
  */
-export function unique<Row, IndexKey extends Key>(
-  index: ((row: Row) => IndexKey | null | undefined) | Advice,
-): (row: Row) => NoInference<IndexKey> | null | undefined {
+export function unique<Row, IndexKey extends Key, Returned = never>(
+  index: ((row: Row) => IndexKey | null | undefined) | IndexAdvice<Returned> | InferReturned<Row, Returned>,
+): (row: Row) => NoInference<IndexKey> | null | undefined;
+export function unique(index: unknown): (row: unknown) => unknown {
   if (typeof index !== 'function')
     throw new InvalidOptions(['unique: expected the function of an index, as in unique((row) => row.email)']);
   // The same function may also serve an index that is not unique, so the mark goes on a copy.
-  return Object.assign((row: Row) => index(row), { [UNIQUE]: index });
+  return Object.assign((row: unknown) => index(row), { [UNIQUE]: index });
 }
 
 /** Returns the function that was passed to `unique`, or undefined for any other value. */
