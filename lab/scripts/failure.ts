@@ -64,7 +64,7 @@ export function describeThrown(thrown: unknown): string {
   return typeof message === 'string' ? `${name}: ${message}` : printBriefly(thrown);
 }
 
-export function isLoad({ caller }: ShownCall): boolean {
+export function isLoad({ caller }: Pick<ShownCall, 'caller'>): boolean {
   return caller.startsWith('load');
 }
 

@@ -23,9 +23,10 @@ export class Omissions {
     this.#options = options;
   }
 
-  /** Makes the replicas of a run report the errors of their queries. A `TypeError` of a definition then fails the run. */
-  watchQueries(subject: Subject): void {
+  /** Makes the replicas of a run report the errors of their queries. A definition's `TypeError` then fails the run if the load meets it. */
+  watchQueries(subject: Subject, run: ScriptRun): void {
     this.#queryErrors ??= new QueryErrors(subject);
+    this.#queryErrors.isOfScript = (query) => run.hasUnanswered(query);
     subject.queryErrors = this.#queryErrors;
   }
 

@@ -9,8 +9,10 @@ const IO =
   /^(FSREQ|FILEHANDLE|TCP|UDP|PIPECONNECT|PROCESS|GET\w+INFO|QUERYWRAP$|WORKER$|ZLIB$|[A-Z\d]+REQUEST$)/;
 
 interface Listeners {
-  /** Returns the clock for a new timer, or undefined if real work has woken the script's code. */
-  readonly timerClock: () => TimerClock | undefined;
+  /** Returns false if real work has woken the script's code. Its timers then stay real. */
+  readonly isAnswered: () => boolean;
+  /** Returns the clock for the timer that the script is creating. */
+  readonly timerClock: () => TimerClock;
   /** Called before the callback of any I/O that the script has started. */
   readonly beforeIoEnds: () => void;
   /** Called with each promise, microtask and `nextTick` that the script creates. */
@@ -28,6 +30,7 @@ export class RealWork {
   readonly #listeners: Listeners;
   readonly #ioIds = new Set<number>();
   #restoreTimers = (): void => {};
+  #environment: Environment | null = null;
   /** This hook slows every promise down, so it is enabled only once there is I/O. */
   readonly #ioHook: AsyncHook;
   readonly #hook = createHook({
@@ -52,11 +55,20 @@ export class RealWork {
   /** Runs the script with a simulated clock, timers and random numbers. */
   watch<Result>(sources: Pick<Environment, 'now' | 'random'>, script: () => Result): Result {
     this.#hook.enable();
-    this.#restoreTimers = interceptTimers(() => (this.isInScript ? this.#listeners.timerClock() : undefined));
-    return this.#context.run(true, () => withEnvironment({ ...sources, onUse: () => {} }, script));
+    const { isAnswered, timerClock } = this.#listeners;
+    const timers = {
+      get clock() {
+        return timerClock();
+      },
+    };
+    this.#restoreTimers = interceptTimers(() => (this.isInScript && isAnswered() ? timers : undefined));
+    const environment = { ...sources, onUse: () => {} };
+    this.#environment = environment;
+    return this.#context.run(true, () => withEnvironment(environment, script));
   }
 
   stop(): void {
+    if (this.#environment !== null) this.#environment.hasEnded = true;
     this.#restoreTimers();
     this.#hook.disable();
     this.#ioHook.disable();
@@ -78,9 +90,8 @@ export class RealWork {
     const frames = String(Object(site).stack).split('\n');
     const caller = frames.find((stack) => lineOf({ stack }) !== null);
     const isPromised = frames.some((frame) => frame.includes('node:timers/promises'));
-    const clock = this.#listeners.timerClock();
-    if (clock !== undefined && (isPromised || ownLineOf({ stack: caller }) !== null))
-      adoptTimer(timer, clock);
+    if (this.#listeners.isAnswered() && (isPromised || ownLineOf({ stack: caller }) !== null))
+      adoptTimer(timer, this.#listeners.timerClock());
     else this.latest = { what: 'a timer of a package that has saved the real function', site };
   }
 }

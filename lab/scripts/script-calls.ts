@@ -16,7 +16,7 @@ import type { Subject } from '../state-machines/instance/subject.ts';
 import { describeThrown } from './failure.ts';
 import type { ReplicaId } from './faults/fault-step.ts';
 import type { LostAnswers } from './faults/lost-answers.ts';
-import type { ScriptFaults } from './faults/script-faults.ts';
+import { NO_FAULT, type ScriptFaults } from './faults/script-faults.ts';
 import type { ScriptThread, Wait } from './script-thread.ts';
 import type { ScriptedClient, ScriptedNode } from './scripted-cluster.ts';
 
@@ -31,6 +31,17 @@ interface Route {
 }
 
 const POLL_US = 5_000;
+const never = (): Promise<never> => new Promise(() => {});
+
+/** The client of a cluster that has ended. */
+export const ENDED_CLIENT: ScriptedClient<Untyped> = {
+  propose: never,
+  read: never,
+  close: never,
+  subscribe: endedSubscription,
+  loseAnswer: () => {},
+  cutOff: () => NO_FAULT,
+};
 
 /** Makes the nodes and clients of a script, and records their calls for the checks. */
 export class ScriptCalls {
@@ -70,7 +81,7 @@ export class ScriptCalls {
     return {
       ...this.#callsOn({ caller: name, isRemote: true, send: (call) => call(client) }),
       subscribe: (stream, options) => this.#subscribe(client, stream, options, (call) => call()),
-      cutOff: () => this.#thread.call(() => this.#faults.cutOffClient(name, links)),
+      cutOff: () => this.#thread.call(() => this.#faults.cutOffClient(name, links), NO_FAULT),
       close: () =>
         this.#thread.wait(
           () => `close() on ${name}`,
@@ -96,6 +107,7 @@ export class ScriptCalls {
       id: id as ReplicaId,
       ...this.#callsOn({ caller: id, isRemote: false, send }),
       subscribe: (stream, options) => {
+        if (this.#thread.isCalledByLeftover) return endedSubscription();
         const { node } = machine;
         if (node === null) throw new Closed(new Error(`${id} is down, or still starting`));
         return this.#subscribe(node, stream, options, (call) =>
@@ -109,13 +121,13 @@ export class ScriptCalls {
           () => `snapshot() on ${id}`,
           () => send(async (node) => void (await node.snapshot())),
         ),
-      cutOff: () => this.#thread.call(() => this.#faults.inject({ partition: id as ReplicaId })),
+      cutOff: () => this.#thread.call(() => this.#faults.inject({ partition: id as ReplicaId }), NO_FAULT),
       close: () =>
         this.#thread.wait(
           () => `close() on ${id}`,
           () => this.#closeNode(id),
         ),
-      status: () => this.#thread.call(() => machine.node?.status() ?? null),
+      status: () => this.#thread.call(() => machine.node?.status() ?? null, null),
     };
   }
 
@@ -205,7 +217,7 @@ export class ScriptCalls {
     send: <Result>(call: () => Promise<Result>) => Promise<Result>,
   ): Subscription<Event> {
     const thread = this.#thread;
-    const inner = thread.call(() => target.subscribe<Event>(stream, options));
+    const inner = thread.call(() => target.subscribe<Event>(stream, options), endedSubscription<Event>());
     const wait = <Result>(kind: Wait['kind'], what: string, call: () => Promise<Result>): Promise<Result> =>
       thread.wait(
         () => `${what} ${printBriefly(stream)}`,
@@ -213,19 +225,33 @@ export class ScriptCalls {
         options?.timeoutMs,
         kind,
       );
-    const close = (): void => thread.call(() => inner.close());
-    const subscription: Subscription<Event> = {
-      get cursor() {
-        return inner.cursor;
-      },
+    return subscriptionOf(() => inner.cursor, {
       ready: () => wait('call', 'its subscription to', () => inner.ready()),
       next: () => wait('event', 'an event of', () => inner.next()),
-      return: async () => ({ done: true, value: close() }),
-      close,
-      [Symbol.asyncIterator]: () => subscription,
-      [Symbol.dispose]: close,
-      [Symbol.asyncDispose]: async () => close(),
-    };
-    return subscription;
+      close: () => thread.call(() => inner.close()),
+    });
   }
+}
+
+function endedSubscription<Event>(): Subscription<Event> {
+  return subscriptionOf<Event>(() => null, { ready: never, next: never, close: () => {} });
+}
+
+function subscriptionOf<Event>(
+  cursor: () => Subscription<Event>['cursor'],
+  { ready, next, close }: Pick<Subscription<Event>, 'ready' | 'next' | 'close'>,
+): Subscription<Event> {
+  const subscription: Subscription<Event> = {
+    get cursor() {
+      return cursor();
+    },
+    ready,
+    next,
+    return: async () => ({ done: true, value: close() }),
+    close,
+    [Symbol.asyncIterator]: () => subscription,
+    [Symbol.dispose]: close,
+    [Symbol.asyncDispose]: async () => close(),
+  };
+  return subscription;
 }

@@ -5,7 +5,7 @@ import { describeStep } from '../state-machines/cluster/rollout.ts';
 import { CONVERGES_WITHIN_MS, WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
 import { abbreviate } from '../state-machines/describe-failure.ts';
 import { FaultFound, ruleOf, StateMachineAtFault } from '../state-machines/fault.ts';
-import { printBriefly } from '../state-machines/instance/print.ts';
+import { print, printBriefly, printedAsCall } from '../state-machines/instance/print.ts';
 import type { Subject } from '../state-machines/instance/subject.ts';
 import { blameOutsideState } from '../state-machines/outside-state.ts';
 import type { Injection } from '../world/results/run-result.ts';
@@ -15,10 +15,11 @@ import { generateBackground } from './background.ts';
 import { Deadlines } from './deadlines.ts';
 import { type Failure, isLoad } from './failure.ts';
 import { LostAnswers } from './faults/lost-answers.ts';
-import { ScriptFaults } from './faults/script-faults.ts';
+import { NO_FAULT, ScriptFaults } from './faults/script-faults.ts';
 import { checkCalls } from './final-checks.ts';
 import { type AnyOptions, TIME_MS } from './options.ts';
-import { ScriptCalls, type Untyped } from './script-calls.ts';
+import type { PackageTimers } from './package-timers.ts';
+import { ENDED_CLIENT, ScriptCalls, type Untyped } from './script-calls.ts';
 import { ScriptCheckers } from './script-checkers.ts';
 import { ScriptThread } from './script-thread.ts';
 import type { ScriptedCluster, ScriptedNode } from './scripted-cluster.ts';
@@ -30,6 +31,7 @@ export type Script = (cluster: ScriptedCluster<Untyped>) => unknown;
 /** The parts of a test that all its runs share. */
 export interface TestContext {
   readonly watchdog: Watchdog;
+  readonly packageTimers: PackageTimers;
   readonly onLongSleep: (what: string) => void;
 }
 
@@ -115,6 +117,18 @@ export class ScriptRun {
     );
   }
 
+  /** Returns whether the script has made this query without an answer. A node can still run a query that has timed out. */
+  hasUnanswered(query: unknown): boolean {
+    const text = print(printedAsCall(query));
+    return this.cluster.clients.calls.some(
+      (call) =>
+        call.kind === 'query' &&
+        !isLoad(call) &&
+        call.response?.kind !== 'answer' &&
+        print(call.value) === text,
+    );
+  }
+
   async run(script: Script): Promise<void> {
     try {
       await this.#play(script);
@@ -185,10 +199,10 @@ export class ScriptRun {
           () => 'a leader with a quorum',
           () => calls.leader().then(node),
         ),
-      client: () => thread.call(() => calls.client()),
+      client: () => thread.call(() => calls.client(), ENDED_CLIENT),
       sleep: (ms) => thread.sleep(ms),
       skip: (ms) => this.skips.skip(ms),
-      inject: (step) => thread.call(() => this.#faults.inject(step)),
+      inject: (step) => thread.call(() => this.#faults.inject(step), NO_FAULT),
     };
   }
 

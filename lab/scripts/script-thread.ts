@@ -12,11 +12,12 @@ import type { TimerHandle } from '../../src/platform/clock.ts';
 import { atLineOf, captureStack, lineOf, ownLineOf } from '../applications/sandbox/call-site.ts';
 import { exitFromLoop, StepLimit, silence } from '../applications/sandbox/step-limit.ts';
 import type { TimerClock } from '../applications/sandbox/timers.ts';
-import { randomFraction } from '../state-machines/instance/environment.ts';
+import { isInEndedEnvironment, randomFraction } from '../state-machines/instance/environment.ts';
 import { realNow } from '../state-machines/real-clock.ts';
 import type { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import type { Simulation } from '../world/simulated/engine/simulation.ts';
 import { describeThrown, type Failure } from './failure.ts';
+import type { PackageTimers } from './package-timers.ts';
 import { RealWork } from './real-work.ts';
 import type { Watchdog } from './watchdog.ts';
 
@@ -43,6 +44,7 @@ interface ThreadOptions {
   readonly seed: number;
   readonly timeMs: number;
   readonly watchdog: Watchdog;
+  readonly packageTimers: PackageTimers;
   /** Called once if the script idles in a long sleep or timer, with its description and line. */
   readonly onLongSleep: (what: string) => void;
 }
@@ -70,7 +72,8 @@ export class ScriptThread {
   readonly #timeMs: number;
   readonly #beganAt = realNow();
   readonly #realWork = new RealWork({
-    timerClock: () => (this.#isAnswered ? this.#timerClock : undefined),
+    isAnswered: () => this.#isAnswered,
+    timerClock: () => this.#packageTimers.clockFor(this.#timerClock),
     beforeIoEnds: () => {
       // Quick I/O can end before the next event. The verdict must not depend on that.
       this.#wokenInEvent = -1;
@@ -85,8 +88,7 @@ export class ScriptThread {
     clearTimer: ({ timer }) => void this.#waits.delete(timer as Wait),
   };
   #onLongSleep: ThreadOptions['onLongSleep'] | null;
-  /** Calls back in the async context of the script. */
-  #enter = (callback: () => void): void => callback();
+  readonly #packageTimers: PackageTimers;
   readonly #steps: StepLimit;
   readonly #watchdog: Watchdog;
   /** The async context of the lab. A replica that a call starts must not inherit that of the script. */
@@ -102,7 +104,8 @@ export class ScriptThread {
   #changeAtMs = 0;
   #activeMs = 0;
 
-  constructor(simulation: Simulation, { seed, timeMs, watchdog, onLongSleep }: ThreadOptions) {
+  constructor(simulation: Simulation, { seed, timeMs, watchdog, packageTimers, onLongSleep }: ThreadOptions) {
+    this.#packageTimers = packageTimers;
     this.#onLongSleep = onLongSleep;
     this.#simulation = simulation;
     this.#timeMs = timeMs;
@@ -133,6 +136,14 @@ export class ScriptThread {
     return this.#state === 'running' && this.failure === null;
   }
 
+  /**
+   * Whether code that a script has left behind is calling the ended cluster, such as the timer of a package. Nothing
+   * could catch its error, which would fail another test, so its calls do nothing.
+   */
+  get isCalledByLeftover(): boolean {
+    return this.#isReleased && isInEndedEnvironment();
+  }
+
   start(script: () => unknown, clock: SimulatedClock): void {
     const simulation = this.#simulation;
     const random = simulation.random.stream('script');
@@ -146,10 +157,7 @@ export class ScriptThread {
       this.#state = 'running';
       this.#wake();
       this.#realWork
-        .watch({ now, random: () => randomFraction(random) }, async () => {
-          this.#enter = AsyncResource.bind(this.#enter);
-          return script();
-        })
+        .watch({ now, random: () => randomFraction(random) }, async () => script())
         .then(
           () => {
             if (this.#checkWoken()) this.#state = 'ended';
@@ -162,6 +170,7 @@ export class ScriptThread {
   /** Refuses all further calls, and abandons the script's waits, which then never settle. */
   release(): void {
     this.#isReleased = true;
+    this.isSkipping = false;
     this.#state = 'ended';
     this.#realWork.stop();
   }
@@ -194,12 +203,23 @@ export class ScriptThread {
 
   /** Counts a look at something that only a later event can change, and throws to end a busy loop. */
   throwIfBusy(steps = STEPS_PER_CALL): void {
+    if (this.isCalledByLeftover) return;
     const error = this.#steps.count(() => this.#failBusy(), steps);
     if (error !== null) throw error;
   }
 
-  /** Makes a synchronous call of the script. */
-  call<Result>(work: () => Result): Result {
+  /**
+   * Makes a synchronous call of the script.
+   *
+   * @param inert - The result if `isCalledByLeftover`.
+   */
+  call(work: () => void): void;
+  call<Result>(work: () => Result, inert: Result): Result;
+  call(work: () => unknown, inert?: unknown): unknown {
+    return this.isCalledByLeftover ? inert : this.#call(work);
+  }
+
+  #call<Result>(work: () => Result): Result {
     if (this.#isReleased) throw new Error('this simulated cluster has ended: use it only inside its script');
     this.#checkWoken();
     this.throwIfBusy();
@@ -220,7 +240,7 @@ export class ScriptThread {
   ): Promise<Result> {
     this.throwIfBusy(1);
     // A failed script may still be woken by real work, and a rejection could make it retry forever.
-    if (this.failure !== null) return new Promise(() => {});
+    if (this.failure !== null || this.isCalledByLeftover) return new Promise(() => {});
     const wait = this.#newWait(kind, what, Number.isFinite(withinMs) ? withinMs : 0);
     return new Promise((resolve, reject) => {
       const onError = (error: unknown): void =>
@@ -228,7 +248,7 @@ export class ScriptThread {
           this.#sites.set(Object(error), wait.site);
           reject(error);
         });
-      this.call(async () => work()).then((result) => this.#answer(wait, () => resolve(result)), onError);
+      this.#call(async () => work()).then((result) => this.#answer(wait, () => resolve(result)), onError);
       this.#waits.add(wait);
       this.#checkLoop(wait);
     });
@@ -269,7 +289,7 @@ export class ScriptThread {
       this.#wake(!isSleeping());
       this.#checkLoop(this.waits.find(({ kind }) => kind !== 'timer') ?? wait);
       try {
-        this.#enter(callback);
+        callback();
       } catch (error) {
         this.onThrown(error, 'a timer of the script threw');
       }

@@ -19,6 +19,7 @@ import {
   type SimulateReport,
   TIME_MS,
 } from './options.ts';
+import { PackageTimers } from './package-timers.ts';
 import { writePage } from './script-page.ts';
 import { type Script, ScriptRun, type TestContext } from './script-run.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
@@ -60,10 +61,16 @@ export async function simulate(given: object, script: (cluster: never) => unknow
   if (typeof script !== 'function')
     throw new InvalidOptions(['script: expected an async function as the second argument of simulate()']);
   const watchdog = new Watchdog(Math.max(BLOCKED_MAX_MS, options.timeMs ?? 0));
+  const packageTimers = new PackageTimers();
   try {
-    return await runSeeds(options, script as Script, { watchdog, onLongSleep: longSleepAdviser() });
+    return await runSeeds(options, script as Script, {
+      watchdog,
+      packageTimers,
+      onLongSleep: longSleepAdviser(),
+    });
   } finally {
     watchdog.stop();
+    packageTimers.continueInRealTime();
   }
 }
 
@@ -105,8 +112,8 @@ async function runSeed(
   const restoreGlobals = interceptTimeAndRandomness();
   try {
     examineNewInstances(subject);
-    untested.watchQueries(subject);
     const run = new ScriptRun(subject, options, seed, context);
+    untested.watchQueries(subject, run);
     await run.run(script);
     for (const use of subject.uses.describe()) uses.add(use);
     return run;

@@ -3,14 +3,14 @@ import { Timer } from '../../src/platform/timer.ts';
 import { Patches } from '../applications/sandbox/context.ts';
 import { IMMEDIATE_MS, simulateTimers, type TimerClock } from '../applications/sandbox/timers.ts';
 
-/** Returns a script's clock if that script is executing. */
-type ClockFinder = () => TimerClock | undefined;
+/** If a script is executing, returns the object whose `clock` creates the clock for one new timer. */
+type ClockFinder = () => { readonly clock: TimerClock } | undefined;
 
 const finders = new Set<ClockFinder>();
 const patches = new Patches(() => {
   for (const find of finders) {
-    const clock = find();
-    if (clock !== undefined) return { clock };
+    const found = find();
+    if (found !== undefined) return found;
   }
   return undefined;
 });

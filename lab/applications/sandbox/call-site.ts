@@ -42,6 +42,11 @@ export function ownLineOf(error: unknown): string | null {
   return framesOf(error).find(({ path }) => !path.includes('node_modules'))?.line ?? null;
 }
 
+/** Returns whether the innermost line of a stack, apart from Node's and Kontiki's, is that of a package. */
+export function isCalledByPackage(site: object): boolean {
+  return framesOf(site)[0]?.path.includes('node_modules') === true;
+}
+
 function framesOf(error: unknown): { readonly path: string; readonly line: string }[] {
   const matches = String(Object(error).stack).matchAll(/^\s+at (?:async )?(?:.*? \()?(.+):(\d+):\d+\)?$/gm);
   return [...matches]

@@ -13,6 +13,9 @@ import type { InjectedFault } from '../scripted-cluster.ts';
 import type { FaultStep, ReplicaId } from './fault-step.ts';
 import { parseStep } from './parse-step.ts';
 
+/** The result of injecting a fault into a cluster that has ended. */
+export const NO_FAULT: InjectedFault = { on: [], heal: () => {} };
+
 /**
  * Injects the faults of one run. A script whose fault never begins fails, because it has not tested what it
  * says.

@@ -9,9 +9,13 @@ const NEVER_INTENDED = ['TypeError', 'ReferenceError'];
 
 /** Judges the errors of queries. Every instance throws the same ones, so no comparison notices them. */
 export class QueryErrors {
+  /** Returns whether a script has made this query, and has not got an answer. */
+  isOfScript: (query: unknown) => boolean = () => false;
   readonly #isDefined: boolean;
   /** For each query, its last error, or null once it has answered. */
   readonly #errors = new Map<string, string | null>();
+  /** For each query, the first fault that was left to a script. */
+  readonly #leftToScript = new Map<string, string>();
 
   constructor({ isDefined }: { readonly isDefined: boolean }) {
     this.#isDefined = isDefined;
@@ -37,16 +41,32 @@ export class QueryErrors {
     };
   }
 
+  /** Turns the fault of a query into a warning if its error goes to a script, which may assert it. Returns whether it did. */
+  leaveToScript(query: unknown, { message }: Fault): boolean {
+    if (!this.isOfScript(query)) return false;
+    const name = this.#nameOf(query);
+    if (!this.#leftToScript.has(name))
+      this.#leftToScript.set(name, `${message}. If that is intended, throw CommandRefused instead`);
+    return true;
+  }
+
   warnings(): string[] {
-    return [...this.#errors].flatMap(([name, error]) =>
-      error === null ? [] : `every call of ${name} threw, the last one ${printBriefly(error)}`,
+    const neverAnswered = [...this.#errors].flatMap(([name, error]) =>
+      error === null || this.#leftToScript.has(name)
+        ? []
+        : `every call of ${name} threw, the last one ${printBriefly(error)}`,
     );
+    return [...this.#leftToScript.values(), ...neverAnswered];
   }
 
   /** Counts a call of a query. `error` is null if it has answered. */
   note(query: unknown, error: string | null): void {
-    const name = this.#isDefined ? `the query ${(query as Envelope | undefined)?.[1]}` : 'query()';
+    const name = this.#nameOf(query);
     if (this.#errors.get(name) !== null) this.#errors.set(name, error);
+  }
+
+  #nameOf(query: unknown): string {
+    return this.#isDefined ? `the query ${(query as Envelope | undefined)?.[1]}` : 'query()';
   }
 
   #count(query: unknown, { kind, value, error }: Omit<Outcome, 'text'>): void {

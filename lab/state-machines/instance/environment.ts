@@ -25,6 +25,8 @@ export interface Environment {
   readonly substitute?: Substitute;
   /** Whether errors get no stack. Capturing that of a refusal costs more than most handlers do. */
   readonly omitsStacks?: boolean;
+  /** Once this is set, code that outlives its test gets the real implementations. */
+  hasEnded?: boolean;
 }
 
 /** A timer callback that a state machine scheduled, captured so that the test can run it. */
@@ -53,6 +55,16 @@ export function withEnvironment<T>(environment: Environment, call: () => T): T {
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
+}
+
+/** Returns whether the code that is executing has outlived its environment. */
+export function isInEndedEnvironment(): boolean {
+  return current.getStore()?.hasEnded === true;
+}
+
+function activeEnvironment(): Environment | undefined {
+  const environment = current.getStore();
+  return environment?.hasEnded === true ? undefined : environment;
 }
 
 /** Returns a random number in [0, 1) with 53 bits of precision, like `Math.random`. */
@@ -93,7 +105,7 @@ function replaceGlobals(): () => void {
   for (const name of SETTERS) Reflect.set(globalThis, name, interceptedSetter(name, noopTimer));
   for (const name of CLEARERS) Reflect.set(globalThis, name, interceptedClearer(name));
   const stopObserving = observeSources(report, substitute, () =>
-    interceptYields(() => current.getStore()?.onYield),
+    interceptYields(() => activeEnvironment()?.onYield),
   );
   const replicaDate = interceptedDate(before.Date);
   globalThis.Date = replicaDate;
@@ -120,7 +132,7 @@ let isReporting = false;
 
 /** Reports a use to the state machine instance that is running, if any. */
 function report(what: string, source: Use['source'], callee: Callee): void {
-  const environment = current.getStore();
+  const environment = activeEnvironment();
   if (environment === undefined || isReporting) return;
   isReporting = true;
   try {
@@ -131,7 +143,7 @@ function report(what: string, source: Use['source'], callee: Callee): void {
 }
 
 function substitute(name: string, given: readonly unknown[], real: unknown): unknown {
-  const environment = current.getStore();
+  const environment = activeEnvironment();
   return environment?.substitute === undefined ? real : environment.substitute(name, given, real);
 }
 
@@ -139,7 +151,7 @@ function substitute(name: string, given: readonly unknown[], real: unknown): unk
 function simulated<T>(what: string, answer: (environment: Environment) => T, real: () => T): () => T {
   const call = (): T => {
     report(what, 'time or chance', call);
-    const environment = current.getStore();
+    const environment = activeEnvironment();
     return environment === undefined || isReporting ? real() : answer(environment);
   };
   return call;
@@ -149,7 +161,7 @@ function interceptedDate(date: DateConstructor): DateConstructor {
   const timeIn = (environment: Environment): number => Math.floor(environment.now());
   const now = simulated('Date.now()', timeIn, () => date.now());
   const construct = (target: DateConstructor, given: unknown[], newTarget: Callee): object => {
-    const environment = current.getStore();
+    const environment = activeEnvironment();
     const readsClock = environment !== undefined && given.length === 0;
     if (readsClock) report('new Date()', 'time or chance', construct);
     else if (isLocalDate(given)) report('new Date(...)', 'the time zone', construct);
@@ -173,7 +185,7 @@ const CLEARERS = ['clearTimeout', 'clearInterval', 'clearImmediate'] as const;
 const interceptedSetter = (name: (typeof SETTERS)[number], noopTimer: () => object): unknown =>
   new Proxy<(...given: unknown[]) => object>(globalThis[name] as never, {
     apply: function set(target, _this, [callback, ...given]: unknown[]): object {
-      const keep = current.getStore()?.captureTimers?.() ?? null;
+      const keep = activeEnvironment()?.captureTimers?.() ?? null;
       if (keep === null || typeof callback !== 'function') return target(callback, ...given);
       const handle = noopTimer();
       const values = name === 'setImmediate' ? given : given.slice(1);

@@ -19,10 +19,34 @@ describe.each(['writes', 'commands'])('the queries of a definition that replicat
   const loading = (queries) =>
     simulate({ ...options, commands: { add: fc.nat(9) }, queries }, (cluster) => cluster.sleep(1500));
 
-  it('fail the run with a TypeError that the script catches, or that the load meets', async () => {
-    const message = /the query idOf\(1\) threw TypeError.*query-errors.long.test.ts:\d+/;
-    await expect(calling((calls) => calls.idOf(1).catch(() => {}))).rejects.toThrow(message);
-    await expect(loading({ idOf: fc.constant(1) })).rejects.toThrow(message);
+  const typeError = /the query idOf\(1\) threw TypeError.*query-errors.long.test.ts:\d+/;
+
+  it('fail the run with a TypeError that the load meets, even if the script catches another', async () => {
+    const load = { commands: { add: fc.nat(9) }, queries: { idOf: fc.constant(1) } };
+    const run = simulate({ ...options, ...load }, async (cluster) => {
+      await stateMachine
+        .bind(cluster.client())
+        .idOf(2)
+        .catch(() => {});
+      await cluster.sleep(1500);
+    });
+    await expect(run).rejects.toThrow(typeError);
+  });
+
+  it.each(['client', 'leader'])(
+    'leave a TypeError to a script that calls a %s, and warn once',
+    async (route) => {
+      const { warnings } = await simulate({ ...options, runs: 2 }, async (cluster) => {
+        const calls = stateMachine.bind(await cluster[route]());
+        for (const id of [1, 2, { at: new Date(0) }]) await expect(calls.idOf(id)).rejects.toThrow();
+      });
+      expect(warnings?.[0]).toMatch(typeError);
+      expect(warnings).toHaveLength(1);
+    },
+  );
+
+  it('fail the run with a TypeError that the script does not catch', async () => {
+    await expect(calling((calls) => calls.idOf(1))).rejects.toThrow(/the script threw.*reading 'id'/);
   });
 
   it('cause a warning if every call throws another error', async () => {
