@@ -10,7 +10,9 @@ export const simulatedHeap: unique symbol = Symbol.for('kontiki.heap');
 export interface MemoryHooks {
   /** Estimates the memory that the state takes, in bytes. It is about the same on all members. */
   size(): number;
-  /** The largest `size` that this member can hold at present. */
+  /** The part of `size` that a leader holds twice at all times. Default: none. */
+  doubledSize?(): number;
+  /** The largest `size` that this member can hold at present, if its thread has no other group. */
   capacity(): number;
   /** Whether a command, which may be malformed, must be refused while a member is short of memory. */
   grows?(command: unknown): boolean;
@@ -19,7 +21,7 @@ export interface MemoryHooks {
 }
 
 /** The memory that a member needs with an empty state. */
-const BASE_BYTES = 24 * 2 ** 20;
+export const BASE_BYTES = 24 * 2 ** 20;
 /** A member holds two states while it restores a snapshot or migrates, and the garbage collector needs room as well. */
 const STATE_SHARE = 0.4;
 /** V8 collects before garbage takes more than half of the free heap, so beyond this share most of the heap is in use. */

@@ -4,6 +4,7 @@ import type { Index } from '../raft/log/entry.ts';
 import type { Stamp } from '../storage/library-format.ts';
 import { copyData } from './data.ts';
 import { invalidDelay, invalidValue } from './refusals.ts';
+import type { Slips } from './slips.ts';
 import type { StreamDeclaration } from './tables/declarations.ts';
 import { KEY_BYTES_MAX } from './tables/sort-key.ts';
 
@@ -69,7 +70,11 @@ export function parseTimerName(name: string): readonly [timer: string, id: strin
  * An invalid value is refused, because every replica gets the same one. An undeclared name is an error,
  * because other replicas may run code that declares it.
  */
-export function handlerMeta(current: () => CallMeta, isTimer: (name: string) => boolean): AnyHandlerMeta {
+export function handlerMeta(
+  current: () => CallMeta,
+  isTimer: (name: string) => boolean,
+  slips: Slips,
+): AnyHandlerMeta {
   const nameOf = (timer: string, id: string): string => {
     if (!isTimer(timer)) throw new TypeError(`the timer ${String(timer)} is not declared in \`timers\``);
     return detached(`${timer}:${checkedText(id, `${timer}.id`)}`);
@@ -97,8 +102,10 @@ export function handlerMeta(current: () => CallMeta, isTimer: (name: string) => 
       set(timer: string, id: string, when: number | Date): void {
         const name = nameOf(timer, id);
         const meta = current();
-        if (typeof when === 'number' && Math.abs(when) <= DELAY_MS_MAX) meta.timers.set(name, when);
-        else if (meta.setDate === undefined) throw invalidDelay(timer);
+        if (typeof when === 'number' && Math.abs(when) <= DELAY_MS_MAX) {
+          slips.checkDelay(timer, when, meta.setDate !== undefined);
+          meta.timers.set(name, when);
+        } else if (meta.setDate === undefined) throw invalidDelay(timer);
         else if (types.isDate(when) && !Number.isNaN(when.getTime())) meta.setDate(name, when.getTime());
         else throw invalidValue(`${timer}.delayMs`, 'must be a number of milliseconds, or a valid Date');
       },

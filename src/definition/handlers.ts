@@ -8,6 +8,7 @@ import { type AnyHandlerMeta, handlerMeta, parseTimerName } from './handler-meta
 import { EXPIRY_TIMER, IdempotentCalls } from './idempotency.ts';
 import type { Handler, Plan } from './plan.ts';
 import { malformedCall, unknownQuery } from './refusals.ts';
+import { Slips } from './slips.ts';
 import { Database } from './tables/database.ts';
 
 /** The error for a handler that has thrown anything but a refusal. The mode decides what follows from it. */
@@ -18,17 +19,21 @@ export class Handlers {
   readonly plan: Plan;
   readonly database: Database;
   readonly idempotent: IdempotentCalls;
+  readonly slips: Slips;
   /** The node's `meta` while a handler runs. */
   #current: TimedMeta | null = null;
   readonly #meta: AnyHandlerMeta;
 
-  constructor(plan: Plan) {
+  /** @param slips - A draft shares those of the applied tables. */
+  constructor(plan: Plan, slips = new Slips()) {
     this.plan = plan;
+    this.slips = slips;
     this.database = new Database(plan.tables, plan.treeEntriesMax);
     this.idempotent = new IdempotentCalls(this.database);
     this.#meta = handlerMeta(
       () => this.#current ?? outsideHandler(),
       (name) => plan.timers.has(name),
+      slips,
     );
   }
 
@@ -84,8 +89,10 @@ export class Handlers {
 
   /** Runs the migrations after version `from`. The caller is within `Database.migrate`. */
   async migrate({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
-    for (let version = from + 1; version <= to; version += 1)
-      await this.plan.migrations.get(version)?.(this.database.tables);
+    for (let version = from + 1; version <= to; version += 1) {
+      const migrate = this.plan.migrations.get(version);
+      await (migrate && this.database.runMigration(migrate));
+    }
   }
 
   #call(handler: Handler, input: unknown, meta: TimedMeta): unknown {
@@ -94,7 +101,7 @@ export class Handlers {
       return synchronous(handler(this.database.tables, input, this.#meta));
     } finally {
       this.#current = null;
-      this.database.throwIfIndexFailed();
+      this.database.throwIfWriteFailed();
     }
   }
 }

@@ -16,7 +16,9 @@ import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
 import type { DefinedCall, Outcome } from './envelope.ts';
 import { Handlers } from './handlers.ts';
+import { EXPIRY_TIMER } from './idempotency.ts';
 import type { Plan } from './plan.ts';
+import type { Slips } from './slips.ts';
 import { CELL, type Database } from './tables/database.ts';
 import { digestOf, restore, snapshotOf } from './tables/snapshot.ts';
 import type { Store } from './tables/store.ts';
@@ -29,6 +31,9 @@ import { changeoverWarnings, tableWarnings } from './writes/warnings.ts';
 export interface MachineInternals extends DefinedHooks {
   readonly plan: Plan;
   readonly database: Database;
+  /** These two make up `warnings`. */
+  stateWarnings(): string[];
+  readonly slips: Slips;
 }
 
 type Mode = ReplayedCommands | LoggedWrites;
@@ -85,10 +90,14 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         manifestOf: (version) => (writes === null ? manifestOf(plan, version) : WRITES_MANIFEST),
         prepare: (version, manifest, index) => this.#prepare(version, manifest, index),
         checkTimer: (name) => this.#replayed?.checkTimer(name),
-        memoryBytes: () => database.memoryBytes(),
+        // The parts of a migration use the reserve for a second copy.
+        memoryBytes: () => database.memoryBytes() - (writes?.migrations.partsBytes ?? 0),
+        warnings: () => [...this.#stateWarnings(), ...handlers.slips],
+        stateWarnings: () => this.#stateWarnings(),
+        slips: handlers.slips,
         evaluation: writes === null ? undefined : this.#evaluationHooks(writes),
-        attach(pause) {
-          database.pause = pause;
+        attach(waits) {
+          database.waits = waits;
         },
       },
     };
@@ -133,13 +142,21 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       isEntryOf,
       takeMigration: () => writes.migrations.takeRecords(),
       storePart: (part) => writes.migrations.store(part),
-      warnings: () =>
-        this.#replayed === null
-          ? tableWarnings(this.#handlers)
-          : changeoverWarnings(this.#plan, this.#version),
+      cleanupTimer: () =>
+        this.#mode === writes && writes.migrations.partsBytes > 0 ? EXPIRY_TIMER : undefined,
+      limitMigrations(bytesMax) {
+        writes.migrations.bytesMax = bytesMax;
+      },
       failingTimers: () => writes.retries.status(),
       inspect: (call) => readRows(this.#handlers, call),
     };
+  }
+
+  #stateWarnings(): string[] {
+    if (this.#writes === null) return [];
+    return this.#replayed === null
+      ? tableWarnings(this.#handlers)
+      : changeoverWarnings(this.#plan, this.#version);
   }
 
   /** A second node would apply the log again, to tables that already have its effects. */

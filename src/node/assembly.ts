@@ -1,6 +1,5 @@
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { logCodec, userCodec } from '../common/codec/command-codec.ts';
-import { type MemoryHooks, memoryHooks } from '../common/memory-hooks.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { Slices } from '../platform/slices.ts';
@@ -16,6 +15,7 @@ import { OwnAddress } from './cluster/own-address.ts';
 import { customPlatformOf, hostingOf } from './hosting.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
 import { Consistency } from './peers/consistency/consistency.ts';
+import { ReplicaMemory } from './peers/memory/replica-memory.ts';
 import { LeadershipRequests } from './requests/leadership-requests.ts';
 import { MembershipRequests } from './requests/membership-requests.ts';
 import { ProposalQueue } from './requests/proposals/proposal-queue.ts';
@@ -31,10 +31,10 @@ import { LeaderTasks } from './serving/leader-tasks.ts';
 import { SubscriptionHub } from './serving/subscriptions/subscription-hub.ts';
 import { AppliedVersions } from './state/applied-versions.ts';
 import { Applier } from './state/applier.ts';
-import { definedMemory } from './state/defined-memory.ts';
 import { PendingRequests } from './state/pending-requests.ts';
 import { PersistentState } from './state/persistence/persistent-state.ts';
 import { BlockingWatch } from './state/snapshots/blocking-watch.ts';
+import { MigrationPause } from './state/snapshots/migration-pause.ts';
 import { scalingSnapshotPolicy } from './state/snapshots/scaling-policy.ts';
 import { snapshotPolicy } from './state/snapshots/snapshot-policy.ts';
 import { inSlices } from './state/snapshots/snapshot-source.ts';
@@ -71,7 +71,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly applier: Applier<Command, Result>;
   readonly codec: CommandCodec<Command>;
   readonly plugin: NodePlugin | undefined;
-  readonly memory: MemoryHooks | undefined;
+  readonly memory: ReplicaMemory | null;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
@@ -136,10 +136,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.timed = new TimedState(stateMachine[hooks], this.versions);
     this.sessions = new NodeSessions(this, options, codec);
     const { defined } = this.versions;
-    this.memory =
-      defined === undefined
-        ? Reflect.get(stateMachine[hooks] ?? {}, memoryHooks)
-        : definedMemory(defined, this.timed, customPlatformOf(options));
+    this.memory = ReplicaMemory.of(stateMachine[hooks], this.timed, customPlatformOf(options));
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(
       observed,
@@ -187,6 +184,10 @@ export class NodeParts<Command, Result, Query, Answer> {
       () => this.versions.migrations?.view().snapshotIndex ?? defined?.evaluation?.changeoverIndex() ?? 0,
     );
     this.taker.guard = this.plugin?.snapshots;
+    if (defined?.evaluation !== undefined)
+      this.taker.migrationPause = new MigrationPause(clock, 10 * raft.electionTimeoutMaxMs, (written) =>
+        this.applier.holdUntil(written),
+      );
     this.reads = new ReadQueue(this, limits, stateMachine);
     this.consistency = new Consistency(this, options);
     this.subscriptions = new SubscriptionHub(this, options.subscriptionsMax);

@@ -83,9 +83,10 @@ it('a restore and a migration offer to pause after each row', async () => {
   for (let id = 0; id < 100; id += 1) replica.call('put', { id });
   const restored = new LoneReplica(store);
   const sizes: number[] = [];
-  restored.internals.attach(
-    async () => void sizes.push(restored.db.rows.list({ index: 'value' }).length + restored.db.rows.size),
-  );
+  restored.internals.attach({
+    pause: async () =>
+      void sizes.push(restored.db.rows.list({ index: 'value' }).length + restored.db.rows.size),
+  });
   await restored.restore(replica);
   await restored.activate(2);
   expect([...new Set(sizes)]).toEqual(Array.from({ length: 201 }, (_, at) => at));

@@ -43,10 +43,7 @@ export const definitionFeature: Feature = {
   focusPerMille: 30,
   situations: {
     'src/definition/tables/database.js': {
-      'a refusal undoes several writes': [
-        'for (const step of undo.splice(kept).reverse())',
-        'undo.length > kept + 1',
-      ],
+      'a refusal undoes several writes': ['this.#takeBack(undo.splice(kept));', 'undo.length > kept + 1'],
       'a migration converts a row': 'yield decodeRow(row);',
     },
     'src/definition/tables/tree.js': {

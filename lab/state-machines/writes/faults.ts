@@ -33,9 +33,11 @@ export function migrationFault({ from, to }: Migration, error: unknown): Fault {
 
 /** @throws FaultFound if the instance's code cannot find a stored row. The previous code may lack a new table. */
 export function checkTables({ hasPrevious }: Subject, { machine, code }: Instance): void {
-  const evaluation = internalsOf(machine)?.evaluation;
-  if (!evaluation?.isActive()) return;
-  const warning = evaluation.warnings().find((text) => code === 'new' || !text.includes('does not declare'));
+  const internals = internalsOf(machine);
+  if (!internals?.evaluation?.isActive()) return;
+  const warning = internals
+    .stateWarnings()
+    .find((text) => code === 'new' || !text.includes('does not declare'));
   if (warning === undefined) return;
   throw new FaultFound({
     kind: hasPrevious ? 'upgrade-differs' : 'not-repeatable',

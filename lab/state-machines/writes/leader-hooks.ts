@@ -44,7 +44,6 @@ export function leaderHooks(
     draft: (context) => wrapDraft(inner.draft(context), defined.plan, around),
     isEntryOf: (entry, call) =>
       inner.isEntryOf((entry as SentCommand).command, (call as SentCommand).command),
-    warnings: () => [],
   };
   const tryMigrate = async (migration: Migration): Promise<void> => {
     try {
@@ -54,7 +53,7 @@ export function leaderHooks(
       throw error;
     }
   };
-  return { ...given, tryMigrate, [definedKey]: { ...defined, evaluation } };
+  return { ...given, tryMigrate, [definedKey]: { ...defined, evaluation, warnings: () => [] } };
 }
 
 /** An entry gets the operation number of its call, by which the checks find the call in the log. */

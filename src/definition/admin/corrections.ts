@@ -66,7 +66,7 @@ function write(tables: Tables, { request, data }: OperatorCall): Preview {
     else
       throw new InvalidOptions(['this member does not know the request; use the `kontiki` of its release']);
   } finally {
-    tables.database.throwIfIndexFailed();
+    tables.database.throwIfWriteFailed();
   }
   // The audit log shows the key of the request.
   if (named !== null && named !== key) throw new Error('the row has another key than the request');

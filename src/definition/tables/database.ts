@@ -1,3 +1,4 @@
+import type { Waits } from '../../node/base/defined-hooks.ts';
 import { asData, copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
@@ -6,13 +7,21 @@ import { type AnyRange, count, list, page } from './ranges.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
 import { type Keys, type Shared, Store } from './store.ts';
+import { TrialLoops } from './trial-loops.ts';
 
 export type Declaration =
   | TableDeclaration<never, unknown, Record<string, unknown>>
   | CellDeclaration<unknown>;
 
-/** Returns a promise if the caller must let the event loop run before its next step. */
-export type Pause = () => Promise<void> | undefined;
+type Migrate = (tables: object) => unknown;
+
+/** Without a node there is no clock, so a sleep only lets the promises that are ready settle. */
+const WITHOUT_NODE: Waits = {
+  pause: () => undefined,
+  async sleep() {
+    for (let left = 100; left > 0; left -= 1) await undefined;
+  },
+};
 
 /** A cell is a table whose only row is a list of its value. */
 export const CELL: Keys = { key: () => 0, indexes: {} };
@@ -21,14 +30,24 @@ export const CELL: Keys = { key: () => 0, indexes: {} };
 export class Database {
   /** The first argument of every handler. */
   readonly tables: object;
-  pause: Pause = () => undefined;
+  waits = WITHOUT_NODE;
   readonly shared: Shared;
   readonly #stores = new Map<string, Store>();
-  #mode: 'reading' | 'command' | 'migration' = 'reading';
+  readonly #cells: Store[] = [];
+  #mode: 'reading' | 'command' | 'migration' | 'trial' = 'reading';
+  /** Present while a trial runs one `migrate`. */
+  #loops: TrialLoops | null = null;
   #undo: Undo | null = null;
 
   constructor(declared: ReadonlyMap<string, Declaration>, treeEntriesMax?: number) {
-    this.shared = { trustsLog: false, journal: null, rowsRead: 0, indexFailure: null, treeEntriesMax };
+    this.shared = {
+      trustsLog: false,
+      journal: null,
+      rowsRead: 0,
+      writeFailure: null,
+      isTorn: false,
+      treeEntriesMax,
+    };
     const handles = [...declared].map(([name, one]) => [
       name,
       one.kind === 'cell' ? this.#cell(this.add(name, CELL), one.initial) : this.#table(this.add(name, one)),
@@ -55,12 +74,23 @@ export class Database {
   /** Takes the rows of another database of the same definition, in a time that does not depend on their number. */
   copyFrom(other: Database): void {
     for (const [name, store] of other.#stores) this.storeOrUndeclared(name).content = store.freeze();
+    this.shared.isTorn = false;
+  }
+
+  /** Returns a promise if the caller must let the event loop run before its next step. */
+  pause(): Promise<void> | undefined {
+    return this.waits.pause();
   }
 
   memoryBytes(): number {
     let bytes = 0;
     for (const store of this.#stores.values()) bytes += store.memoryBytes;
     return bytes;
+  }
+
+  /** The part of `memoryBytes` that the user's cells take. */
+  get cellBytes(): number {
+    return this.#cells.reduce((bytes, cell) => bytes + cell.memoryBytes, 0);
   }
 
   /** The steps that take back the work in progress, or null outside `atomically`. */
@@ -87,7 +117,7 @@ export class Database {
     try {
       return work();
     } catch (error) {
-      for (const step of undo.splice(kept).reverse()) step();
+      this.#takeBack(undo.splice(kept));
       throw error;
     } finally {
       this.#undo = outer;
@@ -96,12 +126,12 @@ export class Database {
   }
 
   /**
-   * Throws the error of an index again, in case a handler has caught it. The write is half done, and replicas
-   * without that index got no error, so the handler may neither succeed nor refuse.
+   * Throws the error of a write again, in case a handler has caught it. The write is half done, and replicas
+   * with other indexes or more stack got no error, so the handler may neither succeed nor refuse.
    */
-  throwIfIndexFailed(): void {
-    const failure = this.shared.indexFailure;
-    this.shared.indexFailure = null;
+  throwIfWriteFailed(): void {
+    const failure = this.shared.writeFailure;
+    this.shared.writeFailure = null;
     if (failure !== null) throw failure;
   }
 
@@ -112,17 +142,55 @@ export class Database {
   async migrate(work: () => Promise<void>, { isTrial }: { readonly isTrial: boolean }): Promise<void> {
     const copies = [...this.#stores.values()].map((store) => [store, store.freeze()] as const);
     let isKept = false;
-    this.#mode = 'migration';
+    this.#mode = isTrial ? 'trial' : 'migration';
     try {
-      await work().finally(() => this.throwIfIndexFailed());
+      await work().finally(() => this.throwIfWriteFailed());
       isKept = !isTrial;
     } finally {
       this.#mode = 'reading';
       if (!isKept) for (const [store, content] of copies) store.content = content;
+      this.shared.isTorn = false;
+    }
+  }
+
+  /**
+   * Calls the `migrate` of one version, within `Database.migrate`. Only a trial watches its loops, because an activation in
+   * the log must replay as it first did.
+   */
+  runMigration(migrate: Migrate): unknown {
+    return this.#mode === 'trial' ? this.#watchingLoops(migrate) : migrate(this.tables);
+  }
+
+  async #watchingLoops(migrate: Migrate): Promise<void> {
+    const loops = new TrialLoops();
+    let unfinished: string | undefined;
+    this.#loops = loops;
+    try {
+      await migrate(this.tables);
+    } finally {
+      unfinished = await loops.end(this.waits);
+      this.#loops = null;
+    }
+    if (unfinished !== undefined)
+      throw new Error(
+        `${unfinished} when \`migrate\` returned. Await every async function that \`migrate\` calls`,
+      );
+  }
+
+  /** A step can fail on a torn tree. The others still restore their own trees. */
+  #takeBack(steps: Undo): void {
+    for (const step of steps.reverse()) {
+      try {
+        step();
+      } catch {
+        this.shared.isTorn = true;
+      }
     }
   }
 
   #undoFor(store: Store): Undo | null {
+    // A journal takes in a late write. Without one, every replica would repeat that write, and find its migration over.
+    if (this.shared.journal === null) this.#loops?.onWrite(store.name);
     if (this.#mode !== 'reading') return this.#undo;
     throw new TypeError(`only a running command, timer or migration may change ${store.name}`);
   }
@@ -153,11 +221,13 @@ export class Database {
       },
       delete: (key: unknown) => store.delete(key, this.#undoFor(store)),
       clear: () => store.clear(this.#undoFor(store)),
-      [Symbol.asyncIterator]: () => this.#rowsOf(store),
+      [Symbol.asyncIterator]: () =>
+        this.#loops?.watch(store.name, this.#rowsOf(store)) ?? this.#rowsOf(store),
     });
   }
 
   #cell(store: Store, initial: unknown): Cell<unknown> {
+    this.#cells.push(store);
     return Object.freeze({
       get: () => (store.size === 0 ? copyData(initial, store.name) : (store.get(0) as unknown[])[0]),
       set: (value: unknown) => {
@@ -169,7 +239,7 @@ export class Database {
   }
 
   async *#rowsOf(store: Store): AsyncGenerator<unknown> {
-    if (this.#mode !== 'migration')
+    if (this.#mode !== 'migration' && this.#mode !== 'trial')
       throw new TypeError(`only a migration may use for await on ${store.name}`);
     for (const row of store.content.rows.clone().values('', PREFIX_END)) {
       yield decodeRow(row);

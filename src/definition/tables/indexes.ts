@@ -32,8 +32,8 @@ export interface IndexContext {
   trustsLog: boolean;
   /** Present while handlers or migrations run on the leader. */
   readonly journal: object | null;
-  /** The first error that an index has thrown in the middle of a write. */
-  indexFailure: Error | null;
+  /** The first error in the middle of a write. */
+  writeFailure: Error | null;
 }
 
 /** An index lists a row from the log under this prefix if it fails for that row. The prefix is beyond all ranges. */
@@ -114,7 +114,7 @@ export class TableIndex {
 
   #fail(problem: string, options?: ErrorOptions): never {
     const error = new Error(`the index ${this.#table}.${this.name} ${problem}`, options);
-    this.#context.indexFailure ??= error;
+    this.#context.writeFailure ??= error;
     throw error;
   }
 }

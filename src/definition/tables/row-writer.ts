@@ -192,8 +192,9 @@ class RowWriter {
   }
 
   #use(bytes: Buffer): void {
-    this.#bytes = bytes;
+    // The call comes first, so that a stack overflow cannot leave the two on different buffers.
     this.#words = new DataView(bytes.buffer);
+    this.#bytes = bytes;
   }
 }
 

@@ -38,11 +38,14 @@ export interface Shared extends IndexContext {
   /** Gets every write, while handlers or migrations run on the leader. */
   journal: { push(write: Write): void } | null;
   rowsRead: number;
+  /** True once a write or its undo was interrupted at an unknown step, as by a stack overflow. A tree may then be corrupt. */
+  isTorn: boolean;
   readonly treeEntriesMax: number | undefined;
 }
 
 /** The memory that a key or a row takes besides its text: the header of a string, its padding, and a place in a leaf. */
 const STRING_BYTES = 36;
+export const ROW_OVERHEAD_BYTES = 2 * STRING_BYTES;
 
 /** Holds the rows of one table or cell, and keeps its indexes and its hash in step with them. */
 export class Store {
@@ -75,7 +78,7 @@ export class Store {
   /** An estimate. The indexes share the strings of the rows. */
   get memoryBytes(): number {
     const { rows, indexes } = this.content;
-    let bytes = rows.keyBytes + rows.valueBytes + 2 * STRING_BYTES * rows.size;
+    let bytes = rows.keyBytes + rows.valueBytes + ROW_OVERHEAD_BYTES * rows.size;
     for (const { entries } of indexes) bytes += entries.keyBytes + STRING_BYTES * entries.size;
     return bytes;
   }
@@ -145,11 +148,17 @@ export class Store {
 
   clear(undo: Undo | null): void {
     const before = this.content;
-    this.content = this.#empty();
-    undo?.push(() => {
-      this.content = before;
-    });
-    this.#shared.journal?.push({ store: this, key: '', row: undefined });
+    try {
+      this.content = this.#empty();
+      undo?.push(() => {
+        this.content = before;
+      });
+      this.#shared.journal?.push({ store: this, key: '', row: undefined });
+    } catch (error) {
+      this.#shared.isTorn = true;
+      this.#shared.writeFailure ??= error as Error;
+      throw error;
+    }
   }
 
   #empty(): Content {
@@ -160,6 +169,18 @@ export class Store {
 
   /** Stores or deletes a row under a sort key, and returns whether that key had a row. */
   write(key: string, encoded: Encoded | undefined, undo: Undo | null): boolean {
+    try {
+      return this.#write(key, encoded, undo);
+    } catch (error) {
+      // This block calls no function, because the stack may be full. An index that throws leaves the trees intact.
+      const shared = this.#shared;
+      shared.isTorn ||= error !== shared.writeFailure;
+      shared.writeFailure ??= error as Error;
+      throw error;
+    }
+  }
+
+  #write(key: string, encoded: Encoded | undefined, undo: Undo | null): boolean {
     const { content } = this;
     const { rows, indexes, hash } = content;
     const before = rows.swap(key, encoded);

@@ -57,8 +57,11 @@ export class DraftMeta implements CallMeta {
   readonly emit: TimedMeta['emit'] = (stream, event, options) => {
     if (!this.#context.sequences.has(stream))
       throw new TypeError(`the stream ${String(stream)} is not declared in \`events\``);
-    this.changes.push([stream, event, copyData(options?.keys ?? [], `${stream}.keys`)]);
-    return this.#advance(stream, 1);
+    const change: Change = [stream, event, copyData(options?.keys ?? [], `${stream}.keys`)];
+    const sequence = this.#advance(stream, 1);
+    // No call lies between the two steps, so a stack overflow cannot separate them.
+    this.changes[this.changes.length] = change;
+    return sequence;
   };
 
   begin(index: Index, isTimer: boolean): void {
@@ -68,13 +71,17 @@ export class DraftMeta implements CallMeta {
     this.#stamp = null;
   }
 
-  /** Returns by how many bytes the changes enlarge the timers. */
-  timerGrowth(): number {
+  /** Returns by how much the changes enlarge the timers that have a delay. */
+  timerGrowth(): { readonly bytes: number; readonly count: number } {
     const pending = new Map<string, boolean>();
     for (const change of this.changes) if (!isEvent(change)) pending.set(change[0], isTimerSet(change));
-    let bytes = 0;
-    for (const [name, isPending] of pending) bytes += this.#context.timers.growthOf(name, isPending);
-    return bytes;
+    const total = { bytes: 0, count: 0 };
+    for (const [name, isPending] of pending) {
+      const bytes = this.#context.timers.growthOf(name, isPending);
+      total.bytes += bytes;
+      total.count += Math.sign(bytes);
+    }
+    return total;
   }
 
   keep(): void {

@@ -19,6 +19,7 @@ import { DraftMeta } from './draft-meta.ts';
 import { ENTRY_FORMAT, failureOutcome, isEvent, type WritesEntry } from './entry.ts';
 import { PARTS_TABLE } from './logged-migrations.ts';
 import { encodeWrites } from './row-writes.ts';
+import { ShortageRules } from './shortage-rules.ts';
 import { TimerRetries } from './timer-retries.ts';
 
 /** The fields of an entry other than the results of its handler. */
@@ -49,18 +50,20 @@ export class TableDraft implements Draft {
   readonly #retries: TimerRetries;
   readonly #parts: Store;
   readonly #meta: DraftMeta;
+  readonly #shortages: ShortageRules;
   readonly #codec = logCodec();
   #writes: Write[] = [];
 
   constructor(applied: Handlers, context: DraftContext) {
     this.#applied = applied.database;
     this.#context = context;
-    this.#handlers = new Handlers(applied.plan);
+    this.#handlers = new Handlers(applied.plan, applied.slips);
     this.#database = this.#handlers.database;
     this.#retries = new TimerRetries(this.#database);
     this.#parts = this.#database.storeOrUndeclared(PARTS_TABLE);
     this.dates = new DatedTimers(this.#database);
     this.#meta = new DraftMeta(context, this.dates);
+    this.#shortages = new ShortageRules(this.#handlers, this.dates, this.#meta);
     this.#database.shared.trustsLog = true;
     this.#database.shared.journal = { push: (write) => this.#record(write) };
   }
@@ -117,7 +120,8 @@ export class TableDraft implements Draft {
         return { ...this.#end(head, this.#encode(head, DONE)), refusal: thrown };
       }
       const failure = asError(thrown);
-      this.#meta.timers.set(name, this.#retries.onFailed(name, failure));
+      const isShort = this.#context.shortage()?.isSevere === true;
+      this.#meta.timers.set(name, this.#retries.onFailed(name, failure, isShort));
       return { ...this.#end(head, this.#encode(head, DONE)), failure };
     }
   }
@@ -158,9 +162,10 @@ export class TableDraft implements Draft {
     }
   }
 
-  /** Returns the entry of `work`. If this throws, the draft is as it was before. */
+  /** Returns the entry of `work`. If this throws, the draft is as it was before, unless it is torn. */
   #attempt(head: Head, work: () => Outcome): Uint8Array {
     const { entryBytesMax } = this.#context;
+    const earlierWrites = this.#writes.length;
     try {
       return this.#database.atomically(() => {
         const outcome = work();
@@ -178,14 +183,15 @@ export class TableDraft implements Draft {
         );
       });
     } catch (error) {
+      // The undo of an interrupted write may be missing.
+      this.#writes.length = earlierWrites;
       this.#meta.drop();
       throw error;
     }
   }
 
   #command(call: Envelope): Outcome {
-    const shortage = this.#context.shortage();
-    const outcome = shortage === null ? this.#outcomeOf(call) : this.#withoutGrowth(call, shortage);
+    const outcome = this.#shortages.command(this.#context.shortage(), () => this.#outcomeOf(call));
     if (outcome[0] === 1) this.#handlers.idempotent.startTimer(this.#meta);
     return outcome;
   }
@@ -198,23 +204,6 @@ export class TableDraft implements Draft {
       this.#meta.drop();
       return refusalOutcome(error);
     }
-  }
-
-  /** A command that frees memory passes even if its idempotency record or a timer takes more, because those will end. */
-  #withoutGrowth(call: Envelope, shortage: string): Outcome {
-    const { idempotent } = this.#handlers;
-    const before = {
-      all: this.#database.memoryBytes(),
-      records: idempotent.memoryBytes,
-      dates: this.dates.memoryBytes,
-    };
-    const outcome = this.#outcomeOf(call);
-    const records = idempotent.memoryBytes - before.records;
-    const dates = this.dates.memoryBytes - before.dates;
-    const rows = this.#database.memoryBytes() - before.all - records - dates;
-    const timers = this.#meta.timerGrowth() + dates;
-    if (rows < 0 || rows + timers < 0 || rows + timers + records <= 0) return outcome;
-    throw new CommandFailed(shortage, { reason: 'short-of-memory' });
   }
 
   readonly #find = (name: string): Handler => {
@@ -230,8 +219,11 @@ export class TableDraft implements Draft {
   #timer(handler: string, name: string): Outcome {
     if (!this.#handlers.hasTimer(name))
       throw new Error(`the leader has no handler for the timer ${handler}. Deploy one, which may be empty`);
-    this.#meta.timers.cancel(name);
-    this.#handlers.timer(name, this.#meta);
+    const shortage = name === EXPIRY_TIMER ? null : this.#context.shortage();
+    this.#shortages.timer(shortage, handler, () => {
+      this.#meta.timers.cancel(name);
+      this.#handlers.timer(name, this.#meta);
+    });
     return DONE;
   }
 
@@ -256,7 +248,8 @@ export class TableDraft implements Draft {
 
   #end({ handler }: Head, entry: Uint8Array): Evaluated {
     this.#meta.keep();
-    return { entry, handler, rowsRead: this.#database.shared.rowsRead, rowsWritten: this.#writes.length };
+    const { rowsRead, isTorn } = this.#database.shared;
+    return { entry, handler, rowsRead, rowsWritten: this.#writes.length, isTorn };
   }
 }
 

@@ -3,10 +3,11 @@
 //
 //     1 if the part ends its group and otherwise 0, then the bytes of the part
 import type { Migration } from '../../node/base/state-machine.ts';
-import { CONTENT_PART_BYTES, type ContentPart, encodeContentRecord } from '../../storage/library-format.ts';
+import type { ContentPart } from '../../storage/library-format.ts';
 import type { Handlers } from '../handlers.ts';
-import type { Store, Write } from '../tables/store.ts';
-import { applyWrites, encodeWrites } from './row-writes.ts';
+import type { Store } from '../tables/store.ts';
+import { MigrationRecorder } from './migration-recorder.ts';
+import { applyWrites } from './row-writes.ts';
 
 export const PARTS_TABLE = '#parts';
 
@@ -14,8 +15,10 @@ type PartRow = readonly [position: number, bytes: Uint8Array];
 
 /** Runs a migration once, as the leader's trial, and applies its writes on every replica at the activation. */
 export class LoggedMigrations {
+  /** Returns the memory that the writes of a trial may take. */
+  bytesMax = (): number => Number.POSITIVE_INFINITY;
   readonly #handlers: Handlers;
-  /** The parts are state, because a snapshot can fall between them and their activation. */
+  /** The parts are state, because a snapshot can hold those that no activation has followed yet. */
   readonly #parts: Store;
   #records: readonly Uint8Array[] = [];
 
@@ -24,24 +27,29 @@ export class LoggedMigrations {
     this.#parts = handlers.database.add(PARTS_TABLE, { key: ([position]: PartRow) => position, indexes: {} });
   }
 
+  get partsBytes(): number {
+    return this.#parts.memoryBytes;
+  }
+
   /**
    * A migration that writes nothing has no records, so the earlier releases can read the log until the activation. It does
    * need an empty one if a deposed leader has left parts, because they would otherwise be applied.
    */
   async record(migration: Migration): Promise<void> {
     const { database } = this.#handlers;
-    const recorder = new Recorder();
+    const recorder = new MigrationRecorder(this.bytesMax() - this.partsBytes);
+    let records: readonly Uint8Array[] = [];
     database.shared.journal = recorder;
     const work = async (): Promise<void> => {
       await this.#handlers.migrate(migration);
-      if (recorder.hasWrites || this.#parts.size > 0) recorder.endGroup();
+      records = await recorder.finish(database, this.#parts.size > 0);
     };
     try {
       await database.migrate(work, { isTrial: true });
     } finally {
       database.shared.journal = null;
     }
-    this.#records = recorder.records;
+    this.#records = records;
   }
 
   takeRecords(): readonly Uint8Array[] {
@@ -65,33 +73,6 @@ export class LoggedMigrations {
       group.push(bytes.subarray(1));
       if (bytes[0] === 1) await applyWrites(database, Buffer.concat(group.splice(0)));
       await database.pause();
-    }
-  }
-}
-
-/** Encodes the writes while the migration makes them, so that the work shares its slices. */
-class Recorder {
-  readonly records: Uint8Array[] = [];
-  readonly #group: Write[] = [];
-  #bytes = 0;
-
-  get hasWrites(): boolean {
-    return this.#group.length > 0;
-  }
-
-  push(write: Write): void {
-    this.#group.push(write);
-    this.#bytes += write.key.length + (write.row?.length ?? 0);
-    if (this.#bytes >= CONTENT_PART_BYTES / 2) this.endGroup();
-  }
-
-  endGroup(): void {
-    const group = encodeWrites(this.#group.splice(0));
-    this.#bytes = 0;
-    for (let at = 0; at === 0 || at < group.length; at += CONTENT_PART_BYTES) {
-      const end = at + CONTENT_PART_BYTES;
-      const bytes = Buffer.concat([Uint8Array.of(Number(end >= group.length)), group.subarray(at, end)]);
-      this.records.push(encodeContentRecord({ isFirst: this.records.length === 0, bytes }));
     }
   }
 }

@@ -10,6 +10,8 @@ import { storedMessage } from './entry.ts';
 type RetryRow = readonly [name: string, attempts: number, message: string];
 
 const BACKOFF = { fromMs: 1000, toMs: 300_000 };
+/** A row takes more memory than its timer. In a severe shortage, further timers get none, and wait for the longest delay. */
+const ROWS_WHILE_SHORT_MAX = 1000;
 
 /** Has a row for each pending timer whose handler has failed. So its backoff survives elections, and every member shows it. */
 export class TimerRetries {
@@ -22,8 +24,9 @@ export class TimerRetries {
   }
 
   /** Returns the delay before the next attempt. */
-  onFailed(name: string, error: Error): number {
+  onFailed(name: string, error: Error, isShortOfMemory: boolean): number {
     const [, attempts = 0] = (this.#rows.get(name) ?? []) as Partial<RetryRow>;
+    if (isShortOfMemory && attempts === 0 && this.#rows.size >= ROWS_WHILE_SHORT_MAX) return BACKOFF.toMs;
     const row: RetryRow = [name, attempts + 1, storedMessage(error)];
     // `put` would refuse the longest names of timers as keys.
     this.#rows.write(this.#rows.sortKeyOf(name), encodeRow(row) as Encoded, this.#database.undo);

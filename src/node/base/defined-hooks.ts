@@ -33,14 +33,20 @@ export interface DefinedHooks {
    * Called for each pending timer of a snapshot. @throws StateMachineFailed if this code lacks its handler.
    */
   readonly checkTimer: (name: string) => void;
-  /**
-   * @param pause - Restores and migrations call it after each step. It returns a promise once their slice is
-   *   over.
-   */
-  attach(pause: () => Promise<void> | undefined): void;
+  attach(waits: Waits): void;
+  /** Describes slips in this code, and where it disagrees with the applied state. A text stays the same while its cause lasts. */
+  warnings(): string[];
   /** Estimates the memory of the rows and the idempotency records. */
   memoryBytes(): number;
   readonly evaluation: EvaluationHooks | undefined;
+}
+
+/** The ways in which a definition's restores and migrations let the event loop run. */
+export interface Waits {
+  /** Called after each step. Returns a promise once the slice is over. */
+  pause(): Promise<void> | undefined;
+  /** Resolves after the delay, or as soon as the signal is aborted. */
+  sleep(delayMs: number, signal: AbortSignal): Promise<void>;
 }
 
 export function definedHooksOf(hooks: StateMachineHooks | undefined): DefinedHooks | undefined {

@@ -20,8 +20,13 @@ export interface EvaluationHooks {
   takeMigration(): readonly Uint8Array[];
   /** Applies one of those records. */
   storePart(part: ContentPart): void;
-  /** Describes where this code and the applied state disagree. A text stays the same while its cause lasts. */
-  warnings(): string[];
+  /**
+   * Names a timer that may fire at any time, if the state holds such records. A new leader fires it, because its entry
+   * deletes the records that no activation has followed.
+   */
+  cleanupTimer(): string | undefined;
+  /** @param bytesMax - Returns the memory that the writes of a trial may take. */
+  limitMigrations(bytesMax: () => number): void;
   failingTimers(): FailingTimers | null;
   /** Answers an operator from the state as it is now. Each value is made in a short step, when it is read. */
   inspect(call: OperatorCall): Iterable<unknown>;
@@ -66,6 +71,8 @@ export interface Evaluated {
   readonly failure?: Error | undefined;
   /** Present if the handler has refused its timer. */
   readonly refusal?: CommandRefused | undefined;
+  /** True if a write or its undo was interrupted. The entry is valid, but the draft must be reset before its next use. */
+  readonly isTorn?: boolean | undefined;
 }
 
 /** The part of the leader's copy that belongs to the node, and the node's services for a handler. */
@@ -82,6 +89,12 @@ export interface DraftContext {
   newStamp(): Stamp;
   /** How much longer a timer that is set now must wait, because the log's time is behind. */
   lagMs(): number;
-  /** Describes the shortage if a member is short of memory. */
-  shortage(): string | null;
+  /** Returns null unless a member is short of memory. */
+  shortage(): Shortage | null;
+}
+
+export interface Shortage {
+  readonly message: string;
+  /** Whether the state has outgrown the capacity by so much that even timers must not enlarge it. */
+  readonly isSevere: boolean;
 }

@@ -264,6 +264,7 @@ export class Lifecycle {
     this.#settings.observer?.({ kind: 'stopped', error: cause });
     // A user's `apply` that never settles must not prevent the node from closing, so it is abandoned.
     applier.stop();
+    this.#parts.memory?.release();
     // Stop reopening immediately. A storage opened after this point would never be closed.
     this.#reopener.stop();
     // A failure or hang during closing cannot lose data, because every write that resolved is durable.

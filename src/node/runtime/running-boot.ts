@@ -1,4 +1,3 @@
-import type { MemoryHooks } from '../../common/memory-hooks.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { BootClock } from '../base/boot-clock.ts';
@@ -7,12 +6,14 @@ import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import { FitnessReports } from '../peers/fitness/fitness-reports.ts';
-import { MemoryGuard } from '../peers/memory-guard.ts';
+import { MemoryGuard } from '../peers/memory/memory-guard.ts';
+import type { ReplicaMemory } from '../peers/memory/replica-memory.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { ReadWindow } from '../peers/read-window.ts';
 import { SharedBoots } from '../peers/shared-boots.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
+import { DefinitionWarnings } from '../requests/evaluation/definition-warnings.ts';
 import { startEvaluation } from '../requests/evaluation/start-evaluation.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
 import { LeaderStages } from '../requests/proposals/leader-stages.ts';
@@ -47,7 +48,7 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly consistency: Consistency;
   readonly timed: TimedState;
   readonly sessions: { readonly stamps: SessionStamps; readonly applied: AppliedSessions };
-  readonly memory?: MemoryHooks | undefined;
+  readonly memory: ReplicaMemory | null;
 }
 
 /** The features that run beside the Raft core for one boot (one opening of the storage). */
@@ -71,7 +72,7 @@ export class RunningBoot {
   readonly #clock: BootClock;
 
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
-    const { instruments, timed, memory = null } = parts;
+    const { instruments, timed, memory } = parts;
     const { stamps } = parts.sessions;
     const { persistent } = parts.applier;
     const { state } = boot.core;
@@ -102,7 +103,8 @@ export class RunningBoot {
       stamps: stampKeeper,
     });
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
-    const hooks = parts.versions.defined?.evaluation;
+    const { defined } = parts.versions;
+    const hooks = defined?.evaluation;
     const { core } = boot;
     const evaluation =
       hooks &&
@@ -155,6 +157,7 @@ export class RunningBoot {
       this.memory,
       this.plugin?.services,
       evaluation?.services,
+      defined && new DefinitionWarnings(defined, clock, parts.applier, actions.emit),
       timed.isDeclared ? this.time : null,
       parts.disk,
       this.quarantines,

@@ -2,11 +2,13 @@ import { type ApplyOutcome, refusalOf, resultOf } from '../../common/apply-outco
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { messageOf, StateMachineFailed } from '../../common/errors.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { unlessAborted } from '../../platform/on-abort.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import { type SliceClock, Slices } from '../../platform/slices.ts';
 import type { Steps } from '../../platform/steps.ts';
 import { isInstance } from '../../platform/thrown-value.ts';
+import { sleep } from '../../platform/timer.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
@@ -82,7 +84,7 @@ export class Applier<Command, Result> {
     codec: CommandCodec<Command>,
     pending: PendingRequests,
     sessions: AppliedSessions,
-    clock: SliceClock,
+    clock: Clock,
     onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void,
     versions: AppliedVersions = new AppliedVersions(),
     timed: TimedState = new TimedState({}, versions),
@@ -90,7 +92,10 @@ export class Applier<Command, Result> {
     this.library = new LibraryState(sessions, versions, [timed.timers, timed.events, versions.stamps]);
     this.#timed = timed;
     this.#records = recordHandlers(versions, timed, () => this.#pauseInEntry());
-    versions.defined?.attach(() => this.#pauseInEntry());
+    versions.defined?.attach({
+      pause: () => this.#pauseInEntry(),
+      sleep: (delayMs, signal) => sleep(clock, delayMs, signal),
+    });
     this.#stateMachine = stateMachine;
     this.#codec = codec;
     this.#pending = pending;

@@ -89,11 +89,12 @@ export function statusOf({
   };
 }
 
-function definitionOf({ evaluation }: DefinedHooks, state: RaftState | null): DefinitionStatus {
-  const replayed = { replicate: 'commands', handlersMayChange: false, warnings: [] } as const;
+function definitionOf(defined: DefinedHooks, state: RaftState | null): DefinitionStatus {
+  const { evaluation } = defined;
+  const warnings = defined.warnings();
+  const replayed = { replicate: 'commands', handlersMayChange: false, warnings } as const;
   if (evaluation === undefined) return replayed;
-  const warnings = evaluation.warnings();
-  if (!evaluation.isActive()) return { ...replayed, awaitsActivation: true, warnings };
+  if (!evaluation.isActive()) return { ...replayed, awaitsActivation: true };
   const changeoverIndex = evaluation.changeoverIndex();
   const handlersMayChange = (state?.snapshot?.index ?? 0) >= changeoverIndex;
   const failingTimers = evaluation.failingTimers();

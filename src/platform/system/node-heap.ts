@@ -5,8 +5,10 @@ import { cgroupMemoryLimit } from './node-cgroup.ts';
 const MIB = 2 ** 20;
 /** A container can be resized while it runs, but the kernel can be slow to produce a cgroup's statistics. */
 const CONTAINER_READ_EVERY_MS = 30_000;
+const LIMIT_READ_EVERY_MS = 1000;
 
 let container = { limit: 0, readAt: Number.NEGATIVE_INFINITY };
+let recent = container;
 
 /** Returns how many bytes of long-lived objects this thread may have, and how many it has, including garbage. */
 export function oldGeneration(): { readonly limit: number; readonly used: number } {
@@ -23,6 +25,13 @@ export function oldGeneration(): { readonly limit: number; readonly used: number
     limit: Math.min(...limits.filter((limit) => limit > 0)),
     used: spaces.reduce((sum, space) => sum + space.space_used_size, 0),
   };
+}
+
+/** Returns the `limit` of `oldGeneration`, quickly enough for every batch of commands. */
+export function recentHeapLimit(): number {
+  if (performance.now() - recent.readAt >= LIMIT_READ_EVERY_MS)
+    recent = { limit: oldGeneration().limit, readAt: performance.now() };
+  return recent.limit;
 }
 
 function containerLimit(): number {

@@ -11,7 +11,7 @@ export const definitionMutants: readonly Mutant[] = [
     description: 'A refused handler that has written one row twice keeps its first write.',
     source: SOURCE,
     file: 'src/definition/tables/database.js',
-    edits: [{ find: 'of undo.splice(kept).reverse())', plant: 'of undo.splice(kept))' }],
+    edits: [{ find: 'of steps.reverse())', plant: 'of steps)' }],
   },
   {
     name: 'undo-forgets-the-index',

@@ -185,7 +185,7 @@ export const serviceMutants: readonly Mutant[] = [
     description: 'A member admits puts by its own heap alone.',
     source: 'docs/reference/coordination.md: memory',
     testOnly: true,
-    file: 'src/node/peers/memory-guard.js',
+    file: 'src/node/peers/memory/memory-guard.js',
     edits: [{ find: 'body.length >= 8', plant: 'false' }],
   },
   {

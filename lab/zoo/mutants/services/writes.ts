@@ -22,7 +22,7 @@ export const writesMutants: readonly Mutant[] = [
     file: EVALUATOR,
     edits: [
       { find: FOREIGN_ENTRIES, plant: 'false' },
-      { find: 'readableIndex !== state.log.lastIndex', plant: 'readableIndex === null' },
+      { find: '|| !this.#isLogApplied)', plant: '|| this.#parts.applier.readableIndex === null)' },
     ],
   },
   {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { BootActions } from '../../base/boot.ts';
-import type { EvaluationHooks } from '../../base/evaluation.ts';
+import type { DefinedHooks } from '../../base/defined-hooks.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { EvaluatorParts } from './evaluator.ts';
 
@@ -10,14 +10,14 @@ const CHECK_AFTER_MS = 1000;
 /** Emits each of a definition's warnings once, soon after the entry or snapshot that has caused it. */
 export class DefinitionWarnings implements BootService {
   readonly watches = Change.cluster | Change.log;
-  readonly #hooks: EvaluationHooks;
+  readonly #hooks: DefinedHooks;
   readonly #applier: EvaluatorParts['applier'];
   readonly #emit: BootActions['emit'];
   readonly #timer: Timer;
   readonly #emitted = new Set<string>();
 
   constructor(
-    hooks: EvaluationHooks,
+    hooks: DefinedHooks,
     clock: Clock,
     applier: EvaluatorParts['applier'],
     emit: BootActions['emit'],

@@ -11,7 +11,7 @@ import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
 import { cachedEntry } from '../../../raft/log/log.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import type { Draft, DraftContext, EvaluationHooks } from '../../base/evaluation.ts';
+import type { Draft, DraftContext, Evaluated, EvaluationHooks } from '../../base/evaluation.ts';
 import type { Timer } from '../../base/timed-hooks.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { SessionTable } from '../../sessions/session-table.ts';
@@ -42,6 +42,10 @@ export class DraftState {
   index: Index;
   /** The size of the entries since the last `reset`. */
   bytes = 0;
+  /** See `Evaluated.isTorn`. */
+  isTorn = false;
+  /** See `EvaluationHooks.cleanupTimer`. Any entry of a handler makes it needless. */
+  #cleanupTimer: string | undefined;
   readonly #sessions: SessionTable;
   readonly #timers: TimerTable;
   readonly #draft: Draft;
@@ -74,11 +78,13 @@ export class DraftState {
     this.#clock = source.clock;
     this.#reports = source.reports;
     this.#draft = source.hooks.draft({ ...source.context, timers, sequences });
+    this.#cleanupTimer = source.hooks.cleanupTimer();
     this.reset();
   }
 
   /** Returns the timer that has been due for the longest time, so that neither dates nor delays hold up the other kind. */
   dueTimer(): Timer | undefined {
+    if (this.#cleanupTimer !== undefined) return { name: this.#cleanupTimer, dueAt: this.#timers.timeMs };
     const { dates } = this.#draft;
     const delayed = this.#timers.untilNextMs === 0 ? this.#timers.first : undefined;
     const lateMs = dates.size === 0 ? -1 : Math.floor(this.#clock.wall()) - dates.nextDateMs();
@@ -91,6 +97,7 @@ export class DraftState {
   reset(): void {
     this.#draft.reset();
     this.bytes = 0;
+    this.isTorn = false;
   }
 
   /** Takes in the entries that the leader has appended by other means. Returns false at any that it cannot follow. */
@@ -115,14 +122,14 @@ export class DraftState {
     const index = this.index + 1;
     const evaluated = this.#draft.fire(name, index);
     this.#reports.onTimer(evaluated, { name, dueAt, index });
-    return this.#entry('command', evaluated.entry);
+    return this.#entry('command', this.#entryOf(evaluated));
   }
 
   /** A duplicate, or a command of a session that is gone, stays as it is. Every replica then skips it (6.3). */
   run({ kind, payload }: CommandProposal): CommandProposal {
     const correction = correctionFor(payload);
     if (correction !== undefined)
-      return this.#entry(kind, this.#draft.correct(correction, this.index + 1).entry);
+      return this.#entry(kind, this.#entryOf(this.#draft.correct(correction, this.index + 1)));
     if (kind === 'command') return this.#entry(kind, this.#evaluate(payload, false));
     const record = parseSessionRecord(payload);
     const verdict = this.#sessions.apply(this.index + 1, record);
@@ -135,7 +142,13 @@ export class DraftState {
   #evaluate(call: Uint8Array, isInSession: boolean): Uint8Array {
     const evaluated = this.#draft.run(call, this.index + 1, isInSession);
     this.#reports.onHandler(evaluated);
-    return evaluated.entry;
+    return this.#entryOf(evaluated);
+  }
+
+  #entryOf({ entry, isTorn = false }: Evaluated): Uint8Array {
+    this.isTorn ||= isTorn;
+    this.#cleanupTimer = undefined;
+    return entry;
   }
 
   #entry(kind: CommandProposal['kind'], payload: Uint8Array): CommandProposal {

@@ -1,13 +1,14 @@
 import type { Clock } from '../../../platform/clock.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import { Slices } from '../../../platform/slices.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { CommandProposal, Proposal } from '../../../raft/log/proposal.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { FIRINGS_MAX, parseTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
 import type { BootActions } from '../../base/boot.ts';
-import type { EvaluationHooks } from '../../base/evaluation.ts';
+import type { EvaluationHooks, Shortage } from '../../base/evaluation.ts';
 import type { Instruments } from '../../base/instruments.ts';
-import type { MemoryGuard } from '../../peers/memory-guard.ts';
+import type { MemoryGuard } from '../../peers/memory/memory-guard.ts';
 import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
@@ -42,6 +43,10 @@ export interface EvaluatorBoot {
 
 /** Bounds both the entries in flight and the rows that the leader holds twice. It costs a pause of one commit. */
 const DRAFT_BYTES_MAX = 8 * 1024 * 1024;
+/** Many groups in a small heap get a lower bound, but not one that makes them pause after every batch. */
+const DRAFT_BYTES_MIN = 256 * 1024;
+/** How soon after a batch the leader looks whether its draft can share the applied rows again. */
+const RESET_AFTER_MS = 100;
 
 /**
  * Runs handlers on the leader, and appends what they did in the place of their calls.
@@ -54,7 +59,9 @@ const DRAFT_BYTES_MAX = 8 * 1024 * 1024;
  *    ahead of the log.
  * 3. By the Log Matching Property (paper 5.3), a replica that applies entry i + 1 has applied the same entries up to i. It
  *    thus has the state that the handler saw. If an entry is lost, so are all that depend on it.
- * 4. A caller learns an outcome only from an applied entry. That includes a refusal, which may rest on uncommitted writes.
+ * 4. A write that an exception has interrupted, such as a stack overflow, leaves the draft *torn*. Its handler fails without
+ *    writes, and no other runs until the draft is reset.
+ * 5. A caller learns an outcome only from an applied entry. That includes a refusal, which may rest on uncommitted writes.
  */
 export class Evaluator implements Appender {
   /** All proposals of one member in one event-loop turn share a slice. */
@@ -62,20 +69,21 @@ export class Evaluator implements Appender {
   readonly #hooks: EvaluationHooks;
   readonly #parts: EvaluatorParts;
   readonly #boot: EvaluatorBoot;
-  readonly #bytesMax: number;
+  readonly #resetTimer: Timer;
+  #bytesMax = 0;
   #draft: DraftState | null = null;
   #isCopying = false;
   /** When this leader last appended a time record. */
   #recordedAt = 0;
-  #shortage: string | null = null;
+  #shortage: Shortage | null = null;
 
   constructor(hooks: EvaluationHooks, parts: EvaluatorParts, boot: EvaluatorBoot) {
-    const { uncommittedBytesMax, diskBacklogBytesMax } = boot.core.state.options;
     this.slices = new Slices(boot.clock);
     this.#hooks = hooks;
     this.#parts = parts;
     this.#boot = boot;
-    this.#bytesMax = Math.min(DRAFT_BYTES_MAX, uncommittedBytesMax, diskBacklogBytesMax);
+    this.#resetTimer = new Timer(boot.clock);
+    this.#limitDraft();
   }
 
   get hasDraft(): boolean {
@@ -83,7 +91,7 @@ export class Evaluator implements Appender {
   }
 
   get hasDueTimer(): boolean {
-    return this.#draft?.dueTimer() !== undefined;
+    return this.#draft?.isTorn === false && this.#draft.dueTimer() !== undefined;
   }
 
   /**
@@ -96,8 +104,8 @@ export class Evaluator implements Appender {
     if (state.role !== 'leader') return true;
     if (state.appliedIndex < this.#boot.agreement.foreignIndex) return false;
     if (!this.#hooks.isActive()) return true;
-    if (this.#draft !== null && this.#draft.bytes < this.#bytesMax) return true;
-    if (this.#isCopying || this.#parts.applier.readableIndex !== state.log.lastIndex) return false;
+    if (this.#draft !== null && !this.#mustBeReset(this.#draft)) return true;
+    if (this.#isCopying || !this.#isLogApplied) return false;
     if (this.#draft === null) this.#copy();
     else this.#draft.reset();
     return this.#draft !== null;
@@ -118,12 +126,17 @@ export class Evaluator implements Appender {
     if (!admitted.accepted || draft === null) return admitted;
 
     this.#shortage = memory?.shortage() ?? null;
+    this.#limitDraft();
+    this.#resetTimer.startIfIdle(RESET_AFTER_MS, this.#resetIfIdle);
     reports.begin();
     const { entries, fired } = this.#evaluate(draft, proposals as readonly CommandProposal[], elapsedMs);
     const result = core.propose(now, entries, forwardedBy, true);
     if (!result.accepted) throw new Error(`the core refused a batch that it had admitted: ${result.reason}`);
     // The caller times only the proposals. The entries of the timers follow the time record.
     if (fired > 0) this.#parts.instruments.appended(fired, { from: result.from + 1, term: result.term });
+    // A timer has torn the draft before the first command could run. `TimeKeeper` finds the record in the log.
+    if (proposals.length > 1 && entries.length === fired + 1 && elapsedMs !== null)
+      return { accepted: false, reason: 'transferring-leadership' };
     // The time record and its timers count as one proposal, at the index of the last of them.
     return { ...result, from: result.from + fired, left: proposals.length + fired - entries.length };
   };
@@ -139,7 +152,7 @@ export class Evaluator implements Appender {
     const first = entries.length;
     if (elapsedMs !== null) entries.push(...this.#fireDue(draft));
     const fired = entries.length - first;
-    for (let at = first; at < proposals.length; at += 1) {
+    for (let at = first; at < proposals.length && !draft.isTorn; at += 1) {
       entries.push(draft.run(proposals[at] as CommandProposal));
       if (this.#mustStop(draft)) break;
     }
@@ -161,8 +174,31 @@ export class Evaluator implements Appender {
   }
 
   #mustStop(draft: DraftState): boolean {
-    return this.slices.isOver() || draft.bytes >= this.#bytesMax;
+    return this.slices.isOver() || this.#mustBeReset(draft);
   }
+
+  #mustBeReset(draft: DraftState): boolean {
+    return draft.bytes >= this.#bytesMax || draft.isTorn;
+  }
+
+  /** Only then does the applied state have all writes of the draft, so that a reset loses none. */
+  get #isLogApplied(): boolean {
+    return this.#parts.applier.readableIndex === this.#boot.core.state.log.lastIndex;
+  }
+
+  #limitDraft(): void {
+    const { uncommittedBytesMax, diskBacklogBytesMax } = this.#boot.core.state.options;
+    const share = Math.max(DRAFT_BYTES_MIN, this.#boot.memory?.draftBytesMax ?? DRAFT_BYTES_MAX);
+    this.#bytesMax = Math.min(DRAFT_BYTES_MAX, share, uncommittedBytesMax, diskBacklogBytesMax);
+  }
+
+  /** Frees the draft's copy of the rows that it has written. A host has a draft for each group that it leads. */
+  readonly #resetIfIdle = (): void => {
+    const draft = this.#draft;
+    if (draft === null) return;
+    if (this.#isLogApplied) draft.reset();
+    else this.#resetTimer.start(RESET_AFTER_MS, this.#resetIfIdle);
+  };
 
   /** A copy that takes several slices may be of an earlier term when it is done. `follow` then discards it. */
   #copy(): void {

@@ -4,7 +4,6 @@ import type { BootService } from '../../base/service.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
 import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
 import type { ProposalQueue } from '../proposals/proposal-queue.ts';
-import { DefinitionWarnings } from './definition-warnings.ts';
 import { Evaluator, type EvaluatorBoot, type EvaluatorParts } from './evaluator.ts';
 import { HandlerReports } from './handler-reports.ts';
 import { MemberTurns } from './member-turns.ts';
@@ -20,6 +19,9 @@ interface EvaluationBoot extends Omit<EvaluatorBoot, 'reports'> {
   readonly negotiation: Negotiation;
 }
 
+/** A call needs two turns of handlers (`MemberTurns`) to be committed and answered. This is an estimate, and is not fitted. */
+const MARGINS_PER_ELECTION_TIMEOUT = 3;
+
 /** Builds the components that run a definition's handlers on the leader, for one boot. */
 export function startEvaluation(
   hooks: EvaluationHooks,
@@ -27,16 +29,15 @@ export function startEvaluation(
   boot: EvaluationBoot,
 ): { readonly turns: MemberTurns; readonly services: readonly BootService[] } {
   const { core, clock, agreement, actions } = boot;
-  const { instruments, timed, queue, applier } = parts;
+  const { instruments, timed, queue } = parts;
   const { state } = core;
   const notices = new SlowHandlerNotices(state, clock, boot, actions);
   const reports = new HandlerReports(state.options, clock, { instruments, timed, notices }, actions);
   const evaluator = new Evaluator(hooks, parts, { ...boot, reports });
   const turns = new MemberTurns(state, clock, { evaluator, agreement, queue }, actions);
   // The leader's handlers delay every step of a commit. Without a margin, the calls that are served under overload time out too.
-  queue.batcher.marginMs = () => (hooks.isActive() ? state.options.electionTimeoutMaxMs / 3 : 0);
-  return {
-    turns,
-    services: [notices, turns, reports, new DefinitionWarnings(hooks, clock, applier, actions.emit)],
-  };
+  queue.batcher.marginMs = () =>
+    hooks.isActive() ? state.options.electionTimeoutMaxMs / MARGINS_PER_ELECTION_TIMEOUT : 0;
+  hooks.limitMigrations(() => boot.memory?.migrationBytesMax() ?? Number.POSITIVE_INFINITY);
+  return { turns, services: [notices, turns, reports] };
 }

@@ -158,7 +158,11 @@ export class TimeKeeper implements BootService {
     if (this.#untilDateMs() <= 0) return earliest;
     const isFirst = this.#recordTerm !== hardState.term;
     const remainingMs = this.#timed.timers.untilNextMs;
-    if (isFirst && (remainingMs !== null || !this.#timed.hasOwnSettings(clusterId))) return earliest;
+    if (
+      isFirst &&
+      (remainingMs !== null || !this.#timed.hasOwnSettings(clusterId) || this.#timed.needsCleanup)
+    )
+      return earliest;
     if (remainingMs === null) return null;
     // If the clock has jumped back, a record restarts the count.
     if (now < this.#countsFrom) return earliest;

@@ -7,6 +7,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { SnapshotStorage } from '../../../storage/contract.ts';
 import { isDiskFull } from '../../../storage/disk/refusals.ts';
 import { SnapshotMismatch } from '../../../storage/errors.ts';
+import type { MigrationPause } from './migration-pause.ts';
 import { KEEP_ENTRIES, type SnapshotPolicy } from './snapshot-policy.ts';
 import { SnapshotSource } from './snapshot-source.ts';
 
@@ -58,6 +59,7 @@ interface Writing {
  */
 export class SnapshotTaker {
   guard: SnapshotGuard | undefined;
+  migrationPause: MigrationPause | undefined;
   /** The snapshots that have failed since the last one succeeded, or null if none has. */
   failures: FailedSnapshots | null = null;
   readonly #snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null;
@@ -142,6 +144,7 @@ export class SnapshotTaker {
    */
   end(): void {
     this.#boot = null;
+    this.migrationPause?.stop();
     if (this.#writing === null) return;
     const { source, isDue, waiters } = this.#writing;
     source.cancel();
@@ -159,6 +162,7 @@ export class SnapshotTaker {
   /** Called after each entry is applied and before the next one starts. */
   onApplied(entry: Entry): void {
     if (this.#snapshot === null) return;
+    this.migrationPause?.onApplied(entry);
     if (!this.#isCounted) this.#count(entry.index, entryBytes(entry));
     this.#isCounted = false;
     this.#takeIfPossible();
@@ -297,7 +301,7 @@ export class SnapshotTaker {
     // After the storage is reopened, the log may not yet reach the applied index, or may have other entries
     // there. The term and configuration at that index are then unknown, so wait for the next applied entry.
     const term = index <= state.settledIndex && state.restoring === null ? boot.core.termAt(index) : null;
-    if (term === null) return;
+    if (term === null || this.migrationPause?.postpones(index, () => this.#takeIfPossible())) return;
 
     const isDue = this.#isDue || this.#retryAt !== null;
     this.#isDue = false;
@@ -323,6 +327,7 @@ export class SnapshotTaker {
       },
       (error: unknown) => this.#onNotWritten(boot, writing, error),
     );
+    this.migrationPause?.onSnapshotBegun(index, this.#written);
   }
 
   #onTaken(boot: SnapshotTakerBoot, waiters: readonly SnapshotWaiter[], meta: SnapshotMeta): void {

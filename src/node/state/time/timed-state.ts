@@ -88,6 +88,11 @@ export class TimedState {
     return this.#evaluation?.dates.nextDateMs() ?? Infinity;
   }
 
+  /** Whether a deposed leader has left the parts of a migration, which the first timer of a new leader deletes. */
+  get needsCleanup(): boolean {
+    return this.#evaluation?.cleanupTimer() !== undefined;
+  }
+
   /** Whether the settings in the tables are those that this replica would record as the leader. */
   hasOwnSettings(cluster: ClusterId | null): boolean {
     return this.timers.cluster === cluster && this.events.hasDeclaredLimits;

@@ -1,0 +1,112 @@
+import { BASE_BYTES } from '../../../common/memory-hooks.ts';
+import { recentHeapLimit } from '../../../platform/system/node-heap.ts';
+
+/** The memory of one group's state, in bytes. */
+export interface GroupMemory {
+  readonly size: number;
+  /** See `MemoryHooks.doubledSize`. */
+  readonly doubled: number;
+}
+
+// These are shares of the heap beyond `BASE_BYTES`.
+/** All states and the reserve may take this share. V8 gives up if a heap stays much fuller than that. */
+const STATES_SHARE = 0.85;
+/** Many small groups keep at least this reserve, so that their garbage has room. */
+const RESERVE_SHARE_MIN = 0.1;
+/** The groups divide this share equally, and each may always use its part. So a large group does not stop a tiny one. */
+const GUARANTEED_SHARE = 0.05;
+/** The entries in the drafts of all leaders may take this share. */
+const DRAFTS_SHARE = 0.05;
+
+/** The memory that a replica takes with an empty state. */
+const GROUP_BYTES = 64 * 1024;
+
+const EMPTY: GroupMemory = { size: 0, doubled: 0 };
+
+/**
+ * Adds up the states of the groups that share one heap. It reserves a second copy only for the largest, because a member
+ * needs that copy only while it migrates or restores a group.
+ */
+export class ThreadMemory {
+  readonly #heapBytes: () => number;
+  readonly #groups = new Map<object, GroupMemory>();
+  /** The sum of the sizes, with their doubled parts. */
+  #heldBytes = 0;
+  /** The group that needs the largest reserve. It is undefined if that group has shrunk, until it is next needed. */
+  #largest: object | undefined;
+
+  constructor(heapBytes: () => number) {
+    this.#heapBytes = heapBytes;
+  }
+
+  get heldBytes(): number {
+    return this.#heldBytes;
+  }
+
+  /** The size of the entries that the draft of one group may hold. */
+  get draftBytesMax(): number {
+    return (DRAFTS_SHARE * this.#room) / Math.max(1, this.#groups.size);
+  }
+
+  /** @param group - Any object that stands for the group. */
+  set(group: object, memory: GroupMemory): void {
+    const before = this.#groups.get(group) ?? EMPTY;
+    this.#heldBytes += heldBytesOf(memory) - heldBytesOf(before);
+    this.#groups.set(group, memory);
+    if (this.#largest === group && reserveOf(memory) < reserveOf(before)) this.#largest = undefined;
+    else if (this.#largest !== undefined && reserveOf(memory) > this.#reserveOf(this.#largest))
+      this.#largest = group;
+  }
+
+  delete(group: object): void {
+    this.#heldBytes -= heldBytesOf(this.#groups.get(group) ?? EMPTY);
+    this.#groups.delete(group);
+    if (this.#largest === group) this.#largest = undefined;
+  }
+
+  /** Returns the size to which a group can grow if the others stay as they are. */
+  capacityOf(group: object): number {
+    if (this.#groups.size <= 1) return Number.POSITIVE_INFINITY;
+    const own = this.#groups.get(group) ?? EMPTY;
+    const othersBytes = this.#heldBytes - heldBytesOf(own) + GROUP_BYTES * (this.#groups.size - 1);
+    const room = this.#room;
+    const free = STATES_SHARE * room - othersBytes;
+    this.#largest ??= this.#findLargest();
+    // The largest group reserves its own copy, which `asLargest` covers.
+    const reserve = Math.max(
+      RESERVE_SHARE_MIN * room,
+      this.#largest === group ? 0 : this.#reserveOf(this.#largest),
+    );
+    const besideLargest = free - reserve - own.doubled;
+    const asLargest = free / 2;
+    return Math.max(Math.min(besideLargest, asLargest), (GUARANTEED_SHARE * room) / this.#groups.size);
+  }
+
+  get #room(): number {
+    return Math.max(0, this.#heapBytes() - BASE_BYTES);
+  }
+
+  #reserveOf(group: object | undefined): number {
+    return reserveOf((group && this.#groups.get(group)) ?? EMPTY);
+  }
+
+  #findLargest(): object | undefined {
+    let largest: object | undefined;
+    let largestBytes = -1;
+    for (const [group, memory] of this.#groups)
+      if (reserveOf(memory) > largestBytes) [largest, largestBytes] = [group, reserveOf(memory)];
+    return largest;
+  }
+}
+
+function heldBytesOf({ size, doubled }: GroupMemory): number {
+  return size + doubled;
+}
+
+/** Returns the memory that completes a second copy of the state. */
+function reserveOf({ size, doubled }: GroupMemory): number {
+  return size - doubled;
+}
+
+/** The real replicas of this thread. A simulated one is not among them, because its runs must not affect each other. */
+export const threadMemory = new ThreadMemory(recentHeapLimit);
