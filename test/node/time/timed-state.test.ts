@@ -106,6 +106,16 @@ it('the tracked rows, the frozen rows and a state loaded from them all agree', (
   );
 });
 
+it('a snapshot makes the rows of timers as it writes them, in the order of their keys as text', () => {
+  const { state, run } = started();
+  for (let at = 0; at < 1200; at += 1) run(({ timers }) => timers.set(`${at % 700}`, (at * 7919) % 1000));
+  const frozen = state.timers.freeze();
+  const all = [...frozen];
+  const encode = (rows) =>
+    hex(Buffer.concat([...encodePrefix(active, new Map([[1, rows]]))].filter((part) => part !== undefined)));
+  expect(encode({ sorted: frozen.sorted })).toBe(encode(all));
+});
+
 it('the timer queue agrees with a sorted list', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(30), fc.nat(12)), { minLength: 80, maxLength: 120 }), (steps) => {
