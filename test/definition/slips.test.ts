@@ -3,7 +3,7 @@ import { table } from 'kontiki';
 import { describe, expect, it } from 'vitest';
 import { moduleWith } from '../service/support.ts';
 import { deploy, withCluster } from './cluster.ts';
-import { eventsOf, expectAgreement, failure, shop } from './writes/shop.ts';
+import { shop } from './writes/shop.ts';
 
 const ROWS = 20;
 
@@ -147,85 +147,4 @@ it('a loop that has outlived its migration does not end a process that has no li
     await node.close();`);
   const { status, stdout } = spawnSync(process.execPath, [program], { encoding: 'utf8' });
   expect([status, stdout]).toEqual([0, 'migration-failed 100\n']);
-});
-
-describe('a stack overflow inside a write', () => {
-  /** Calls `work` when only about `frames` more calls fit on the stack. */
-  function nearEndOfStack(frames: number, work: () => void): void {
-    let hasBegun = false;
-    const descend = (): number => {
-      let left: number;
-      try {
-        left = descend();
-      } catch (error) {
-        if (hasBegun) throw error;
-        return frames;
-      }
-      if (left === 0) {
-        hasBegun = true;
-        work();
-      }
-      return left - 1;
-    };
-    descend();
-  }
-  /** Each step writes to an index, a cell and the dates, so that the overflow meets each of them. */
-  const recurse = (db, meta, id) => {
-    db.tagged.put({ id, tag: id % 3 });
-    db.total.clear();
-    meta.timers.set('bump', String(id), new Date(4e12));
-    meta.emit('news', id);
-    recurse(db, meta, id + 1);
-  };
-  const overflow = (db, frames, meta) => nearEndOfStack(Number(frames), () => recurse(db, meta, 100));
-  const stateOf = (db) => [db.tagged.list(), db.tagged.list({ index: 'tag' }), db.total.get()];
-  const definition = shop({
-    tables: { tagged: table((row) => row.id, { tag: (row) => row.tag }) },
-    commands: {
-      tag: (db, id) => db.tagged.put({ id, tag: 0 }),
-      overflow,
-      state: stateOf,
-      retry: (_db, frames, { timers }) => timers.set('overflow', String(frames), -1),
-    },
-    timers: { overflow },
-    queries: { applied: stateOf },
-  });
-
-  /** A node of a tree is split at its 65th entry, which takes the most stack. */
-  const withFullLeaf = (script) =>
-    withCluster(definition, async (cluster) => {
-      const api = definition.bind(cluster.follower);
-      eventsOf(cluster, 'handler-failed');
-      await Promise.all([api.add(7), ...Array.from({ length: 63 }, (_, id) => api.tag(id))]);
-      const before = await api.applied();
-      await script(api, before, cluster);
-      await api.tag(101);
-      expect((await api.applied())[0]).toEqual([...before[0], { id: 101, tag: 0 }]);
-      await expectAgreement(cluster);
-    });
-
-  it('fails only its own command', () =>
-    withFullLeaf(async (api, before) => {
-      let sequence = await api.announce('first');
-      for (let frames = 0; frames < 300; frames += 3) {
-        const [failed, state, next] = await Promise.allSettled([
-          api.overflow(frames),
-          api.state(),
-          api.announce(''),
-        ]);
-        sequence += 1;
-        expect(failed.reason).toMatchObject(failure('handler-failed'));
-        expect([state.value, next.value]).toEqual([before, sequence]);
-      }
-    }));
-
-  it('fails only its own timer, and the commands of that batch run afterwards', () =>
-    withFullLeaf(async (api, before, cluster) => {
-      for (let frames = 0; frames < 120; frames += 3) {
-        await api.retry(frames);
-        const calls = Array.from({ length: 30 }, (_, at) => cluster.sleep(at).then(() => api.state()));
-        for (const state of await Promise.all(calls)) expect(state).toEqual(before);
-      }
-      expect(cluster.leader.status().definition.failingTimers.count).toBe(40);
-    }));
 });

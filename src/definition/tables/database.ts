@@ -75,6 +75,7 @@ export class Database {
   copyFrom(other: Database): void {
     for (const [name, store] of other.#stores) this.storeOrUndeclared(name).content = store.freeze();
     this.shared.isTorn = false;
+    this.shared.writeFailure = null;
   }
 
   /** Returns a promise if the caller must let the event loop run before its next step. */

@@ -53,6 +53,8 @@ async function growthOver(round): Promise<number> {
   const failing = new Set<string>();
   const sizes: number[] = [];
   cluster.options = { forwardProposals: true, snapshots: snapshotPolicy({ keepEntries: 0 }) };
+  // A draft that is copied in several slices makes the applier wait for it.
+  cluster.clock.slices = { stepsMax: 2000, schedule: (resume) => cluster.clock.endOfTurn(() => resume(10)) };
   await cluster.play(async () => {
     await cluster.startAll((id) => ({ storage: storageOf(id, failing) }));
     for (let from = 0; from < 10_000; from += 2000) await before.bind(cluster.leader).remind(from);

@@ -1,0 +1,29 @@
+import { expect } from 'vitest';
+import { simulatedHeap } from '../../../src/common/memory-hooks.ts';
+import { eventsOf } from './shop.ts';
+
+export const text = 'x'.repeat(1_000_000);
+
+/** Restarts the members with heaps, of which that of n3 has room for 6.4 MiB. */
+export async function restartWithHeaps(cluster, definition) {
+  for (const id of cluster.ids) {
+    const heap = () => ({ limit: (id === 'n3' ? 40 : 4000) * 2 ** 20, used: 0 });
+    const { clock, random } = cluster.clientPlatform;
+    await cluster.start(id, {
+      stateMachine: definition.create(),
+      platform: { clock, random: random.stream(id), [simulatedHeap]: heap },
+    });
+    await cluster.settle();
+  }
+}
+
+/** Stores six rows of 1 MB in members with those heaps. */
+export async function nearlyFill(cluster, definition) {
+  await restartWithHeaps(cluster, definition);
+  const api = definition.bind(cluster.leader);
+  const reports = eventsOf(cluster, 'short-of-memory');
+  for (let id = 0; id < 6; id += 1) await api.put({ id, text });
+  await cluster.sleep(1000);
+  expect(reports).toEqual([]);
+  return { api, reports };
+}
