@@ -1,5 +1,6 @@
 import { CommandRefused, hooks } from 'kontiki';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import type { Sqlite } from '../../src/sqlite/adapter/state-machine.ts';
 import { WalDatabase } from '../../src/sqlite/files/wal-database.ts';
 import { DrivenMachine } from './driven-machine.ts';
@@ -8,6 +9,7 @@ import { isSupported, stamp, stamped } from './stamped-machine.ts';
 const SEARCH = `CREATE VIRTUAL TABLE f USING fts5 (v, content=t, content_rowid=id);
   INSERT INTO t VALUES (1, 'a b'), (2, 'a c c c'); INSERT INTO f (f) VALUES ('rebuild');`;
 const COUNTS = 'SELECT changes() AS changes, last_insert_rowid() AS id';
+const SEQUENCE = 'SELECT rowid, * FROM sqlite_sequence';
 
 const refusal = (code: string) =>
   expect.objectContaining({ constructor: CommandRefused, details: expect.objectContaining({ code }) });
@@ -116,19 +118,22 @@ describe.runIf(isSupported)('replicas that batch or restart differently agree un
     const inserts = rowids.map(
       (rowid, at) => `INSERT INTO sqlite_sequence (rowid, name, seq) VALUES (${rowid}, 's${at}', '0${at}');`,
     );
-    const stateWithout = async (step: 'renumberSequence' | 'vacuum') => {
-      const driven = await stamped(
-        `CREATE TABLE s (id INTEGER PRIMARY KEY AUTOINCREMENT); ${inserts.join('')}`,
-      );
-      const spy = vi.spyOn(WalDatabase.prototype, step).mockResolvedValue();
-      onTestFinished(() => spy.mockRestore());
+    const schema = `CREATE TABLE s (id INTEGER PRIMARY KEY AUTOINCREMENT); ${inserts.join('')}`;
+    // Releases up to 0.7.0 leave the renumbering to SQLite.
+    const plain = connectSqlite(':memory:');
+    onTestFinished(() => plain.close());
+    plain.exec(`${schema} VACUUM`);
+    const renumbered = plain.prepare(SEQUENCE).all();
+    const stateAfterVacuum = async () => {
+      const driven = await stamped(schema);
       await driven.exec('VACUUM');
-      spy.mockRestore();
-      const digest = await driven.digest();
-      return [digest, driven.apply((db) => db.prepare('SELECT rowid, * FROM sqlite_sequence').all())];
+      return [await driven.digest(), driven.apply(SEQUENCE)];
     };
-    // Earlier releases leave the renumbering to SQLite.
-    expect(await stateWithout('vacuum')).toEqual(await stateWithout('renumberSequence'));
+    const vacuumed = await stateAfterVacuum();
+    expect(vacuumed[1]).toEqual(renumbered);
+    const spy = vi.spyOn(WalDatabase.prototype, 'vacuum').mockResolvedValue();
+    onTestFinished(() => spy.mockRestore());
+    expect(await stateAfterVacuum()).toEqual(vacuumed);
   });
 
   it('because a table cannot have two temporary triggers, whose order depends on the connection', async () => {

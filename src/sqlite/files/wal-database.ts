@@ -215,10 +215,10 @@ export class WalDatabase {
 
   /**
    * Numbers the rows of `sqlite_sequence` from 1 in rowid order, as a `VACUUM` does. Commands can read those
-   * rowids, so they must not depend on whether a command's `VACUUM` succeeds on this member.
+   * rowids, so they must not depend on when a command's `VACUUM` runs on this member, or on whether it succeeds.
    *
-   * Call it last in the transaction that precedes the `VACUUM`. A later transaction could be lost to a crash or
-   * a full disk, and the command would not be applied again.
+   * Call it in the transaction of the entry that has asked for the `VACUUM`. A later transaction could be lost to a crash or a full
+   * disk, and the entry would not be applied again.
    */
   renumberSequence(): void {
     const writer = this.#writer;
@@ -228,13 +228,10 @@ export class WalDatabase {
 
   /**
    * Frees unused pages; the file shrinks at the next checkpoint. SQLite would renumber the rows of a table that has no
-   * index, and drop `sqlite_sequence` if no table uses it, so placeholders prevent both meanwhile. No replicated state
-   * changes, so a failure is only reported.
-   *
-   * @param sequenceRowids - SQLite renumbers the rows of `sqlite_sequence` regardless, and commands can read their rowids. A
-   *   `VACUUM` that only this member runs must therefore restore them. That of a command follows `renumberSequence`.
+   * index, and drop `sqlite_sequence` if no table uses it, so placeholders prevent both meanwhile. It renumbers the rows of
+   * `sqlite_sequence` regardless, so those are saved and restored. No replicated state changes, so a failure is only reported.
    */
-  async vacuum(sequenceRowids: 'kept' | 'renumbered'): Promise<void> {
+  async vacuum(): Promise<void> {
     const [writer, size] = [this.#writer, this.#size];
     await this.checkpointIfDue();
     const snapshotBytes = this.#holds.size === 0 ? 0 : size.databaseBytes;
@@ -250,7 +247,7 @@ export class WalDatabase {
       if (prepare(writer, HAS_SEQUENCE).get())
         placeholders.push(
           'CREATE TABLE main.kontiki_vacuum_sequence (id INTEGER PRIMARY KEY AUTOINCREMENT);',
-          sequenceRowids === 'kept' ? SAVE_SEQUENCE : '',
+          SAVE_SEQUENCE,
         );
       writer.exec(`BEGIN; ${placeholders.join('')} COMMIT; VACUUM`);
     } catch (error) {

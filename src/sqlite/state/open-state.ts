@@ -70,6 +70,12 @@ export class OpenState {
   #isStamped = false;
   #areKeysOff = false;
   #wantsVacuum = false;
+  /**
+   * A command's `VACUUM` renumbers `sqlite_sequence` between its entry and the next one. The `VACUUM` itself follows the commit,
+   * but replicas commit after different entries. An earlier point, such as the end of the command, would change the result of an
+   * entry with several commands or migrations, which every release has run before the renumbering.
+   */
+  #renumbering: 'none' | 'after-entry' | 'due' = 'none';
   /** The position and records of the entries in the shared transaction, and whether it has no later changes. */
   #staged: { position: StateCommit['position']; readonly records: Map<string, Uint8Array | null> } | null =
     null;
@@ -102,6 +108,7 @@ export class OpenState {
       undone: () => this.#forgetSchema(),
       vacuum: () => {
         this.#wantsVacuum = true;
+        this.#renumbering = 'after-entry';
       },
       failed,
     });
@@ -315,12 +322,19 @@ export class OpenState {
           this.#own(() => this.#control.release.run());
           this.#own(() => this.#rules.end());
           isBegun = false;
+          this.endEntry();
         }),
     };
   }
 
+  /** Marks the end of an entry that is only tried. `stage` and `commit` do this for the entries that are applied. */
+  endEntry(): void {
+    if (this.#renumbering === 'after-entry') this.#renumbering = 'due';
+  }
+
   /** Notes the position and the records of an entry, with which the shared transaction could be committed now. */
   stage({ position, records }: StateCommit): void {
+    this.endEntry();
     this.#staged ??= { position, records: new Map() };
     this.#staged.position = position;
     for (const [key, value] of records) this.#staged.records.set(key, value);
@@ -332,11 +346,12 @@ export class OpenState {
     this.#speculation?.end();
     return this.#own(() => {
       if (state !== null) this.stage(state);
-      if (this.#wantsVacuum) this.database.renumberSequence();
+      this.endEntry();
+      this.#renumberIfDue();
       this.#commitStaged();
       if (!this.#wantsVacuum) return this.database.checkpointIfDue();
       this.#wantsVacuum = false;
-      return this.#vacuum('renumbered');
+      return this.vacuum();
     });
   }
 
@@ -348,13 +363,15 @@ export class OpenState {
   }
 
   /** Frees the unused pages without any change that a command could see. Call it only when no transaction is open. */
-  vacuum(): Promise<void> {
-    return this.#vacuum('kept');
+  async vacuum(): Promise<void> {
+    await this.database.vacuum().catch((error: unknown) => this.#fail(error));
+    await this.#own(() => this.database.checkpointIfDue());
   }
 
-  async #vacuum(sequenceRowids: 'kept' | 'renumbered'): Promise<void> {
-    await this.database.vacuum(sequenceRowids).catch((error: unknown) => this.#fail(error));
-    await this.#own(() => this.database.checkpointIfDue());
+  #renumberIfDue(): void {
+    if (this.#renumbering !== 'due') return;
+    this.#renumbering = 'none';
+    this.#own(() => this.database.renumberSequence());
   }
 
   #commitStaged(): void {
@@ -396,6 +413,8 @@ export class OpenState {
   }
 
   #beginCommand(stamp: Stamp | undefined, call: Parameters<SecondRules['begin']>[0]): void {
+    // This comes first, because a command that switches foreign keys commits the earlier entries.
+    this.#renumberIfDue();
     this.#isStamped = stamp !== undefined;
     this.#determinism.useStamp(stamp);
     if (stamp !== undefined) this.#rules.begin(call);
@@ -429,6 +448,7 @@ export class OpenState {
     this.#isInTransaction = false;
     this.#isAllStaged = true;
     this.#wantsVacuum = false;
+    this.#renumbering = 'none';
     // After some errors SQLite has rolled back already. The savepoint then opens a transaction to roll back.
     this.#own(() => this.database.writer.exec('SAVEPOINT kontiki; ROLLBACK'));
     this.database.trimWal();

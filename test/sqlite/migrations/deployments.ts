@@ -35,12 +35,12 @@ export class Deployments {
   readonly thread: SimulatedThread;
   readonly disks = new Map<string, { storage: Storage; files: SqlFiles }>();
   readonly devices = new Map<string, SimulatedDevice>();
-  readonly #network;
+  readonly network;
 
   private constructor(simulation: Simulation) {
     const clock = new SimulatedClock({ simulation, name: 'all' });
     this.thread = new SimulatedThread(new SimulatedProcess(simulation, 'all'), 'main', clock);
-    this.#network = memoryNetwork({ clock: this.thread.clock, latencyMs: 1 });
+    this.network = memoryNetwork({ clock: this.thread.clock, latencyMs: 1 });
   }
 
   static async play(script: (cluster: Deployments) => Promise<unknown>, seed = 1): Promise<void> {
@@ -124,7 +124,7 @@ export class Deployments {
       stateMachine,
       bootstrap: { members: membersOf(this.ids) },
       storage: disk.storage,
-      transport: this.#network.transport(id),
+      transport: this.network.transport(id),
       versionActivation: 'automatic',
       platform: {
         clock: this.thread.clock,

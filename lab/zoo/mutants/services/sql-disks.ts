@@ -54,8 +54,8 @@ export const sqlDiskMutants: readonly Mutant[] = [
     description: 'The `VACUUM` that a member runs by itself changes rowids that a command can read.',
     source: 'Kontiki 0.6.0',
     testOnly: true,
-    file: 'src/sqlite/state/open-state.js',
-    edits: [{ find: "this.#vacuum('kept')", plant: "this.#vacuum('renumbered')" }],
+    file: 'src/sqlite/files/wal-database.js',
+    edits: [{ find: "AUTOINCREMENT);', SAVE_SEQUENCE)", plant: "AUTOINCREMENT);')" }],
   },
   {
     name: 'sql-rebuild-counts-its-free-pages',

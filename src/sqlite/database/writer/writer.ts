@@ -286,6 +286,7 @@ export class Writer {
       }
       return found;
     });
+    state.endEntry();
     trial.hasEnded = failure !== null;
     // A snapshot that ends before `endTrial` must not find the local error of this command.
     if (failure === null) return null;

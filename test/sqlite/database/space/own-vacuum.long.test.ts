@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { logEvents } from '../../../../src/node/status/logging.ts';
 import { WalDatabase } from '../../../../src/sqlite/files/wal-database.ts';
+import { cutLinks } from '../../../support/cluster.ts';
 import type { Deployments } from '../../migrations/deployments.ts';
 import { valuesOf } from '../sql-cluster.ts';
 import { insertPages, type Member, MIB, onSharedDisks, PAGE } from './shared-disks.ts';
@@ -92,4 +93,26 @@ it('a member that has no room for an explicit VACUUM renumbers sqlite_sequence a
     await cluster.sleep(3000);
     await cluster.client().execute(COPY_SEQUENCE);
     expect(await cluster.runs()).toEqual(['1 kept 7']);
+  }));
+
+it('a follower that applies a VACUUM and the next write in one batch agrees with the leader', () =>
+  afterDelete({ sizesMiB: [AMPLE_MIB, AMPLE_MIB, AMPLE_MIB] }, async (cluster) => {
+    await cluster.lead('n1');
+    const heal = cutLinks(cluster.network, [{ from: 'n1', to: 'n3' }]);
+    await cluster.client().execute('VACUUM');
+    await cluster.sleep(100);
+    await cluster.client().execute(COPY_SEQUENCE);
+    heal();
+    await cluster.sleep(1000);
+    expect(await cluster.runs()).toEqual(['1 kept 7']);
+  }));
+
+it('the trial of a write sees the rowids that a VACUUM in the same trial leaves', () =>
+  afterDelete({ sizesMiB: [AMPLE_MIB] }, async (cluster) => {
+    const db = cluster.client();
+    // A trial refuses a result that is this large, which only the old rowid produces.
+    const write =
+      'INSERT INTO runs VALUES (1) RETURNING zeroblob((SELECT rowid - 1 FROM sqlite_sequence) * 100000000)';
+    await Promise.all([db.executeMultiple('VACUUM'), db.batch([write])]);
+    expect(await cluster.runs()).toEqual([1]);
   }));
