@@ -20,7 +20,7 @@ const mailer: Mailer = {
   onError: (error) => console.error(`the outbox will be tried again: ${error}`),
 };
 const stopping = new AbortController();
-const delivery = deliverOutbox(cluster, mailer, stopping.signal);
+void deliverOutbox(cluster, mailer, stopping.signal);
 
 /** Returns the result of a request, or undefined if it has no route. */
 async function answer(request: IncomingMessage): Promise<object | undefined> {
@@ -85,5 +85,6 @@ for (const signal of ['SIGINT', 'SIGTERM'])
   process.on(signal, () => {
     server.keepAliveTimeout = 1;
     stopping.abort();
-    server.close(() => delivery.then(() => cluster.close()));
+    // `close` waits for the emails, because they are sent under a lock. Without a quorum, it soon gives up releasing that lock.
+    server.close(() => cluster.close());
   });
