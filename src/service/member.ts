@@ -30,6 +30,7 @@ import { waitForDirectory } from './directory-wait.ts';
 import { packErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
 import { groupsOf, tlsOf, withMachineFunction } from './module.ts';
+import { checkHooks, checkNames } from './module-exports.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
@@ -128,19 +129,14 @@ export class Member {
 
   async #open(): Promise<Opened> {
     const { id, directory, zone, insecure, alsoIpv6 = false, module: url } = this.#settings;
-    const hooks = [this.#module.machine, this.#module.node, this.#module.tls].filter(
-      (one) => one !== undefined,
-    );
-    if ((url !== null && hooks.length === 0) || hooks.some((one) => typeof one !== 'function'))
-      throw new InvalidOptions([
-        'module: expected it to export at least one of the functions `machine`, `node` and `tls`, or a definition as `machine`',
-      ]);
+    const logger = this.#logger({});
+    checkHooks(this.#module, url !== null);
+    checkNames(this.#module, (message) => logger.warn(message));
     const tls = tlsOf(this.#settings, this.#module);
     const listen = this.#settings.listen ?? (await freeAddress());
     const members = this.#settings.members ?? [{ id, address: listen }];
     const { address } = members.find((member) => member.id === id) as { address: string };
     const isServed = tls !== undefined || insecure || isLoopback(parseAddress(listen) as Address);
-    const logger = this.#logger({});
     if (!isServed) {
       logger.warn(
         `${id} listens on ${listen}${alsoIpv6 ? ', and on IPv6 if it can,' : ''} without TLS. Any host that reaches it can act as a member, and clients and the ` +

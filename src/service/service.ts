@@ -27,6 +27,7 @@ import { type MemberFailed, unpackErrors } from './errors.ts';
 import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
 import { loadModule } from './module.ts';
+import { checkNames } from './module-exports.ts';
 import { CallCounter } from './monitoring/call-counter.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
 import { HealthMonitor, type Observed } from './monitoring/health-monitor.ts';
@@ -184,6 +185,8 @@ export class Service<Value = unknown, Module = unknown>
     this.#settings = settings;
     this.#options = options;
     this.#logger = options.logger ?? defaultLogger();
+    // A member checks its module on the thread that loads it.
+    if (settings.role === 'client') checkNames(module, (message) => log(this.#logger, 'warn', {}, message));
     this.#member =
       settings.role === 'client'
         ? new RemoteMembers(platform, { settings, module, clients: this.#clients, logger: this.#logger })
