@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs';
+import type { Readable } from 'node:stream';
 import type { ClientOptions } from '../src/client/index.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
@@ -22,8 +23,8 @@ export interface CliEnvironment {
   readonly terminalColumns: number | null;
   /** Whether stdout is a terminal whose screen can be cleared. */
   readonly isOutputTerminal: boolean;
-  /** Returns stdin, for a command that was given no other input. `echo` shows what is typed, and is null for a pipe or file. */
-  openInput?(): { readonly input: NodeJS.ReadableStream; readonly echo: NodeJS.WritableStream | null };
+  /** Returns stdin, for a command that was given `-` or no other input. `echo` shows what is typed, and is null for a pipe or file. */
+  openInput?(): { readonly input: Readable; readonly echo: NodeJS.WritableStream | null };
   /** Whether output may be coloured. */
   readonly colour: boolean;
   /** The number of CPU cores available. */

@@ -78,14 +78,18 @@ function readText(
   format: keyof typeof FORMAT_NAMES = 'yaml',
   bytesMax: number = BYTES_MAX[format],
 ): string {
-  const bytes = readBytes(path, bytesMax);
+  return decodeText(readBytes(path, bytesMax), path, format);
+}
+
+/** @param source - Names the bytes in an error. @throws FileRefused if they are not text. */
+export function decodeText(bytes: Uint8Array, source: string, format: keyof typeof FORMAT_NAMES): string {
   // Windows PowerShell writes redirected output as UTF-16 with a byte order mark.
   const mark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
   const encoding = mark === 0xfffe ? 'UTF-16LE' : mark === 0xfeff ? 'UTF-16BE' : 'UTF-8';
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (error) {
-    throw new FileRefused(`${path}: found invalid ${encoding}, expected ${FORMAT_NAMES[format]}`, {
+    throw new FileRefused(`${source}: found invalid ${encoding}, expected ${FORMAT_NAMES[format]}`, {
       cause: error,
     });
   }

@@ -52,7 +52,7 @@ export async function runProgram(
   loadRunner: () => Promise<Runner>,
   prepareForLab: () => Promise<void> = async () => {},
 ): Promise<ExitCode> {
-  const failures = new FailureOutput(given);
+  const failures = new FailureOutput(hasLiteralDash(args) ? withoutInput(given) : given);
   const { env } = failures;
   let code: ExitCode = exitCode.ok;
   const program = defineProgram(env, loadRunner, prepareForLab, (result) => {
@@ -75,6 +75,15 @@ export async function runProgram(
     if (asksForJson(program, args)) failures.printJson(code, message);
   }
   return code;
+}
+
+/** A script puts `--` before values that it does not control, so a dash after it must not consume the script's own input. */
+function hasLiteralDash(args: readonly string[]): boolean {
+  return args.includes('--') && args.includes('-', args.indexOf('--'));
+}
+
+function withoutInput(env: CliEnvironment): CliEnvironment {
+  return Object.assign(Object.create(env), { openInput: undefined });
 }
 
 const fullHelp = { subcommandTerm: (command: Command): string => command.name() };

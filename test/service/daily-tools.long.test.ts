@@ -22,9 +22,9 @@ const sql = { driver, migrations: [SCHEMA] };
 async function standalone(directory?: string) {
   const service = await started({ sql, thread: 'main', directory });
   const endpoint = `local=${service.address}`;
-  const give = (text: string | Buffer, echo: PassThrough | null = null) =>
+  const give = (text: string | Buffer, echo: PassThrough | null = null, words: string[] = []) =>
     runCli(
-      ['sql', '--endpoints', endpoint],
+      ['sql', ...words, '--endpoints', endpoint],
       Object.assign(testMachine(), {
         openInput: () => ({ input: Readable.from([Buffer.from(text)]), echo }),
       }),
@@ -71,6 +71,13 @@ it('`kontiki sql` runs a piped script atomically', async () => {
   expect((await give('BEGIN; DELETE FROM posts;')).code).toBe(1);
   expect((await give('')).code).toBe(2);
   expect(await column('SELECT id FROM posts')).toEqual([1]);
+});
+
+it('`kontiki sql` takes a dash for standard input', async () => {
+  const { give } = await standalone();
+  for (const words of [['-'], ['--file', '-']])
+    expect(await give('SELECT id FROM posts', null, words)).toMatchObject({ code: 0, out: 'id\n1\n' });
+  expect((await give('SELECT 1', null, ['SELECT 2', '--file', '-'])).code).toBe(2);
 });
 
 it('a piped script prints its rows, also beside transactions and dot commands', async () => {

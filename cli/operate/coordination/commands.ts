@@ -52,7 +52,7 @@ export const kvPut = {
   usage: '<name> <value> [options]',
   parameters: {
     '<name>': 'the key to set',
-    '<value>': 'the value, which is a string unless --parse is given',
+    '<value>': 'the value, or - for standard input; a string unless --parse is given',
     '--parse': 'parse the value as JSON',
     ...ifRevision,
     ...connectionParameters,
@@ -61,7 +61,12 @@ export const kvPut = {
 A put detaches the key from its lease. Put -- before a key or value that
 starts with a dash. For an empty string, pass '""' with --parse.
 
+The value - reads the text of a pipe or a redirected file, with its line breaks.
+It is a plain dash after --, in a terminal, or if the input is empty. A pipe
+must begin or end within --timeout, or the key stays as it was.
+
   kontiki kv put config/greeting 'Good morning'
+  kontiki kv put config/certificate - < server.pem
   kontiki kv put config/limit 100 --parse --if-revision 7
 ${connectionHelp}${exitCodes('the write was refused, and changed nothing', OUTCOME_UNKNOWN)}`,
 } as const satisfies CommandDefinition;

@@ -5,7 +5,9 @@ import { type CliEnvironment, messageOf } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
+import { InvalidInput } from '../cluster/failures.ts';
 import { table } from '../cluster/output.ts';
+import { pipedText } from '../cluster/piped-input.ts';
 import type { kvDel, kvGet, kvPut, kvWatch } from './commands.ts';
 import { coordinatorCommand, selectorOf } from './coordinator-command.ts';
 
@@ -34,9 +36,12 @@ export function kvGetCommand(args: ArgumentsOf<typeof kvGet>, env: CliEnvironmen
 
 export function kvPutCommand(args: ArgumentsOf<typeof kvPut>, env: CliEnvironment): Promise<ExitCode> {
   return coordinatorCommand('kv put', args, env, (problems) => {
-    const value = args.parse ? parsed(args.value, problems) : args.value;
+    const isDash = args.value === '-';
+    const given = args.parse && !isDash ? parsed(args.value, problems) : args.value;
     const ifRevision = revisionOption('--if-revision', args.ifRevision, 0, problems);
-    return async ({ kv }, { output, signal }) => {
+    return async ({ kv }, context) => {
+      const { output, signal } = context;
+      const value = isDash ? await valueOfDash(args, env, context) : given;
       const { revision } = await kv.put(args.name, value, {
         ...(ifRevision !== undefined && { ifRevision }),
         signal,
@@ -45,6 +50,40 @@ export function kvPutCommand(args: ArgumentsOf<typeof kvPut>, env: CliEnvironmen
       return exitCode.ok;
     };
   });
+}
+
+/** No key can hold more than 4 MiB, but the JSON of a value can be several times as long as its encoding. */
+const PIPED_BYTES_MAX = 32 * 2 ** 20;
+const SILENCE_MS_MAX = 10_000;
+
+/**
+ * A pipe that stays silent can belong to a slow program, or be the unused input of a script that means a plain dash. Any guess
+ * could overwrite the key with the wrong value, so the command fails instead.
+ */
+async function valueOfDash(
+  { parse }: ArgumentsOf<typeof kvPut>,
+  env: CliEnvironment,
+  { connection, clock, output, signal }: ClusterContext,
+): Promise<unknown> {
+  const msMax = connection.requestTimeoutMs ?? SILENCE_MS_MAX;
+  const problem =
+    `the value - stands for standard input, which is open but has sent nothing for ${msMax} ms. ` +
+    'To wait longer, raise --timeout. To store a dash, put -- before it';
+  const text = await pipedText(env, {
+    bytesMax: PIPED_BYTES_MAX,
+    signal,
+    silence: { clock, msMax, problem },
+  });
+  if (!parse) {
+    if (text === null && env.openInput !== undefined)
+      output.note('No data was piped to standard input, so the value is a dash.');
+    return text ?? '-';
+  }
+  if (text === null) throw new InvalidInput('--parse: expected JSON on standard input, but found no data');
+  const problems: string[] = [];
+  const value = parsed(text, problems);
+  if (problems.length > 0) throw new InvalidInput(...problems);
+  return value;
 }
 
 export function kvDelCommand(args: ArgumentsOf<typeof kvDel>, env: CliEnvironment): Promise<ExitCode> {

@@ -11,7 +11,7 @@ export const rows = {
     '[words...]': 'a table and a key, or put or delete with their arguments',
     '--prefix <key>': 'print the rows whose keys begin with these whole parts',
     '--backup <file>': 'read this backup instead of a running cluster',
-    '--file <path>': 'for put, read the row from this file',
+    '--file <path>': 'for put, read the row from this file, or with - from standard input',
     '--confirm <phrase>': 'make the correction for which this phrase was printed',
     ...connectionParameters,
   },

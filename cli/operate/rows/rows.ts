@@ -5,6 +5,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { type ClusterContext, clusterCommand, reportFailure } from '../cluster/cluster-command.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 import { Output } from '../cluster/output.ts';
+import { pipedText, STANDARD_INPUT } from '../cluster/piped-input.ts';
 import { BackupRows } from './backup-rows.ts';
 import { ClusterRows } from './cluster-rows.ts';
 import type { rows } from './commands.ts';
@@ -35,7 +36,7 @@ async function run(
   const [first, second] = args.words;
   // Without a second word, `put` and `delete` can only be the names of tables.
   if ((first === 'put' || first === 'delete') && second !== undefined) {
-    const requested = correctionOf(first, args, env);
+    const requested = await correctionOf(first, args, env, own.signal);
     return onCluster(`rows ${first}`, args, env, (rows, { output }) => correctRow(rows, requested, output));
   }
   const selection = selectionOf(args);
@@ -76,7 +77,12 @@ function selectionOf({ words, prefix, file, confirm }: Arguments): Selection | n
   return key === undefined ? { table } : { table, key: parseKey(key, 'the key') };
 }
 
-function correctionOf(action: 'put' | 'delete', args: Arguments, env: CliEnvironment): RequestedCorrection {
+async function correctionOf(
+  action: 'put' | 'delete',
+  args: Arguments,
+  env: CliEnvironment,
+  signal: AbortSignal,
+): Promise<RequestedCorrection> {
   const { words, file, confirm } = args;
   const [, table = '', text] = words;
   checkLength(words, 3);
@@ -89,8 +95,17 @@ function correctionOf(action: 'put' | 'delete', args: Arguments, env: CliEnviron
   }
   if ((text === undefined) === (file === undefined))
     throw new InvalidInput('expected a table, and then either a row or --file');
-  const row = itemFrom(text ?? env.readText(file as string, 'json', FILE_BYTES_MAX), file ?? 'the row');
+  const row =
+    (text ?? file) === '-'
+      ? await pipedRow(env, signal)
+      : itemFrom(text ?? env.readText(file as string, 'json', FILE_BYTES_MAX), file ?? 'the row');
   return { correction: { action, table }, row, confirm };
+}
+
+async function pipedRow(env: CliEnvironment, signal: AbortSignal): Promise<Uint8Array> {
+  const text = await pipedText(env, { bytesMax: FILE_BYTES_MAX, signal });
+  if (text === null) throw new InvalidInput('expected a row on standard input, but found no data');
+  return itemFrom(text, STANDARD_INPUT);
 }
 
 function checkLength(words: readonly string[], lengthMax: number): void {

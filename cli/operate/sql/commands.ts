@@ -21,8 +21,9 @@ export const sql = {
 Prints the rows of each statement as a table, with text in quotes and blobs in
 hex. A file prints no rows. For a large dump, use \`kontiki sql-import\`.
 
-Without a statement or a file, it runs the script that is piped to it, or gives
-a prompt in a terminal. .tables and .schema [TABLE] describe the database.
+Without a statement or a file, or with - for either, it runs the script that is
+piped to it, or gives a prompt in a terminal. .tables and .schema [TABLE]
+describe the database.
 
   kontiki sql "SELECT * FROM notes" --endpoints n1=10.0.0.1:7001
   kontiki sql --file seed.sql

@@ -12,6 +12,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { readBytes } from '../../node-environment.ts';
 import { type ClusterContext, clusterCommand } from '../cluster/cluster-command.ts';
 import { CommandFailed, InvalidInput } from '../cluster/failures.ts';
+import { readToEnd } from '../cluster/piped-input.ts';
 import type { sql } from './commands.ts';
 import { runPrompt } from './prompt.ts';
 import { isDotCommand, needsSteps } from './script.ts';
@@ -20,9 +21,11 @@ import { SqlSession } from './session.ts';
 const SCRIPT_BYTES_MAX = 256 * 2 ** 20;
 
 export async function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironment): Promise<ExitCode> {
-  const { statement, file } = args;
+  // A dash names standard input, which is also the default.
+  const isDash = `${args.statement ?? ''}${args.file ?? ''}` === '-';
+  const [statement, file] = isDash ? [] : [args.statement, args.file];
   const stdin = statement === undefined && file === undefined ? env.openInput?.() : undefined;
-  const piped = stdin?.echo === null ? await readToEnd(stdin.input) : undefined;
+  const piped = stdin?.echo === null ? await readToEnd(stdin.input, SCRIPT_BYTES_MAX) : undefined;
   const sources = [hasStatements(statement ?? ''), file, piped?.length, stdin?.echo].filter(Boolean);
   const problems =
     sources.length === 1 ? [] : ['expected a statement or --file, or a script on standard input'];
@@ -56,18 +59,6 @@ function runText(session: SqlSession, text: string, isPiped: boolean): Promise<v
   // Only a script may have its own BEGIN and COMMIT.
   const isScript = statements.some((one) => roleOf(one) === 'transaction');
   return isScript ? session.runScript(text, 'the script') : session.run(statements);
-}
-
-/** Stops early once the input has passed the limit. */
-async function readToEnd(input: NodeJS.ReadableStream): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let total = 0;
-  for await (const chunk of input) {
-    chunks.push(chunk as Uint8Array);
-    total += chunk.length;
-    if (total > SCRIPT_BYTES_MAX) break;
-  }
-  return Buffer.concat(chunks);
 }
 
 function scriptIn(bytes: Uint8Array, name: string): string {

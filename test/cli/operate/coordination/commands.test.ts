@@ -1,31 +1,6 @@
 import { expect, it } from 'vitest';
-import { runProgram } from '../../../../cli/program.ts';
 import { Cluster } from '../../../coordination/cluster.ts';
-import { testMachine } from '../../../lab/cli/test-machine.ts';
-
-/** Starts a command. Its arguments are the words of `line`. */
-async function start(cluster: Cluster, line: string) {
-  const variables = { KONTIKI_ENDPOINTS: 'n1=n1', KONTIKI_GROUP: 'coordination' };
-  const env = testMachine({ variables, clientPlatform: cluster.clientPlatform('operator') });
-  const { onInterrupt } = env;
-  const started = new Promise<void>((resolve) => {
-    env.onInterrupt = (callback) => {
-      resolve();
-      return onInterrupt(callback);
-    };
-  });
-  const code = runProgram(line.split(' '), env, () => Promise.reject());
-  // Simulated time does not wait for the import of the command.
-  await Promise.race([started, code]);
-  const ended = async () => ({
-    code: await cluster.settle(code),
-    out: env.printed.join(''),
-    err: env.errors.join(''),
-  });
-  return { env, ended };
-}
-
-const run = async (cluster: Cluster, line: string) => (await start(cluster, line)).ended();
+import { run, start } from './run-command.ts';
 
 it('puts, gets and deletes keys, and reports a missing key and a failed condition', async () => {
   const cluster = await Cluster.ready(['n1']);

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { deploy } from '../../../definition/cluster.ts';
 import { expectAgreement, shop } from '../../../definition/writes/shop.ts';
@@ -199,3 +200,19 @@ it('no command is taken for a correction, even while one waits', () =>
     await correct(PUT);
     expect(await Promise.all(outcomes)).toEqual(['malformed', 'malformed', 'malformed']);
   }));
+
+it.each([
+  { words: ['put', 'items', '-'], flags: {} },
+  { words: ['put', 'items'], flags: { file: '-' } },
+])('a dash in $words with $flags stands for a row on standard input', ({ words, flags }) =>
+  withRows(async ({ operator, rows }) => {
+    const put = (text, confirm?) => {
+      const openInput = () => ({ input: Readable.from([Buffer.from(text)]), echo: null });
+      return rows(words, { ...flags, confirm }, Object.assign(operator.environment(), { openInput }));
+    };
+    expect(await put('')).toMatchObject({ code: 2, err: expect.stringContaining('found no data') });
+    const row = '{"id":1,"by":"pipe"}\n';
+    expect((await put(row, phraseIn(await put(row)))).code).toBe(0);
+    expect((await rows(['items', '1'])).out).toBe(row);
+  }),
+);
