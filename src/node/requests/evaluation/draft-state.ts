@@ -84,6 +84,7 @@ export class DraftState {
 
   /** Returns the timer that has been due for the longest time, so that neither dates nor delays hold up the other kind. */
   dueTimer(): Timer | undefined {
+    if (this.isTorn) return undefined;
     if (this.#cleanupTimer !== undefined) return { name: this.#cleanupTimer, dueAt: this.#timers.timeMs };
     const { dates } = this.#draft;
     const delayed = this.#timers.untilNextMs === 0 ? this.#timers.first : undefined;

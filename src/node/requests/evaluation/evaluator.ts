@@ -91,7 +91,7 @@ export class Evaluator implements Appender {
   }
 
   get hasDueTimer(): boolean {
-    return this.#draft?.isTorn === false && this.#draft.dueTimer() !== undefined;
+    return this.#draft?.dueTimer() !== undefined;
   }
 
   /**
