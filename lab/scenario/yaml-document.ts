@@ -35,6 +35,8 @@ export interface Position {
  * The size limit of a scenario. Scenarios are about a page long, so a larger file is probably something else.
  */
 const CHARACTERS_MAX = 256 * 1024;
+/** Matches a Markdown code fence that begins the text or is not indented. Any other may be part of a block scalar. */
+const FENCE = /(?:^\s*|\n)(```|~~~)/;
 
 /**
  * Parses a text as YAML, and returns the document and any problems found. `document` is null if those
@@ -62,6 +64,14 @@ export function readYaml(
   };
 
   const yamlErrors = [...document.errors, ...document.warnings];
+  // A valid document can have a fence in a quoted text, so only an invalid one is searched.
+  const fence = yamlErrors.length === 0 ? null : FENCE.exec(text);
+  if (fence !== null) {
+    const expected = `only YAML or JSON: delete the lines with ${fence[1]}`;
+    return fatal([
+      createProblem(at(text.indexOf(fence[1] ?? '', fence.index)), 'a Markdown code fence', expected),
+    ]);
+  }
   const problems = yamlErrors.map((yamlError) => syntaxProblem(text, at(yamlError.pos[0]), yamlError));
   const tooDeep = problems.find((_, index) => yamlErrors[index]?.code === 'RESOURCE_EXHAUSTION');
   if (tooDeep) return fatal([tooDeep]);

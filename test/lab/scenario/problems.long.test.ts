@@ -665,6 +665,21 @@ describe('a text that is not a usable YAML document is reported', () => {
       '1:1: found an empty document, expected a scenario with at least a duration, such as `duration: 30s`',
     ],
     ['only a word', 'hello', `1:1: found "hello", expected a mapping with any of the keys ${topLevel}`],
+    [
+      'a Markdown code fence',
+      'Here it is:\n```yaml\nduration: 5s\n```\n',
+      '2:1: found a Markdown code fence, expected only YAML or JSON: delete the lines with ```',
+    ],
+    [
+      'an indented fence',
+      '\n  ~~~yaml\n  duration: 5s\n  ~~~',
+      '2:3: found a Markdown code fence, expected only YAML or JSON: delete the lines with ~~~',
+    ],
+    [
+      'a tab after a text with a fence',
+      'description: |\n  ```\n  code\n  ```\ncluster:\n\treplicas: 3',
+      '6:1: found a tab as indentation, expected spaces',
+    ],
     ['a tab', 'duration: 5s\ncluster:\n\treplicas: 3', '3:1: found a tab as indentation, expected spaces'],
     [
       'two documents',
