@@ -8,6 +8,7 @@ import {
   resolveListenAddress,
 } from './address.ts';
 import { Connection, type Direction, type NamedToxic } from './connection.ts';
+import { type Report, UpstreamFailures } from './upstream-failures.ts';
 
 export interface ProxySettings {
   readonly listen: string;
@@ -36,12 +37,14 @@ export class TcpProxy {
   readonly name: string;
   readonly #random: () => number;
   readonly #connections = new Set<Connection>();
+  readonly #failures: UpstreamFailures;
   #settings: ProxySettings;
   #server: Server | null = null;
   #toxics: readonly ConfiguredToxic[] = [];
 
-  constructor(name: string, settings: ProxySettings, random: () => number) {
+  constructor(name: string, settings: ProxySettings, random: () => number, report: Report) {
     this.name = name;
+    this.#failures = new UpstreamFailures(name, report);
     this.#settings = { ...settings, enabled: false };
     this.#random = random;
   }
@@ -167,20 +170,22 @@ export class TcpProxy {
 
   #accept(client: Socket): void {
     client.on('error', () => {});
+    const address = this.#settings.upstream;
+    const listener = this.#server;
+    const refuse = (error: Error): void => {
+      client.destroy();
+      if (listener === this.#server) this.#failures.add(address, error);
+    };
     let upstream: Address;
     try {
-      upstream = parseAddress(this.#settings.upstream);
-    } catch {
-      client.destroy();
+      upstream = parseAddress(address);
+    } catch (error) {
+      refuse(error as Error);
       return;
     }
     const host = upstream.host === '' ? 'localhost' : upstream.host;
     const server = connect({ host, port: upstream.port, allowHalfOpen: true });
-    const refuse = (): void => {
-      client.destroy();
-    };
     server.once('error', refuse);
-    const listener = this.#server;
     server.once('connect', () => {
       // The connection to the upstream server is now open. Remove the handler that drops the client when
       // connecting fails, because from here on the `Connection` decides when to close the client's socket.

@@ -3,6 +3,7 @@ import { BadBody, type Fields, type FieldTypes, fieldsOf } from './go-json.ts';
 import { type ConfiguredToxic, type ProxySettings, TcpProxy } from './proxy.ts';
 import { Refusal } from './refusal.ts';
 import { type Attributes, toxicKinds } from './toxics.ts';
+import type { Report } from './upstream-failures.ts';
 
 const PROXY_FIELDS = { name: 'string', listen: 'string', upstream: 'string', enabled: 'bool' } as const;
 const TOXIC_FIELDS = {
@@ -22,8 +23,10 @@ type NewProxy = Partial<ProxySettings> & { readonly name: string; readonly upstr
 export class Registry {
   readonly #proxies = new Map<string, TcpProxy>();
   readonly #random: () => number;
+  readonly #report: Report;
 
-  constructor(random: () => number) {
+  constructor(random: () => number, report: Report) {
+    this.#report = report;
     this.#random = random;
   }
 
@@ -140,7 +143,7 @@ export class Registry {
   }
 
   async #startProxy(fields: NewProxy): Promise<TcpProxy> {
-    const proxy = new TcpProxy(fields.name, settingsOf(fields), this.#random);
+    const proxy = new TcpProxy(fields.name, settingsOf(fields), this.#random, this.#report);
     await orRefuse(proxy.change(settingsOf(fields)));
     this.#proxies.set(proxy.name, proxy);
     return proxy;

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { addressOf, formatAddress, resolveListenAddress } from './address.ts';
 import { bodyOf, handle } from './api.ts';
 import { Registry } from './registry.ts';
+import { reportOf } from './upstream-failures.ts';
 
 export interface ToxiproxyOptions {
   /** The host that the HTTP API listens on. Default: localhost. */
@@ -45,7 +46,7 @@ export class Toxiproxy {
    */
   static async start(options: ToxiproxyOptions = {}): Promise<Toxiproxy> {
     const { host = 'localhost', port = 8474, random = Math.random } = options;
-    const registry = new Registry(random);
+    const registry = new Registry(random, reportOf(options));
     const shutdown = new AbortController();
     // Only clients close idle connections. If the server did too, a client could send a request on a
     // connection that has just closed, and fail.

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { BadBody, decode } from '../../../lab/toxiproxy/go-json.ts';
 import { Refusal } from '../../../lab/toxiproxy/refusal.ts';
 import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
+import { reportingTo } from '../../../lab/toxiproxy/upstream-failures.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused, interruptible, messageOf, refuse } from '../../environment.ts';
@@ -29,6 +30,7 @@ export async function toxiproxyCommand(
     toxiproxy = await Toxiproxy.start({
       host,
       port: Number(port),
+      ...reportingTo((message) => env.printError(`kontiki toxiproxy: ${message}.\n`)),
       ...(random === null ? {} : { random: () => random.integer(0, STEPS) / STEPS }),
     });
   } catch (error) {

@@ -1,4 +1,5 @@
 import { Toxiproxy } from '../../toxiproxy/server.ts';
+import { reportingTo } from '../../toxiproxy/upstream-failures.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
 import { watchSchedulingDelays } from './recording/scheduling-delay.ts';
 
@@ -12,6 +13,8 @@ const random = SimulatedRandom.fromSeed(Number(process.argv[2])).stream('toxipro
 const toxiproxy = await Toxiproxy.start({
   host: '127.0.0.1',
   port: 0,
+  // The upstreams are replicas, which the scenario kills on purpose.
+  ...reportingTo(() => {}),
   random: () => random.integer(0, STEPS) / STEPS,
 });
 process.send?.(toxiproxy.url);
