@@ -31,9 +31,10 @@ interface Evidence {
   readonly seed: number;
   readonly calls: readonly ShownCall[];
   readonly faults: readonly Injection[];
+  readonly subscriptionLog: Readonly<Record<'subscriptions' | 'events', readonly ShownCall[]>>;
 }
 
-const [CALLS_SHOWN, LOAD_SHOWN, FAULTS_SHOWN] = [15, 5, 10];
+const [CALLS_SHOWN, LOAD_SHOWN, FAULTS_SHOWN, SUBSCRIPTIONS_SHOWN, EVENTS_SHOWN] = [15, 5, 10, 5, 10];
 
 /** @param note - The last line of the message. */
 export function errorOf({ message, cause, site }: Failure, run: Evidence, note: string): ScriptFailed {
@@ -68,11 +69,13 @@ export function isLoad({ caller }: Pick<ShownCall, 'caller'>): boolean {
   return caller.startsWith('load');
 }
 
-/** The background load has a share of its own, because it would crowd out the script's calls. */
-function lastEvents({ calls, faults }: Evidence): string[] {
+/** The background load and the events have shares of their own, because they would crowd out the script's calls. */
+function lastEvents({ calls, faults, subscriptionLog }: Evidence): string[] {
   const shown = [
+    ...subscriptionLog.subscriptions.slice(-SUBSCRIPTIONS_SHOWN),
     ...calls.filter((call) => !isLoad(call)).slice(-CALLS_SHOWN),
     ...calls.filter(isLoad).slice(-LOAD_SHOWN),
+    ...subscriptionLog.events.slice(-EVENTS_SHOWN),
   ];
   const events = [
     ...faults

@@ -18,6 +18,7 @@ export class Omissions {
   #queryErrors: QueryErrors | null = null;
   #runs = 0;
   #lostAnswers = 0;
+  #lateAnswers = 0;
 
   constructor(options: AnyOptions) {
     this.#options = options;
@@ -34,6 +35,7 @@ export class Omissions {
     this.#countAnswers(run);
     this.#runs += 1;
     this.#lostAnswers += run.lostAnswers.count;
+    this.#lateAnswers += run.lateAnswers.count;
     for (const { fault } of run.begunSteps) this.#begun.add(fault);
     for (const sentence of [...run.withoutEffect, ...run.notAwaited, ...run.skips.warnings])
       this.#ofRuns.add(sentence);
@@ -53,6 +55,8 @@ export class Omissions {
       sentences.add(
         'no answer was lost in any seed: send more commands from the script, or call loseAnswer()',
       );
+    if (faults.includes('late-answer') && this.#lateAnswers === 0)
+      sentences.add('no answer was late in any seed: make more calls from the script');
     if (this.#runs < runs)
       sentences.add(
         `only ${this.#runs} of ${runs} runs fitted in the time: raise \`timeMs\`, or leave it out`,

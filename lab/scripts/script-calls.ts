@@ -15,10 +15,12 @@ import { copyQuery, printBriefly, printedAsCall } from '../state-machines/instan
 import type { Subject } from '../state-machines/instance/subject.ts';
 import { describeThrown } from './failure.ts';
 import type { ReplicaId } from './faults/fault-step.ts';
+import type { LateAnswers } from './faults/late-answers.ts';
 import type { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, type ScriptFaults } from './faults/script-faults.ts';
 import type { ScriptThread, Wait } from './script-thread.ts';
 import type { ScriptedClient, ScriptedNode } from './scripted-cluster.ts';
+import type { SubscriptionLog } from './subscription-log.ts';
 
 export type Untyped = StateMachine<unknown, unknown, unknown, unknown>;
 type Node = RaftNode<SentCommand, unknown, unknown, unknown>;
@@ -28,6 +30,16 @@ interface Route {
   readonly caller: string;
   readonly isRemote: boolean;
   send<Result>(call: (target: Pick<Node, 'propose' | 'read'>) => Promise<Result>): Promise<Result>;
+}
+
+interface CallParts {
+  readonly subject: Subject;
+  readonly cluster: WitnessedCluster;
+  readonly thread: ScriptThread;
+  readonly faults: ScriptFaults;
+  readonly lostAnswers: LostAnswers;
+  readonly lateAnswers: LateAnswers;
+  readonly subscriptionLog: SubscriptionLog;
 }
 
 const POLL_US = 5_000;
@@ -50,15 +62,13 @@ export class ScriptCalls {
   readonly #thread: ScriptThread;
   readonly #faults: ScriptFaults;
   readonly #lostAnswers: LostAnswers;
+  readonly #lateAnswers: LateAnswers;
+  readonly #subscriptionLog: SubscriptionLog;
   #clients = 0;
 
-  constructor(
-    subject: Subject,
-    cluster: WitnessedCluster,
-    thread: ScriptThread,
-    faults: ScriptFaults,
-    lostAnswers: LostAnswers,
-  ) {
+  constructor({ subject, cluster, thread, faults, lostAnswers, lateAnswers, subscriptionLog }: CallParts) {
+    this.#lateAnswers = lateAnswers;
+    this.#subscriptionLog = subscriptionLog;
     this.#faults = faults;
     this.#lostAnswers = lostAnswers;
     this.#subject = subject;
@@ -80,7 +90,7 @@ export class ScriptCalls {
     });
     return {
       ...this.#callsOn({ caller: name, isRemote: true, send: (call) => call(client) }),
-      subscribe: (stream, options) => this.#subscribe(client, stream, options, (call) => call()),
+      subscribe: (stream, options) => this.#subscribe(name, client, stream, options, (call) => call()),
       cutOff: () => this.#thread.call(() => this.#faults.cutOffClient(name, links), NO_FAULT),
       close: () =>
         this.#thread.wait(
@@ -110,7 +120,7 @@ export class ScriptCalls {
         if (this.#thread.isCalledByLeftover) return endedSubscription();
         const { node } = machine;
         if (node === null) throw new Closed(new Error(`${id} is down, or still starting`));
-        return this.#subscribe(node, stream, options, (call) =>
+        return this.#subscribe(id, node, stream, options, (call) =>
           machine.node === node
             ? send(call)
             : Promise.reject(new Closed(new Error(`the process of ${id} died`))),
@@ -159,14 +169,19 @@ export class ScriptCalls {
           route.send((target) => target.propose({ operation, command }, options)),
         ),
       read: (query?: unknown, options?: ReadOptions) =>
-        this.#call(route, { kind: 'query', value: query }, options?.timeoutMs, (call) => {
-          const markIfUnchecked = (): void => {
-            call.isUnchecked ||=
-              (options?.consistency ?? 'linearizable') !== 'linearizable' || this.#hasPreviousCode;
-          };
-          markIfUnchecked();
-          return route.send((target) => target.read(query, options)).finally(markIfUnchecked);
-        }),
+        this.#call(
+          route,
+          { kind: 'query', value: query, consistency: options?.consistency },
+          options?.timeoutMs,
+          (call) => {
+            const markIfUnchecked = (): void => {
+              call.isUnchecked ||=
+                (options?.consistency ?? 'linearizable') !== 'linearizable' || this.#hasPreviousCode;
+            };
+            markIfUnchecked();
+            return route.send((target) => target.read(query, options)).finally(markIfUnchecked);
+          },
+        ),
     };
   }
 
@@ -177,7 +192,7 @@ export class ScriptCalls {
 
   #call(
     { caller, isRemote }: Route,
-    { kind, value: given }: Pick<Call, 'kind' | 'value'>,
+    { kind, value: given, consistency }: Pick<Call, 'kind' | 'value' | 'consistency'>,
     timeoutMs: number | undefined,
     send: (call: Call) => Promise<unknown>,
   ): Promise<unknown> {
@@ -186,7 +201,7 @@ export class ScriptCalls {
     const perform = async (): Promise<unknown> => {
       // The script may change its object afterwards.
       const value = named(isRemote && kind === 'query' ? transmitted(given) : copyQuery(given));
-      const call = cluster.clients.record({ caller, isRemote, kind, value });
+      const call = cluster.clients.record({ caller, isRemote, kind, value, consistency });
       try {
         const result = await this.#lostAnswers.pass(call, send(call));
         call.response = { atMs: cluster.nowMs, kind: 'answer', text: textOf(result) };
@@ -201,33 +216,41 @@ export class ScriptCalls {
                 text: describeThrown(error),
               };
         throw error;
+      } finally {
+        const lateMs = this.#lateAnswers.draw(call);
+        if (lateMs > 0) await this.#thread.holdUp(lateMs);
       }
     };
     return this.#thread.wait(
-      () => `${describeCall({ kind, value: named(given) })} on ${caller}`,
+      () => `${describeCall({ kind, value: named(given), consistency })} on ${caller}`,
       perform,
       timeoutMs,
     );
   }
 
   #subscribe<Event>(
+    caller: string,
     target: Pick<Node, 'subscribe'>,
     stream: string,
     options: SubscribeOptions | undefined,
     send: <Result>(call: () => Promise<Result>) => Promise<Result>,
   ): Subscription<Event> {
     const thread = this.#thread;
-    const inner = thread.call(() => target.subscribe<Event>(stream, options), endedSubscription<Event>());
+    const inner = thread.call(() => {
+      const subscription = target.subscribe<Event>(stream, options);
+      this.#subscriptionLog.onSubscribed(caller, stream, options);
+      return subscription;
+    }, endedSubscription<Event>());
     const wait = <Result>(kind: Wait['kind'], what: string, call: () => Promise<Result>): Promise<Result> =>
-      thread.wait(
-        () => `${what} ${printBriefly(stream)}`,
-        () => send(call),
-        options?.timeoutMs,
-        kind,
-      );
+      thread.wait(() => `${what} ${printBriefly(stream)}`, call, options?.timeoutMs, kind);
     return subscriptionOf(() => inner.cursor, {
-      ready: () => wait('call', 'its subscription to', () => inner.ready()),
-      next: () => wait('event', 'an event of', () => inner.next()),
+      ready: () => wait('call', 'its subscription to', () => send(() => inner.ready())),
+      next: () =>
+        wait('event', 'an event of', () => {
+          const next = send(() => inner.next());
+          this.#subscriptionLog.onNext(caller, stream, next);
+          return next;
+        }),
       close: () => thread.call(() => inner.close()),
     });
   }

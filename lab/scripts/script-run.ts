@@ -14,6 +14,7 @@ import { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import { generateBackground } from './background.ts';
 import { Deadlines } from './deadlines.ts';
 import { type Failure, isLoad } from './failure.ts';
+import { LateAnswers } from './faults/late-answers.ts';
 import { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, ScriptFaults } from './faults/script-faults.ts';
 import { checkCalls } from './final-checks.ts';
@@ -24,6 +25,7 @@ import { ScriptCheckers } from './script-checkers.ts';
 import { ScriptThread } from './script-thread.ts';
 import type { ScriptedCluster, ScriptedNode } from './scripted-cluster.ts';
 import { Skips } from './skips.ts';
+import { SubscriptionLog } from './subscription-log.ts';
 import type { Watchdog } from './watchdog.ts';
 
 export type Script = (cluster: ScriptedCluster<Untyped>) => unknown;
@@ -45,6 +47,8 @@ export class ScriptRun {
   readonly notAwaited: string[] = [];
   readonly skips: Skips;
   readonly lostAnswers: LostAnswers;
+  readonly lateAnswers: LateAnswers;
+  readonly subscriptionLog: SubscriptionLog;
   readonly #subject: Subject;
   readonly #scenario: Scenario;
   readonly #hasLoad: boolean;
@@ -88,7 +92,10 @@ export class ScriptRun {
       deadlines: this.#deadlines,
       electionMs: scenario.cluster.electionTimeout.toMs,
     });
-    this.lostAnswers = new LostAnswers(this.cluster, options.faults?.includes('lost-answer') === true);
+    const { faults = [] } = options;
+    this.lostAnswers = new LostAnswers(this.cluster, this.#thread, faults.includes('lost-answer'));
+    this.lateAnswers = new LateAnswers(this.cluster.simulation, faults.includes('late-answer'));
+    this.subscriptionLog = new SubscriptionLog(this.cluster);
   }
 
   get failure(): Failure | null {
@@ -184,7 +191,15 @@ export class ScriptRun {
   #scriptedCluster(): ScriptedCluster<Untyped> {
     const thread = this.#thread;
     const { machineIds } = this.cluster.world;
-    const calls = new ScriptCalls(this.#subject, this.cluster, thread, this.#faults, this.lostAnswers);
+    const calls = new ScriptCalls({
+      subject: this.#subject,
+      cluster: this.cluster,
+      thread,
+      faults: this.#faults,
+      lostAnswers: this.lostAnswers,
+      lateAnswers: this.lateAnswers,
+      subscriptionLog: this.subscriptionLog,
+    });
     const nodes = machineIds.map((id) => calls.node(id));
     const node = (id: string): ScriptedNode<Untyped> => {
       const found = nodes.find((one) => one.id === id);

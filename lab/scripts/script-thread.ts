@@ -266,6 +266,13 @@ export class ScriptThread {
     );
   }
 
+  /** Delays an answer, inside the `work` of its wait. The delay is no sign that the script is stuck, or in a loop. */
+  async holdUp(ms: number): Promise<void> {
+    this.expectChangeIn(ms);
+    await this.#simulation.sleep(ms * 1000);
+    this.#wokenAtMs = this.#nowMs;
+  }
+
   get #nowMs(): number {
     return this.#simulation.nowUs / 1000;
   }

@@ -48,12 +48,12 @@ const BLOCKED_MAX_MS = 10_000;
  * @throws InvalidOptions listing every problem in the options.
  */
 export function simulate<Machine extends AnyStateMachine>(
-  options: SimulateOptions<Machine, 'lost-answer'>,
+  options: SimulateOptions<Machine, 'lost-answer' | 'late-answer'>,
   script: (cluster: ScriptedCluster<Machine>) => Promise<unknown>,
 ): Promise<SimulateReport>;
 /** Tests the result of `defineStateMachine` in the same way. Pass a client or a node to its `bind`. */
 export function simulate<Of extends Definition>(
-  options: DefinitionSimulateOptions<Of, 'lost-answer'>,
+  options: DefinitionSimulateOptions<Of, 'lost-answer' | 'late-answer'>,
   script: (cluster: ScriptedCluster) => Promise<unknown>,
 ): Promise<SimulateReport>;
 export async function simulate(given: object, script: (cluster: never) => unknown): Promise<SimulateReport> {
@@ -89,7 +89,8 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
       throw errorOf({ ...run.failure, site: run.failure.site ?? site }, run, reportFailure(run, options));
     report.clusters += 1;
     report.commands += run.cluster.commands.length;
-    report.faults += run.faults.length - run.withoutEffect.length + run.lostAnswers.count;
+    report.faults +=
+      run.faults.length - run.withoutEffect.length + run.lostAnswers.count + run.lateAnswers.count;
     untested.add(run);
     isLast = report.clusters === runs || realNow() - beganAt > untilMs - realNow();
     if (isLast) writeReport(run, options);

@@ -5,6 +5,7 @@ import type { WitnessedCluster } from '../../state-machines/cluster/witnessed-cl
 import { print } from '../../state-machines/instance/print.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Failure } from '../failure.ts';
+import type { ScriptThread } from '../script-thread.ts';
 
 const LOST_PER_MILLE = 250;
 /** Without this limit, a correct caller with a bounded number of attempts would sooner or later fail its test. */
@@ -18,6 +19,13 @@ interface Order {
   readonly site: object;
 }
 
+/** The recent random losses of one command. */
+interface Losses {
+  readonly count: number;
+  /** The clients and nodes that have lost its answer, and have not got one since. */
+  readonly unanswered: Set<string>;
+}
+
 /**
  * Withholds the answers of a script's committed commands. It acts above the client, whose session would hide a
  * loss in the network by retrying. The application's own retries are then tested.
@@ -25,13 +33,15 @@ interface Order {
 export class LostAnswers {
   count = 0;
   readonly #cluster: WitnessedCluster;
+  readonly #thread: ScriptThread;
   /** Null unless answers are also lost at random. */
   readonly #random: SimulatedRandom | null;
   readonly #orders = new Set<Order>();
-  /** The random losses since each command was last answered, by its text. */
-  readonly #lossesInARow = new Map<string, number>();
+  /** The key is the text of the command. */
+  readonly #losses = new Map<string, Losses>();
 
-  constructor(cluster: WitnessedCluster, isRandom: boolean) {
+  constructor(cluster: WitnessedCluster, thread: ScriptThread, isRandom: boolean) {
+    this.#thread = thread;
     this.#cluster = cluster;
     this.#random = isRandom ? cluster.simulation.random.stream('lost answers') : null;
   }
@@ -76,13 +86,21 @@ export class LostAnswers {
     return order !== undefined && this.#orders.delete(order);
   }
 
-  #draw({ value }: Call): boolean {
+  /**
+   * Several callers can send an identical command, even through one client, and a call does not show which loss it
+   * retries. So the losses of a command count together, until no caller can be about to retry it.
+   */
+  #draw({ value, caller }: Call): boolean {
     if (this.#random === null) return false;
     const text = print(value);
-    const losses = this.#lossesInARow.get(text) ?? 0;
-    const isLost = this.#random.chance(LOST_PER_MILLE) && losses < LOSSES_IN_A_ROW_MAX;
-    if (isLost) this.#lossesInARow.set(text, losses + 1);
-    else this.#lossesInARow.delete(text);
-    return isLost;
+    const losses = this.#losses.get(text) ?? { count: 0, unanswered: new Set() };
+    if (this.#random.chance(LOST_PER_MILLE) && losses.count < LOSSES_IN_A_ROW_MAX) {
+      this.#losses.set(text, { count: losses.count + 1, unanswered: losses.unanswered.add(caller) });
+      return true;
+    }
+    losses.unanswered.delete(caller);
+    // If this call is the script's only wait, no other caller is sleeping before its retry.
+    if (losses.unanswered.size === 0 && this.#thread.waits.length === 1) this.#losses.delete(text);
+    return false;
   }
 }

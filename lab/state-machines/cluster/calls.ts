@@ -28,6 +28,10 @@ export interface Call {
   readonly isRemote?: boolean;
   /** Set for a query whose answer may be stale, or may come from the previous code. */
   isUnchecked?: boolean;
+  /** The option `consistency` of a script's query. */
+  readonly consistency?: string | undefined;
+  /** The delay with which the answer reaches the script, after the time of `response`. */
+  lateMs?: number;
   /** The response, or null while the call is pending. */
   response: CallResponse | null;
 }
@@ -81,18 +85,25 @@ export function hasReceived({ response, isRemote }: Call, { kind, text, value }:
 const SHOWN_LENGTH_MAX = 300;
 const SHOWN_KINDS = { answer: 'ok', refused: 'failed', nothing: 'unknown' } as const;
 
-export function describeCall({ kind, value }: Pick<Call, 'kind' | 'value'>): string {
-  return `${kind === 'command' ? 'propose' : 'read'}(${value === undefined ? '' : printBriefly(value)})`;
+export function describeCall({
+  kind,
+  value,
+  consistency,
+}: Pick<Call, 'kind' | 'value' | 'consistency'>): string {
+  const options = consistency === undefined ? '' : `, ${printBriefly({ consistency })}`;
+  const first = value === undefined && options === '' ? '' : printBriefly(value);
+  return `${kind === 'command' ? 'propose' : 'read'}(${first}${options})`;
 }
 
 export function shownCall(call: Call, isDefined: boolean): ShownCall {
-  const { caller, calledAtMs: atMs, response } = call;
+  const { caller, calledAtMs: atMs, response, lateMs = 0 } = call;
   const shown = { caller, text: describeCall(call), atMs };
   if (response === null) return { ...shown, outcome: null };
   const whole = response.text || (response.kind === 'refused' ? 'no replica accepted it' : 'outcome unknown');
   const answer = call.kind === 'query' && isDefined ? withoutEnvelope(whole) : whole;
   const text = answer.length > SHOWN_LENGTH_MAX ? `${answer.slice(0, SHOWN_LENGTH_MAX)}…` : answer;
-  return { ...shown, outcome: { kind: SHOWN_KINDS[response.kind], atMs: response.atMs, text } };
+  const delay = lateMs === 0 ? '' : `, which reached the script ${lateMs} ms late`;
+  return { ...shown, outcome: { kind: SHOWN_KINDS[response.kind], atMs: response.atMs, text: text + delay } };
 }
 
 /** A definition answers a query with `[1, answer]`, or with `[0, message, details]` for a refusal. */

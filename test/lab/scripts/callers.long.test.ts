@@ -36,6 +36,36 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
     expect([commands, warnings]).toEqual([200 + faults, undefined]);
   });
 
+  it.each([
+    ['their own clients', (cluster) => () => cluster.client()],
+    [
+      'one client',
+      (cluster, client = cluster.client()) =>
+        () =>
+          client,
+    ],
+  ])('three attempts suffice for each of three callers of one command, with %s', async (_, clientsOf) => {
+    const { faults } = await simulate({ ...options, runs: 3, faults: ['lost-answer'] }, (cluster) => {
+      const client = clientsOf(cluster);
+      const caller = async () => {
+        const calls = stateMachine.bind(client());
+        const retry = () => delay(50).then(() => calls.remove(1));
+        for (let call = 0; call < 40; call += 1) await calls.remove(1).catch(retry).catch(retry);
+      };
+      return Promise.all([caller(), caller(), caller()]);
+    });
+    expect(faults).toBeGreaterThanOrEqual(6);
+  });
+
+  it('a lone caller of one command keeps losing answers', async () => {
+    const { faults } = await simulate({ ...options, faults: ['lost-answer'] }, async (cluster) => {
+      const calls = stateMachine.bind(cluster.client());
+      const remove = () => calls.remove(1);
+      for (let call = 0; call < 100; call += 1) await remove().catch(remove).catch(remove);
+    });
+    expect(faults).toBeGreaterThan(15);
+  });
+
   it('loseAnswer() loses one result or refusal of its own client or node', async () => {
     await simulate(options, async (cluster) => {
       const other = stateMachine.bind(cluster.client());

@@ -142,3 +142,23 @@ it('the report shows commands and results as text, and an unwritable one does no
   expect(readFileSync(html, 'utf8')).toContain('Error: &lt;wrong&gt;');
   expect((await failureOf(failing, { html: folder })).message).toMatch(/<wrong>.*could not be written/s);
 });
+
+it('a failure lists the consistency of a read, and each subscription with its events', async () => {
+  const run = simulate({ stateMachine: room, seed: 1, runs: 1 }, async (cluster) => {
+    const calls = room.bind(cluster.client());
+    const left = calls.left.subscribe({ after: 0 });
+    await calls.hold('Ada');
+    await calls.guest(undefined, { consistency: 'local' });
+    await left.next();
+    void left.next();
+    throw new Error('a slip');
+  });
+  const { message } = await run.catch((error) => error);
+  expect(message.match(/(?<=client 1: ).*/g)).toEqual([
+    "subscribe('left', { after: 0 }) -> a subscription",
+    "propose(hold('Ada')) -> 'welcome, Ada'",
+    "read(guest(), { consistency: 'local' }) -> 'Ada'",
+    "the next event of 'left' -> 'Ada'",
+    "the next event of 'left' -> did not return",
+  ]);
+});

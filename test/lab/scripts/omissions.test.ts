@@ -13,6 +13,7 @@ it.each<[string, object]>([
   ['`wipe` needs at least three', { faults: ['wipe'], replicas: 1 }],
   ['replaces `faults`', { faults: ['crash'], ...withStep('{at: 0s, crash: n1}') }],
   ['no answer was lost', { faults: ['lost-answer'] }],
+  ['no answer was late', { faults: ['late-answer'] }],
   ['only 1 of 2 runs', { runs: 2, timeMs: 1 }],
   [':3 never began', withStep('{at: 1s, crash: n1, for: 1s, every: 2s, times: 3}')],
   ['before snapshot-received', withStep('{at: 0s, crash: it, when: snapshot-received}')],
