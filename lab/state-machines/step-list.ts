@@ -1,6 +1,7 @@
 import { parseTimerName } from '../../src/definition/handler-meta.ts';
 import { EXPIRY_TIMER } from '../../src/definition/idempotency.ts';
 import { FaultFound } from './fault.ts';
+import { describeDate } from './instance/handler-date.ts';
 import { printBriefly } from './instance/print.ts';
 
 const UNNUMBERED = '  ';
@@ -10,7 +11,11 @@ export class StepList {
   commandCount = 0;
   readonly #isDefined: boolean;
   /** Printing a step costs more than taking it, and only a failure needs the text. */
-  readonly #steps: { readonly label: string; readonly describe: () => string }[] = [];
+  readonly #steps: {
+    readonly label: string;
+    readonly describe: () => string;
+    dateMs?: number | undefined;
+  }[] = [];
 
   constructor({ isDefined }: { readonly isDefined: boolean }) {
     this.#isDefined = isDefined;
@@ -21,7 +26,7 @@ export class StepList {
   }
 
   get lines(): string[] {
-    return this.#steps.map(({ label, describe }) => `${label} ${describe()}`);
+    return this.#steps.map(({ label, describe, dateMs }) => `${label} ${describe()}${describeDate(dateMs)}`);
   }
 
   get last(): string {
@@ -40,6 +45,12 @@ export class StepList {
   addActivation(version: number): void {
     this.#steps.push({ label: UNNUMBERED, describe: () => `the activation of version ${version}` });
   }
+
+  /** Notes a date that the handler of the last step has read. The failure shows the first. */
+  readonly noteDate = (dateMs: number | undefined): void => {
+    const last = this.#steps.at(-1);
+    if (last !== undefined) last.dateMs ??= dateMs;
+  };
 
   /** Runs `work`, and adds the steps to its fault, unless they are just the drawn commands of a hand-written state machine. */
   async explain<Result>(work: () => Promise<Result>): Promise<Result> {

@@ -3,6 +3,7 @@
 import { CommandRefused, InvalidOptions } from '../../../src/common/errors.ts';
 import type { Database } from '../../../src/definition/tables/database.ts';
 import { digestOf } from '../../../src/definition/tables/snapshot.ts';
+import { atDate } from '../instance/handler-date.ts';
 import { printedAs } from '../instance/print.ts';
 import { PENDING, settledWithin } from '../instance/settle.ts';
 import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machine.ts';
@@ -26,6 +27,9 @@ export interface CallSource {
 /** The state in which a call is about to be made. */
 export interface Situation {
   readonly machine: UntypedStateMachine;
+  /** The date that the handler will see, and so the input's function too. */
+  readonly dateMs: number;
+  readonly onDateRead: () => void;
   /** The user writes an input's function for the latest tables and rows, so it may throw on earlier ones. */
   readonly mayHaveOldRows: boolean;
   readonly hasOldCallers: boolean;
@@ -41,8 +45,11 @@ export class DeferredCall {
   readonly source: CallSource;
   readonly input: unknown;
   readonly #callFor: (input: unknown) => unknown;
-  /** The checks repeat each sequence. A function that ran again could have effects that are blamed on a handler. */
-  readonly #byDigest = new Map<string, unknown>();
+  /**
+   * The checks repeat each sequence. A function that ran again could have effects that are blamed on a handler.
+   * The key is the digest of the tables, and also the date if the function has read it.
+   */
+  readonly #calls = new Map<string, unknown>();
 
   /** @param callFor - Returns an envelope or a `CommandRefused`, or a promise of either. */
   constructor(source: CallSource, input: unknown, callFor: (input: unknown) => unknown) {
@@ -52,12 +59,21 @@ export class DeferredCall {
   }
 
   /** Returns an envelope or `SKIPPED`, or a promise of either. */
-  resolve({ machine, mayHaveOldRows }: Situation): unknown {
+  resolve({ machine, dateMs, onDateRead, mayHaveOldRows }: Situation): unknown {
     const database = internalsOf(machine)?.database as Database;
-    const digest = typeof this.input === 'function' ? digestOf(database) : '';
-    const call = this.#byDigest.get(digest) ?? this.#callOn(database, mayHaveOldRows);
+    const isFunction = typeof this.input === 'function';
+    let key = isFunction ? digestOf(database) : '';
+    const datedKey = `${key} ${dateMs}`;
+    const onRead = (): void => {
+      key = datedKey;
+      onDateRead();
+    };
+    if (this.#calls.has(datedKey)) key = datedKey;
+    const call =
+      this.#calls.get(key) ??
+      atDate(isFunction ? dateMs : null, () => this.#callOn(database, mayHaveOldRows), onRead);
     if (call === null) return SKIPPED;
-    this.#byDigest.set(digest, call);
+    this.#calls.set(key, call);
     return andThen(call, (made) => this.#accepted(made));
   }
 

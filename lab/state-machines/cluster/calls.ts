@@ -2,6 +2,7 @@ import { remoteCodec } from '../../../src/common/codec/command-codec.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { failureIn } from '../../../src/definition/writes/entry.ts';
 import type { ShownCall } from '../../world/results/shown-call.ts';
+import { describeDate } from '../instance/handler-date.ts';
 import { print, printBriefly, printResult } from '../instance/print.ts';
 
 /** The outcome of one command or query. */
@@ -95,9 +96,10 @@ export function describeCall({
   return `${kind === 'command' ? 'propose' : 'read'}(${first}${options})`;
 }
 
-export function shownCall(call: Call, isDefined: boolean): ShownCall {
+/** @param dateMs - The date that the call's handler has read, if any. */
+export function shownCall(call: Call, isDefined: boolean, dateMs: number | undefined): ShownCall {
   const { caller, calledAtMs: atMs, response, lateMs = 0 } = call;
-  const shown = { caller, text: describeCall(call), atMs };
+  const shown = { caller, text: describeCall(call) + describeDate(dateMs), atMs };
   if (response === null) return { ...shown, outcome: null };
   const whole = response.text || (response.kind === 'refused' ? 'no replica accepted it' : 'outcome unknown');
   const answer = call.kind === 'query' && isDefined ? withoutEnvelope(whole) : whole;

@@ -14,15 +14,17 @@ import {
 import { parseTimeRecord, type TimeRecord } from '../../../src/storage/time-record.ts';
 import { commandIn } from '../../checkers/applied-command.ts';
 import { fail } from '../fault.ts';
-import { BLANK, Instance } from '../instance/instance.ts';
+import type { DatedMachine } from '../instance/handler-date.ts';
+import { BLANK, Instance, NEW_YEAR_2026 } from '../instance/instance.ts';
 import { describeQuery, printBriefly } from '../instance/print.ts';
 import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
-import { internalsOf } from '../instance/untyped-machine.ts';
+import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { StepList } from '../step-list.ts';
 import { checkTables } from '../writes/faults.ts';
 import { invariantVersion } from '../writes/invariant-version.ts';
 import { type Call, hasReceived, textOf } from './calls.ts';
+import { HandlerDates } from './handler-dates.ts';
 import { operationOf, TIMER_OPERATION, userBytes } from './sent-command.ts';
 
 /**
@@ -39,6 +41,7 @@ import { operationOf, TIMER_OPERATION, userBytes } from './sent-command.ts';
 export class LogWitness {
   /** Whether the replay of the log has met a command that the state machine did not refuse. */
   hasAccepted = false;
+  readonly dates = new HandlerDates();
   readonly #subject: Subject;
   /** The entries that any replica has written. An index and a term identify an entry (Raft paper, section 5.3). */
   readonly #written = new Map<`${Index}/${Term}`, Entry>();
@@ -77,12 +80,32 @@ export class LogWitness {
   #addSteps(steps: StepList, index: Index): void {
     const entry = this.#committed.get(index);
     const version = this.versionAt(index);
-    if (version > Math.max(this.versionAt(index - 1), this.#subject.versions.before))
+    if (version > Math.max(this.versionAt(index - 1), this.#subject.versions.before)) {
       steps.addActivation(version);
-    for (const name of this.#timers.get(index) ?? []) steps.addTimer(name);
+      steps.noteDate(this.dates.seenBy({ activation: version }));
+    }
+    const addTimer = (timer: string): void => {
+      steps.addTimer(timer);
+      steps.noteDate(this.dates.seenBy({ timer }, index));
+    };
+    for (const name of this.#timers.get(index) ?? []) addTimer(name);
     if (entry === undefined) return;
-    if (hasCaller(entry)) steps.addCommand(this.#commandOf(entry));
-    else steps.addTimer(timerOf(this.#subject.decode(userBytes(entry.bytes)) as WritesEntry));
+    if (hasCaller(entry)) {
+      steps.addCommand(this.#commandOf(entry));
+      steps.noteDate(this.dates.seenBy({ operation: operationOf(entry.bytes) }));
+    } else addTimer(timerOf(this.#subject.decode(userBytes(entry.bytes)) as WritesEntry));
+  }
+
+  /** Returns a state machine that has applied the entry at `index`, with the date at which that entry was made. */
+  dated(machine: UntypedStateMachine, index: Index): DatedMachine {
+    const { dates } = this;
+    const { logsWrites, hasSimulatedDates } = this.#subject;
+    return {
+      machine,
+      get dateMs() {
+        return logsWrites || hasSimulatedDates ? (dates.upTo(index) ?? NEW_YEAR_2026) : null;
+      },
+    };
   }
 
   onTimer(index: Index, name: string): void {
@@ -234,7 +257,7 @@ export class LogWitness {
     if (logsWrites) checkTables(this.#subject, instance);
     const since = logsWrites ? invariantVersion(instance.machine) : versions.after;
     if (!(isPersistent || logsWrites) || this.versionAt(index) < since) return;
-    const broken = await this.#subject.awaitInvariant(instance.machine);
+    const broken = await this.#subject.awaitInvariant(this.dated(instance.machine, index));
     if (broken !== null)
       fail('invariant', `${broken}, after ${this.stepsUpTo(index).last}, at entry ${index}`);
   }

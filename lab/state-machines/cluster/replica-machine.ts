@@ -11,6 +11,7 @@ import {
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { Index, Position } from '../../../src/raft/log/entry.ts';
+import type { Stamp } from '../../../src/storage/library-format.ts';
 import { everyHook, wrappingHooks } from '../../world/simulated/every-hook.ts';
 import type { CreatedMachine } from '../instance/created-machine.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';
@@ -18,6 +19,7 @@ import { copyQuery, printBriefly } from '../instance/print.ts';
 import type { Code } from '../instance/subject.ts';
 import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { type LeaderSurroundings, leaderHooks } from '../writes/leader-hooks.ts';
+import type { HandlerStep } from './handler-dates.ts';
 import { readAhead } from './real-calls.ts';
 import type { SentCommand } from './sent-command.ts';
 
@@ -31,6 +33,11 @@ export interface Surroundings {
   /** Makes a query of a state machine in memory, which may yield or wait. */
   readonly ask: (query: unknown, call: () => unknown) => unknown;
   readonly onThrown: (sent: SentCommand, error: unknown) => void;
+  /** Returns the `meta` for a step, in which a definition's stamp reports its reads. */
+  readonly watchStamp: <Meta extends { readonly index: Index; readonly stamp?: Stamp }>(
+    step: HandlerStep,
+    meta: Meta,
+  ) => Meta;
   /** Called before a timer fires on this replica. */
   readonly onTimer: (index: Index, name: string) => void;
   readonly onTrialFailed: (migration: Migration, error: unknown) => void;
@@ -72,7 +79,7 @@ export class ReplicaMachine {
           () => `apply(${printBriefly(command)})`,
           () =>
             reportingErrors(
-              () => machine.apply(command, meta),
+              () => machine.apply(command, this.#around.watchStamp({ operation }, meta)),
               // Any error but a refusal stops the replica.
               (error) => {
                 if (asRefusal(error) === null) this.#around.onThrown({ operation, command }, error);
@@ -135,7 +142,12 @@ export class ReplicaMachine {
       querySignal: given.querySignal,
       longQueries: typeof longQueries === 'function' ? longQueries.bind(given) : longQueries,
       environment: given.environment?.bind(given),
-      migrate: migrate && ((migration) => run('migrate()', () => migrate.call(given, migration))),
+      migrate:
+        migrate &&
+        ((migration) =>
+          run('migrate()', () =>
+            migrate.call(given, this.#around.watchStamp({ activation: migration.to }, migration)),
+          )),
       tryMigrate:
         tryMigrate &&
         ((migration) =>
@@ -150,7 +162,9 @@ export class ReplicaMachine {
       timers: timers && {
         fire: (timer, meta) => {
           this.#around.onTimer(meta.index, timer.name);
-          return run('timers.fire()', () => timers.fire(timer, meta));
+          return run('timers.fire()', () =>
+            timers.fire(timer, this.#around.watchStamp({ timer: timer.name }, meta)),
+          );
         },
       },
       clusterChanged:

@@ -7,13 +7,15 @@ import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { type Fault, failWaiting } from '../fault.ts';
 import { type Environment, randomFraction, withEnvironment } from '../instance/environment.ts';
+import { type OnDate, watchedStamp } from '../instance/handler-date.ts';
 import { printBriefly, printedAsCall } from '../instance/print.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 import { limitedYields } from '../instance/yields.ts';
 import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { handlerEnvironment } from '../writes/handler-environment.ts';
-import type { FailedStep, LeaderSurroundings } from '../writes/leader-hooks.ts';
+import type { LeaderSurroundings } from '../writes/leader-hooks.ts';
+import type { HandlerStep } from './handler-dates.ts';
 import type { LogWitness } from './log-witness.ts';
 import type { Caller, RealCalls } from './real-calls.ts';
 import { ReplicaFiles } from './replica-files.ts';
@@ -46,7 +48,7 @@ export class ReplicaMachines {
   /** The calls to state machines in memory whose returned promise has not settled yet. */
   readonly pendingCalls = new Set<PendingCall>();
   /** The first step that has thrown, if any. It never appears among the applied ones. */
-  failed: FailedStep | null = null;
+  failed: (HandlerStep & { readonly dateMs: number | undefined }) | null = null;
   /** Whether a query may stay pending although the subject is not known to have waiting queries. */
   mayQueriesWait = false;
   readonly #subject: Subject;
@@ -93,6 +95,15 @@ export class ReplicaMachines {
         const message = `apply(${shown}) threw ${String(error)}${atSiteOf(error)}`;
         this.#onFailed({ kind: 'throws', message }, { operation });
       },
+      watchStamp: (step, meta) => {
+        if (!this.#subject.isDefined || meta.stamp === undefined) return meta;
+        const onDate = this.#witness.dates.begin(step, meta.index, meta.stamp.time);
+        const stamp = watchedStamp(meta.stamp, (dateMs) => {
+          this.#subject.onSimulatedDate();
+          onDate(dateMs);
+        });
+        return { ...meta, stamp };
+      },
       onTimer: (index, timer) => this.#witness.onTimer(index, timer),
       // The operator would try again, and could succeed on a later state.
       onTrialFailed: ({ from, to }, error) => {
@@ -130,8 +141,8 @@ export class ReplicaMachines {
       if (query === undefined || !this.#subject.acceptsWaiting(query.value)) failWaiting(name);
   }
 
-  #onFailed(fault: Fault, step: FailedStep): void {
-    this.failed ??= step;
+  #onFailed(fault: Fault, step: HandlerStep): void {
+    this.failed ??= { ...step, dateMs: this.#witness.dates.current };
     this.#recordFault(fault);
   }
 
@@ -183,9 +194,16 @@ export class ReplicaMachines {
     const random = this.#simulation.random.stream(`handlers of ${name} at ${this.#simulation.nowUs}`);
     // The handlers' `Date` must agree with their stamps.
     const { wall } = clock.forProcess(new SimulatedProcess(this.#simulation, `handlers of ${name}`));
+    const { dates } = this.#witness;
+    let onDateOfStep: OnDate = () => {};
+    const onDate: OnDate = (dateMs) => onDateOfStep(dateMs);
     return {
       code,
-      environment: handlerEnvironment(random, wall),
+      environment: handlerEnvironment(random, wall, onDate),
+      onStep: (step, index) => {
+        onDateOfStep = dates.begin(step, index, wall());
+      },
+      onDate,
       onFault: (fault, step) => this.#onFailed(fault, step),
     };
   }

@@ -109,8 +109,9 @@ export class WitnessedCluster {
   /** Resolves a call against the leader's tables, or else any replica's. The simulation stops for an asynchronous schema. */
   #resolve(drawn: unknown): unknown {
     const { running } = this.#machines;
-    const { hasPrevious, versions } = this.#subject;
-    const replica = running.get(this.world.leader() ?? '') ?? [...running.values()][0];
+    const { hasPrevious, versions, logsWrites, onSimulatedDate } = this.#subject;
+    const name = this.world.leader() ?? [...running.keys()][0] ?? '';
+    const replica = running.get(name);
     const endRun = (error: unknown): unknown => {
       this.#realCalls.afterCalls(() => Promise.reject(error));
       return SKIPPED;
@@ -119,6 +120,8 @@ export class WitnessedCluster {
     try {
       const call = resolveCall(drawn, {
         machine: replica.machine,
+        dateMs: this.world.machine(name).clock.wallMs,
+        onDateRead: logsWrites ? () => {} : onSimulatedDate,
         mayHaveOldRows: hasPrevious || this.#firstVersion < versions.after,
         hasOldCallers: replica.code === 'previous' || !this.#subject.outlivesOldCallers,
       });
@@ -185,11 +188,14 @@ export class WitnessedCluster {
     if ('timer' in failed) steps.addTimer(failed.timer);
     else if ('activation' in failed) steps.addActivation(failed.activation);
     else steps.addCommand(this.clients.calls[failed.operation]?.value);
+    steps.noteDate(failed.dateMs);
     return steps.lines;
   }
 
   get shownCalls(): ShownCall[] {
-    return this.clients.calls.map((call) => shownCall(call, this.#subject.isDefined));
+    return this.clients.calls.map((call) =>
+      shownCall(call, this.#subject.isDefined, this.witness.dates.seenBy({ operation: call.operation })),
+    );
   }
 
   get nowMs(): number {
@@ -283,7 +289,7 @@ export class WitnessedCluster {
     // The invariant describes the new code at its latest version.
     if (machine === undefined || code === 'previous' || this.#subject.isPersistent) return;
     if (this.witness.versionAt(index) < this.#subject.versions.after) return;
-    const broken = this.#subject.checkInvariant(machine);
+    const broken = this.#subject.checkInvariant(this.witness.dated(machine, index));
     if (broken !== null)
       fail('invariant', `${broken}, on ${replica}, after ${this.witness.stepsUpTo(index).last}`);
   }

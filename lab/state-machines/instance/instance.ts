@@ -14,6 +14,7 @@ import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { InstanceUses } from '../nondeterminism/uses.ts';
 import type { CreatedMachine } from './created-machine.ts';
 import { type CapturedTimer, type Environment, randomFraction, withEnvironment } from './environment.ts';
+import { type OnDate, watchedStamp } from './handler-date.ts';
 import { printBriefly } from './print.ts';
 import { QueryDriver } from './query-driver.ts';
 import { settled } from './settle.ts';
@@ -45,6 +46,8 @@ interface Start {
   readonly hasStamps?: boolean;
   /** Called before each timer fires. */
   readonly onTimer?: (name: string) => void;
+  /** Called when a replayed handler of a definition reads its stamp. */
+  readonly onDate?: OnDate;
 }
 
 /**
@@ -63,6 +66,9 @@ export class Instance {
   defersCommits = false;
   /** Whether the instance also applies the writes of the other code. */
   sharesLog = false;
+  /** Returns the date of the leader that runs handlers on this state, if they replicate writes. */
+  leaderDateMs: (() => number) | null = null;
+  readonly #onDate: OnDate;
   #version: number;
   readonly #created: CreatedMachine;
   readonly #store: StoreDriver | null;
@@ -112,6 +118,10 @@ export class Instance {
     };
     this.#subject = subject;
     this.stamps = new StampDriver({ isLazy: subject.isDefined });
+    this.#onDate = (dateMs) => {
+      subject.onSimulatedDate();
+      start.onDate?.(dateMs);
+    };
     this.code = start.code ?? 'new';
     this.#created = subject.make(this.#environment, this.code, start.image ?? emptyImage);
     this.machine = this.#created.machine;
@@ -123,7 +133,7 @@ export class Instance {
       index,
       term,
       ...this.#versionMeta[0],
-      ...this.stamps.next(index),
+      ...this.#withWatchedStamp(this.stamps.next(index).stamp),
     }));
     this.#timed.onTimer = start.onTimer;
     const { min, max } = versionsOf(this.machine);
@@ -132,6 +142,18 @@ export class Instance {
     this.#created.opening = this.ready;
     // The first call reports a failure.
     this.ready.catch(() => {});
+  }
+
+  #withWatchedStamp(stamp: Stamp | undefined): { readonly stamp?: Stamp } {
+    if (stamp === undefined) return {};
+    return { stamp: this.#subject.isDefined ? watchedStamp(stamp, this.#onDate) : stamp };
+  }
+
+  /** See `DatedMachine`. In a changeover, the rows can hold the dates of both clocks. */
+  get dateMs(): number | null {
+    const leaderMs = this.leaderDateMs?.() ?? null;
+    if (!this.#subject.hasSimulatedDates) return leaderMs;
+    return Math.max(standaloneStamp(this.#index).time, leaderMs ?? 0);
   }
 
   async #open(version: number, isRestart: boolean): Promise<void> {
@@ -316,7 +338,12 @@ export class Instance {
       );
     else if (this.#version >= version) return;
     for (; this.#version < version; this.#version += 1) {
-      const migration = { from: this.#version, to: this.#version + 1, ...position, ...(stamp && { stamp }) };
+      const migration = {
+        from: this.#version,
+        to: this.#version + 1,
+        ...position,
+        ...this.#withWatchedStamp(stamp),
+      };
       await this.#migrationStep(`migrate() from version ${migration.from} to ${migration.to}`, () =>
         given?.migrate?.(migration),
       );
@@ -444,9 +471,12 @@ export class Instance {
 
   /** Resolves a drawn call against the current state. See `resolveCall`. */
   resolve(drawn: unknown): unknown {
-    const { outlivesOldCallers } = this.#subject;
+    const { outlivesOldCallers, onSimulatedDate } = this.#subject;
+    const logsWrites = internalsOf(this.machine)?.evaluation?.isActive() === true;
     return resolveCall(drawn, {
       machine: this.machine,
+      dateMs: (logsWrites ? this.leaderDateMs?.() : undefined) ?? standaloneStamp(this.#index + 1).time,
+      onDateRead: logsWrites ? () => {} : onSimulatedDate,
       mayHaveOldRows: !this.isLatest || this.sharesLog,
       hasOldCallers: !(this.isLatest && outlivesOldCallers),
     });

@@ -98,7 +98,7 @@ export async function firstDifference(
     const call = (): string => `apply(${describeCommand(subject, bytes)})`;
     const { text: found } = await instance.attempt(bytes);
     if (found !== expected) return `${call()} returned ${expected} in one run, but ${found} in another`;
-    const broken = await subject.awaitInvariant(instance.machine);
+    const broken = await subject.awaitInvariant(instance);
     if (broken !== null) return `${broken} after ${call()}`;
   }
   return null;

@@ -18,6 +18,7 @@ import type { Coverage } from '../warnings.ts';
 import { CreatedMachine } from './created-machine.ts';
 import { type Environment, withEnvironment } from './environment.ts';
 import { ExternalState } from './external-state.ts';
+import { atDate, type DatedMachine } from './handler-date.ts';
 import { print, printedAsCall } from './print.ts';
 import { settled } from './settle.ts';
 import { internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
@@ -66,6 +67,8 @@ export class Subject {
   omitsStacks = false;
   /** Whether the invariant has failed in a run with timers. Only then is it also evaluated before each timer. */
   seeksCulprit = false;
+  /** Whether a replayed handler has read its stamp, or an input's function the clock. The rows can then hold simulated dates. */
+  hasSimulatedDates = false;
   /** The index before the first command of a standalone run. A stored position cannot have the index 0. */
   startIndex = 0;
   readonly #answerTexts = new AnswerTexts();
@@ -155,6 +158,10 @@ export class Subject {
   get outlivesOldCallers(): boolean {
     return !this.logsWrites && this.versions.before < this.versions.after;
   }
+
+  readonly onSimulatedDate = (): void => {
+    this.hasSimulatedDates = true;
+  };
 
   /** Begins a message about code that is not the new one at its latest version. */
   contextOf(code: Code, version: number): string {
@@ -281,24 +288,25 @@ export class Subject {
   /**
    * Evaluates the user's invariant. Returns null if it holds, or else a message that describes the violation.
    */
-  checkInvariant(machine: UntypedStateMachine): string | null {
-    const answer = this.#evaluateInvariant(machine);
+  checkInvariant(state: DatedMachine): string | null {
+    const answer = this.#evaluateInvariant(state);
     if (!isPromiseLike(answer)) return answer;
     throw new TypeError('invariant: the function returned a promise, but must be synchronous');
   }
 
   /** Like `checkInvariant`, but the invariant of a persistent state machine may be asynchronous. */
-  async awaitInvariant(machine: UntypedStateMachine): Promise<string | null> {
-    if (machine[hooks]?.persistence === undefined) return this.checkInvariant(machine);
-    return settled(this.#evaluateInvariant(machine), 'the invariant', true);
+  async awaitInvariant(state: DatedMachine): Promise<string | null> {
+    if (state.machine[hooks]?.persistence === undefined) return this.checkInvariant(state);
+    return settled(this.#evaluateInvariant(state), 'the invariant', true);
   }
 
-  #evaluateInvariant(machine: UntypedStateMachine): string | null | Promise<string | null> {
+  #evaluateInvariant(state: DatedMachine): string | null | Promise<string | null> {
+    if (this.#options.invariant === undefined) return null;
     const verdict = (answer: unknown): string | null => (answer === false ? 'the invariant is broken' : null);
     const onError = (error: unknown): string =>
       `the invariant is broken: ${error instanceof Error ? error.message : String(error)}`;
     try {
-      const answer = this.#options.invariant?.(machine as AnyStateMachine);
+      const answer = atDate(state.dateMs, () => this.#options.invariant?.(state.machine as AnyStateMachine));
       return isPromiseLike(answer) ? Promise.resolve(answer).then(verdict, onError) : verdict(answer);
     } catch (error) {
       return onError(error);

@@ -37,13 +37,17 @@ export class FirstRun {
   ) {
     const onTimer = (name: string): void => {
       if (findsCulprit && !subject.isPersistent && this.instance.isLatest)
-        this.#culprit = subject.checkInvariant(this.instance.machine) === null ? null : this.culprit;
+        this.#culprit = subject.checkInvariant(this.instance) === null ? null : this.culprit;
       this.steps.addTimer(name);
     };
     this.#subject = subject;
     this.steps = new StepList(subject);
     // The invariant must run outside the instance's environment, where its use of the clock would count as the timer's.
-    this.instance = new Instance(subject, 1, { version, onTimer: AsyncResource.bind(onTimer) });
+    this.instance = new Instance(subject, 1, {
+      version,
+      onTimer: AsyncResource.bind(onTimer),
+      onDate: this.steps.noteDate,
+    });
   }
 
   /** The step to blame if the invariant is broken now. */

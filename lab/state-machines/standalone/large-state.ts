@@ -104,7 +104,7 @@ export class LargeStateRun {
 
   async #checkInvariant(): Promise<void> {
     await this.#original.ready;
-    const broken = await this.#subject.awaitInvariant(this.#original.machine);
+    const broken = await this.#subject.awaitInvariant(this.#original);
     if (broken !== null) fail('invariant', `${broken}, after ${this.#run.commands.length} commands`);
   }
 

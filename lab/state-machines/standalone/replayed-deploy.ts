@@ -28,7 +28,7 @@ export function checkActivation(
   const run = new FirstRun(subject, { version: before });
   const { instance, steps } = run;
   const check = (): Promise<void> => {
-    const broken = instance.isLatest ? subject.checkInvariant(instance.machine) : null;
+    const broken = instance.isLatest ? subject.checkInvariant(instance) : null;
     if (broken !== null) fail('invariant', `${broken}, after ${run.culprit}`);
     return instance.tryQueries(queries);
   };

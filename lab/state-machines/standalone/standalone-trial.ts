@@ -89,7 +89,7 @@ async function runReference(subject: Subject, run: FirstRun, drawn: readonly unk
     const broken =
       outcomes.length === drawn.length
         ? await checkInvariantIsReadOnly(subject, instance)
-        : await subject.awaitInvariant(instance.machine);
+        : await subject.awaitInvariant(instance);
     if (broken === null) continue;
     const field = outcome.kind === 'refusal' ? await findPartialChange(subject, before, bytes) : null;
     if (field !== null) failPartialChange(subject, bytes, field);
@@ -103,9 +103,10 @@ async function runReference(subject: Subject, run: FirstRun, drawn: readonly unk
  * Evaluates the invariant, and throws if doing so mutates the state machine. Such an invariant would make a
  * correct state machine appear buggy.
  */
-async function checkInvariantIsReadOnly(subject: Subject, { machine }: Instance): Promise<string | null> {
+async function checkInvariantIsReadOnly(subject: Subject, instance: Instance): Promise<string | null> {
+  const { machine } = instance;
   const before = subject.stateOf(machine, printInOrder);
-  const broken = await subject.awaitInvariant(machine);
+  const broken = await subject.awaitInvariant(instance);
   const field = firstChangedKey(before, subject.stateOf(machine, printInOrder));
   if (field === null) return broken;
   throw new TypeError(`invariant: the function changes ${field} of the state machine, but must only read it`);

@@ -243,7 +243,7 @@ export class UpgradeTrial {
       const call = one.uses.first.migrate ?? one.uses.first.apply;
       const use = call === null ? '' : `; it calls ${call.what}, at ${call.where}`;
       if (what !== null) fail('migration', `${when}, ${what} differs between two state machines${use}`);
-      const broken = await subject.awaitInvariant(one.machine);
+      const broken = await subject.awaitInvariant(one);
       if (broken !== null) fail('invariant', `${broken}, ${when}`);
     };
     await check(`after ${event}`, null);

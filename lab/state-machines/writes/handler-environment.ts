@@ -1,6 +1,7 @@
 import { fill, POOL_BYTES, randomBytes, randomInt, uuid } from '../../seeded-crypto.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { type Environment, randomFraction } from '../instance/environment.ts';
+import type { OnDate } from '../instance/handler-date.ts';
 
 /** Each read advances the clock by this much, so that a loop that waits for it ends. */
 const CLOCK_READ_MS = 0.001;
@@ -12,11 +13,16 @@ const fills = new WeakMap<object, number>();
  * Returns the environment of the handlers, timers and migrations that only a leader runs. They may use clocks and
  * randomness, so no use is reported, and the values come from the seed. The callbacks of `setTimeout` are dropped.
  */
-export function handlerEnvironment(random: SimulatedRandom, wallMs: () => number): Environment {
+export function handlerEnvironment(
+  random: SimulatedRandom,
+  wallMs: () => number,
+  onDate: OnDate,
+): Environment {
   const startedAt = wallMs();
   let latestMs = startedAt;
   const now = (): number => {
     latestMs = Math.max(latestMs + CLOCK_READ_MS, wallMs());
+    onDate(latestMs);
     return latestMs;
   };
   const uptimeNs = (): number => Math.round((now() - startedAt) * 1e6);

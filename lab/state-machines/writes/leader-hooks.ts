@@ -3,6 +3,9 @@ import type { Plan } from '../../../src/definition/plan.ts';
 import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
 import type { Draft, Evaluated, EvaluationHooks } from '../../../src/node/base/evaluation.ts';
 import type { Migration, StateMachineHooks } from '../../../src/node/base/state-machine.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
+import type { Stamp } from '../../../src/storage/library-format.ts';
+import type { HandlerStep } from '../cluster/handler-dates.ts';
 import {
   operationOf,
   type SentCommand,
@@ -12,21 +15,20 @@ import {
 } from '../cluster/sent-command.ts';
 import type { Fault } from '../fault.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';
+import type { OnDate } from '../instance/handler-date.ts';
 import type { Code } from '../instance/subject.ts';
 import { handlerFault, migrationFault, timerFault } from './faults.ts';
-
-/** A command, by the number of its call, or a timer or an activation. */
-export type FailedStep =
-  | { readonly operation: number }
-  | { readonly timer: string }
-  | { readonly activation: number };
 
 /** The parts of the cluster run that a replica's handlers need while it leads. */
 export interface LeaderSurroundings {
   readonly code: Code;
   readonly environment: Environment;
   /** `step` has failed, and so is not in the log. */
-  readonly onFault: (fault: Fault, step: FailedStep) => void;
+  readonly onFault: (fault: Fault, step: HandlerStep) => void;
+  /** Called before a handler runs. */
+  readonly onStep: (step: HandlerStep, index: Index) => void;
+  /** Called when a handler reads its stamp. */
+  readonly onDate: OnDate;
 }
 
 /**
@@ -41,11 +43,19 @@ export function leaderHooks(
   const inner = defined.evaluation as EvaluationHooks;
   const evaluation: EvaluationHooks = {
     ...inner,
-    draft: (context) => wrapDraft(inner.draft(context), defined.plan, around),
+    draft(context) {
+      const newStamp = (): Stamp => {
+        const stamp = context.newStamp();
+        around.onDate(stamp.time);
+        return stamp;
+      };
+      return wrapDraft(inner.draft({ ...context, newStamp }), defined.plan, around);
+    },
     isEntryOf: (entry, call) =>
       inner.isEntryOf((entry as SentCommand).command, (call as SentCommand).command),
   };
   const tryMigrate = async (migration: Migration): Promise<void> => {
+    around.onStep({ activation: migration.to }, migration.index);
     try {
       await withEnvironment(around.environment, () => given.tryMigrate?.(migration));
     } catch (error) {
@@ -57,7 +67,11 @@ export function leaderHooks(
 }
 
 /** An entry gets the operation number of its call, by which the checks find the call in the log. */
-function wrapDraft(draft: Draft, plan: Plan, { code, environment, onFault }: LeaderSurroundings): Draft {
+function wrapDraft(
+  draft: Draft,
+  plan: Plan,
+  { code, environment, onFault, onStep }: LeaderSurroundings,
+): Draft {
   return {
     dates: draft.dates,
     reset: () => draft.reset(),
@@ -65,12 +79,15 @@ function wrapDraft(draft: Draft, plan: Plan, { code, environment, onFault }: Lea
     correct: (call, index) => forNode(draft.correct(call, index), TIMER_OPERATION),
     run(sent, index, isInSession) {
       const call = userBytes(sent);
+      const step = { operation: operationOf(sent) };
+      onStep(step, index);
       const evaluated = withEnvironment(environment, () => draft.run(call, index, isInSession));
       const fault = handlerFault(evaluated, code);
-      if (fault !== null) onFault(fault, { operation: operationOf(sent) });
-      return forNode(evaluated, operationOf(sent));
+      if (fault !== null) onFault(fault, step);
+      return forNode(evaluated, step.operation);
     },
     fire(timer, index) {
+      onStep({ timer }, index);
       const evaluated = withEnvironment(environment, () => draft.fire(timer, index));
       const fault = timerFault(evaluated, code, plan);
       if (fault !== null) onFault(fault, { timer });

@@ -49,6 +49,8 @@ export class StandaloneLog {
   #replicas: StandaloneLeader[] = [];
   #version: number;
   #index: Index = 0;
+  /** The latest date that a handler has read. Each read advances its clock a little beyond `#wallMs`. */
+  #seenMs = 0;
 
   constructor(
     subject: Subject,
@@ -60,8 +62,12 @@ export class StandaloneLog {
     this.#steps = new StepList(subject);
     this.#hasBothCodes = codes.length > 1;
     this.#checksEveryEntry = checksEveryEntry;
+    const onDate = (dateMs: number): void => {
+      this.#seenMs = dateMs;
+      this.#steps.noteDate(dateMs);
+    };
     this.#environment = {
-      ...handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), () => this.#wallMs),
+      ...handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), () => this.#wallMs, onDate),
       omitsStacks: subject.omitsStacks,
     };
     this.#use(codes.map((code) => this.#newInstance(1, code)));
@@ -159,7 +165,7 @@ export class StandaloneLog {
   #checkInvariant(): void {
     const steps = this.#steps;
     if (steps.isEmpty || this.#version < invariantVersion(this.current.machine)) return;
-    const broken = this.#subject.checkInvariant(this.current.machine);
+    const broken = this.#subject.checkInvariant(this.current);
     if (broken !== null)
       fail(
         'invariant',
@@ -192,7 +198,13 @@ export class StandaloneLog {
   /** An instance fires timers itself only while it replays commands. */
   #newInstance(number: number, code: Code): Instance {
     const onTimer = (name: string): void => this.#steps.addTimer(name);
-    const instance = new Instance(this.#subject, number, { code, version: this.#version, onTimer });
+    const instance = new Instance(this.#subject, number, {
+      code,
+      version: this.#version,
+      onTimer,
+      onDate: this.#steps.noteDate,
+    });
+    instance.leaderDateMs = () => Math.max(this.#wallMs, this.#seenMs);
     instance.sharesLog = this.#hasBothCodes;
     return instance;
   }
