@@ -2,7 +2,6 @@ import type { ClusterOutcome } from './cluster/cluster-trial.ts';
 import { describeStep } from './cluster/rollout.ts';
 import { type Fault, RULE_HEADING, ruleOf } from './fault.ts';
 import { printBriefly } from './instance/print.ts';
-import { clusterReplay } from './replay.ts';
 import type { StandaloneFailure } from './standalone/search-standalone.ts';
 
 /** The number of command sequences and clusters that were tried before a failure was found. */
@@ -57,8 +56,9 @@ function withoutMiddle(lines: readonly string[]): readonly string[] {
 }
 
 export function describeClusterFailure(
-  { trial, fault, injections, steps }: ClusterOutcome,
+  { fault, injections, steps }: ClusterOutcome,
   effort: Effort,
+  replay: string,
 ): string {
   if (fault === null) throw new Error('the cluster trial has no failure to describe');
   const faults = injections.map(({ atMs, healedAtMs, what }) => {
@@ -72,7 +72,7 @@ export function describeClusterFailure(
     lines: [...faults, 'and these commands, in log order:', ...shown],
     effort,
     shrinks: null,
-    replay: clusterReplay(trial),
+    replay,
   });
 }
 
@@ -100,7 +100,7 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
     ...(lines.length === 0 ? ['(none)'] : lines).map((line) => `  ${line}`),
     '',
     ...(lines.length > LINES_OF_SMALL_CASE
-      ? ['A replay with a larger `timeMs` may find a smaller case.']
+      ? ['A replay with a larger `timeMs` may find a smaller case, if you cut its string before the slash.']
       : []),
     `Found after ${tried.join(' and ')}${times}. To reproduce: underFaults({ ..., replay: '${replay}' })`,
   ].join('\n');

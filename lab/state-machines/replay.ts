@@ -1,18 +1,52 @@
+// A replay string names the case that a search has drawn. After a slash, it records how that case was shrunk, because
+// shrinking ends when the time is up, and would otherwise end elsewhere in a replay. A string without that part is
+// shrunk again.
+//
+// - `/t1f`: the hexadecimal digits have one bit for each command that was trimmed.
+// - `/p0:4:2.t1f`: before that, fast-check followed this path from the drawn commands.
+// - `/c0:2`: a cluster was shrunk by these choices.
 import type { ClusterTrial } from './cluster/cluster-trial.ts';
 
 /** The parsed form of a replay string, which identifies a failure so that it can be reproduced. */
-export type Replay =
-  | StandaloneReplay
-  | { readonly kind: 'cluster'; readonly seed: number; readonly endsAfterMs: number | null };
+export type Replay = StandaloneReplay | ClusterReplay;
 
-export type StandaloneReplay =
-  | { readonly kind: 'alone'; readonly seed: number; readonly path: string }
-  | { readonly kind: 'long' | 'walk'; readonly seed: number }
-  | { readonly kind: 'large'; readonly seed: number; readonly count: number };
+export type StandaloneReplay = { readonly seed: number; readonly shrunk: ShrunkCommands | null } & (
+  | { readonly kind: 'alone'; readonly path: string }
+  | { readonly kind: 'long' | 'walk' }
+  | { readonly kind: 'large'; readonly count: number }
+);
 
-/** Formats the replay string for a failure in a cluster. */
+export interface ClusterReplay {
+  readonly kind: 'cluster';
+  readonly seed: number;
+  readonly endsAfterMs: number | null;
+  /** Set if the cluster's commands also failed without it. */
+  readonly shrunk: ShrunkCommands | null;
+  /** Set if they did not. See `shrinkTrial`. */
+  readonly choices: readonly number[] | null;
+}
+
+/** How a sequence of commands was shrunk. */
+export interface ShrunkCommands {
+  /** fast-check's counterexample path. It is empty if the first part of the string already has it. */
+  readonly path: string;
+  /** Bit n is set if the command at position n was removed afterwards. */
+  readonly trimmed: bigint;
+}
+
+/** Formats the first part of the replay string for a failure in a cluster. */
 export const clusterReplay = ({ seed, endsAfterMs }: ClusterTrial): string =>
   `cluster:${seed}${endsAfterMs === null ? '' : `:${endsAfterMs}`}`;
+
+export function withShrunkCommands(drawn: string, { path, trimmed }: ShrunkCommands): string {
+  return `${drawn}/${path === '' ? '' : `p${path}.`}t${trimmed.toString(16)}`;
+}
+
+export function withChoices(drawn: string, choices: readonly number[]): string {
+  return `${drawn}/c${choices.join(':')}`;
+}
+
+const REPLAY = /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?:c([\d:]*)|(?:p([\d:]+)\.)?t([\da-f]+)))?$/;
 
 /**
  * Parses the `replay` option.
@@ -21,14 +55,21 @@ export const clusterReplay = ({ seed, endsAfterMs }: ClusterTrial): string =>
  */
 export function parseReplay(text: string | undefined): Replay | null {
   if (text === undefined) return null;
-  const [, kind, seed, path] = /^(\w+):(-?\d+)(?::([\d:]+))?$/.exec(text) ?? [];
-  if (kind === 'cluster' && !path?.includes(':')) {
-    return { kind, seed: Number(seed), endsAfterMs: path === undefined ? null : Number(path) };
-  }
-  if (kind === 'alone' && path !== undefined) return { kind, seed: Number(seed), path };
-  if (kind === 'large' && path?.includes(':') === false)
-    return { kind, seed: Number(seed), count: Number(path) };
-  if ((kind === 'long' || kind === 'walk') && path === undefined) return { kind, seed: Number(seed) };
+  const [, kind, digits, rest, choices, path = '', trimmed] = REPLAY.exec(text) ?? [];
+  const common = {
+    seed: Number(digits),
+    shrunk: trimmed === undefined ? null : { path, trimmed: BigInt(`0x${trimmed}`) },
+  };
+  if (kind === 'cluster' && !rest?.includes(':'))
+    return {
+      kind,
+      ...common,
+      endsAfterMs: rest === undefined ? null : Number(rest),
+      choices: choices?.split(':').filter(Boolean).map(Number) ?? null,
+    };
+  if (kind === 'alone' && rest !== undefined) return { kind, ...common, path: rest };
+  if (kind === 'large' && rest?.includes(':') === false) return { kind, ...common, count: Number(rest) };
+  if ((kind === 'long' || kind === 'walk') && rest === undefined) return { kind, ...common };
   throw new RangeError(
     `replay: expected the replay string from a failure message, such as "cluster:42", found ${JSON.stringify(text)}`,
   );

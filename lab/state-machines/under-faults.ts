@@ -7,7 +7,7 @@ import { QueryErrors } from './calls/query-errors.ts';
 import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
 import type { ScenarioPlayOptions } from './cluster/scenario-play.ts';
-import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
+import { type ClusterSearch, generateTrial, shrinkTrial, shrunkBy } from './cluster/search-clusters.ts';
 import { generatorsOf, withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { type Fault, StateMachineAtFault } from './fault.ts';
@@ -25,8 +25,15 @@ import {
 import { blameOutsideState } from './outside-state.ts';
 import { proposable } from './proposable-commands.ts';
 import { realNow } from './real-clock.ts';
-import { clusterReplay, parseReplay } from './replay.ts';
-import { searchStandalone } from './standalone/search-standalone.ts';
+import {
+  type ClusterReplay,
+  clusterReplay,
+  parseReplay,
+  type ShrunkCommands,
+  withChoices,
+  withShrunkCommands,
+} from './replay.ts';
+import { repeatShrunk, searchStandalone } from './standalone/search-standalone.ts';
 import { StandalonePhase } from './standalone/standalone-phase.ts';
 import { CLUSTERS_UNTIL, FIRST_CLUSTER_UNTIL, SHRINK_UNTIL, TimeShares } from './time-shares.ts';
 import { validateOptions } from './validate-options.ts';
@@ -186,7 +193,7 @@ class Trials {
 
   async #runPhases(sequencesMax: number): Promise<void> {
     const replay = parseReplay(this.#options.replay);
-    if (replay?.kind === 'cluster') await this.#runCluster(replay.seed, replay.endsAfterMs);
+    if (replay?.kind === 'cluster') await this.#replayCluster(replay);
     else if (replay !== null) await this.#standalone.replay(replay);
     else {
       await this.#standalone.run(this.#seed, sequencesMax);
@@ -211,7 +218,24 @@ class Trials {
     }
   }
 
-  async #runCluster(seed: number, endsAfterMs: number | null = null): Promise<void> {
+  /** If the shrunk cluster passes, the whole one runs too, because a partial fix may leave it failing. */
+  async #replayCluster({ seed, endsAfterMs, choices, shrunk }: ClusterReplay): Promise<void> {
+    if (choices !== null) {
+      const trial = shrunkBy({ ...generateTrial(this.#search, seed), endsAfterMs }, choices);
+      const outcome = await runClusterTrial(this.#subject, trial);
+      if (outcome.fault !== null) {
+        this.#inClusters.clusters += 1;
+        this.#throwForCluster(outcome, choices);
+      }
+    }
+    await this.#runCluster(seed, endsAfterMs, shrunk);
+  }
+
+  async #runCluster(
+    seed: number,
+    endsAfterMs: number | null = null,
+    shrunk: ShrunkCommands | null = null,
+  ): Promise<void> {
     const isReplay = this.#options.replay !== undefined;
     const isFirst = this.#inClusters.clusters === 0;
     const outcome = await runClusterTrial(
@@ -226,37 +250,51 @@ class Trials {
     this.#inClusters.clusters += 1;
     this.#inClusters.commands += outcome.commands.length;
     this.#inClusters.faults += outcome.injections.length;
-    if (outcome.fault !== null) await this.#shrinkAndThrow(outcome);
+    if (outcome.fault !== null) await this.#shrinkAndThrow(outcome, shrunk);
   }
 
   /**
    * Shrinks a failure found in a simulated cluster, and throws it as `StateMachineAtFault`. If the same
    * commands also fail on a single state machine, that simpler reproduction is reported instead.
+   *
+   * @param shrunk - How an earlier test has shrunk those commands, if this is its replay.
    */
-  async #shrinkAndThrow(first: ClusterOutcome): Promise<never> {
+  async #shrinkAndThrow(first: ClusterOutcome, shrunk: ShrunkCommands | null): Promise<never> {
     const { commands } = first;
     const sentQueries = first.trial.steps.filter(({ kind }) => kind === 'query').map(({ value }) => value);
     const queries = sentQueries.slice(0, QUERIES_REPLAYED);
     const snapshotPositions = [commands.length, Math.floor(commands.length / 2)];
-    const { found } = await searchStandalone(this.#search, {
-      seed: first.trial.seed,
-      runsMax: snapshotPositions.length,
-      timeMs: this.#time.remainingMs(SHRINK_UNTIL) / 2,
-      examples: snapshotPositions.map((snapshotAfter) => ({ commands, snapshotAfter, queries })),
-    });
+    const examples = snapshotPositions.map((snapshotAfter) => ({ commands, snapshotAfter, queries }));
+    const { seed } = first.trial;
+    const timeMs = this.#time.remainingMs(SHRINK_UNTIL) / 2;
+    const found =
+      (shrunk && (await repeatShrunk(this.#search, { ...shrunk, seed, examples }))) ??
+      (await searchStandalone(this.#search, { seed, runsMax: examples.length, timeMs, examples })).found;
     if (found !== null) {
       // The failure was reproduced without a cluster, but with commands taken from a cluster run. Only that
       // run can regenerate them, so the `replay` string in the report must refer to it.
-      const replay = clusterReplay(first.trial);
+      const replay = withShrunkCommands(clusterReplay(first.trial), found);
       const fault = blameOutsideState(this.#subject, found.fault);
       throw new StateMachineAtFault(
         describeStandaloneFailure({ ...found, fault }, this.#tried, replay),
         fault.kind,
       );
     }
-    const smallest = await shrinkTrial(this.#subject, first, () => this.#time.remainingMs(SHRINK_UNTIL) > 0);
+    const { smallest, choices } = await shrinkTrial(
+      this.#subject,
+      first,
+      () => this.#time.remainingMs(SHRINK_UNTIL) > 0,
+    );
+    this.#throwForCluster(smallest, choices);
+  }
+
+  #throwForCluster(smallest: ClusterOutcome, choices: readonly number[]): never {
+    const replay = withChoices(clusterReplay(smallest.trial), choices);
     const fault = blameOutsideState(this.#subject, smallest.fault as Fault);
-    throw new StateMachineAtFault(describeClusterFailure({ ...smallest, fault }, this.#tried), fault.kind);
+    throw new StateMachineAtFault(
+      describeClusterFailure({ ...smallest, fault }, this.#tried, replay),
+      fault.kind,
+    );
   }
 
   get #tried(): Omit<UnderFaultsReport, 'seed' | 'warnings'> {

@@ -84,29 +84,38 @@ export function tolerableFaults({
 /**
  * Shrinks a failing simulated cluster run (trial) by removing faults and client calls for as long as the same
  * kind of failure still occurs.
+ *
+ * @returns The smallest outcome, and the position of each step among its alternatives, for `shrunkBy`.
  */
 export async function shrinkTrial(
   subject: Subject,
   found: ClusterOutcome,
   isTimeLeft: () => boolean,
-): Promise<ClusterOutcome> {
+): Promise<{ readonly smallest: ClusterOutcome; readonly choices: readonly number[] }> {
+  const choices: number[] = [];
   let smallest = found;
   let isSmaller = true;
   while (isSmaller) {
     isSmaller = false;
-    for (const trial of smallerThan(smallest.trial)) {
-      if (!isTimeLeft()) return smallest;
+    for (const [choice, trial] of [...smallerThan(smallest.trial)].entries()) {
+      if (!isTimeLeft()) return { smallest, choices };
       const outcome = await runClusterTrial(subject, trial, {
         mayContinue: () => true,
         hasTimeLeft: isTimeLeft,
       });
       if (outcome.fault?.kind !== found.fault?.kind) continue;
       smallest = outcome;
+      choices.push(choice);
       isSmaller = true;
       break;
     }
   }
-  return smallest;
+  return { smallest, choices };
+}
+
+/** Repeats the choices of `shrinkTrial`, without running a cluster. It skips those that a changed test no longer has. */
+export function shrunkBy(trial: ClusterTrial, choices: readonly number[]): ClusterTrial {
+  return choices.reduce((larger, choice) => [...smallerThan(larger)][choice] ?? larger, trial);
 }
 
 function* smallerThan(trial: ClusterTrial): Generator<ClusterTrial> {

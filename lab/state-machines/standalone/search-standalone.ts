@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { type Fault, FaultFound, type FaultKind } from '../fault.ts';
 import { QueryWaits, type Subject } from '../instance/subject.ts';
 import { realNow } from '../real-clock.ts';
+import type { ShrunkCommands } from '../replay.ts';
 import { runWritesTrial } from '../writes/writes-trial.ts';
 import { runStandaloneTrial } from './standalone-trial.ts';
 import type { Trial } from './trial.ts';
@@ -17,13 +18,13 @@ export interface StandaloneSearch {
 }
 
 /** A bug found in a state machine without a cluster, and the smallest test case found that reproduces it. */
-export interface StandaloneFailure {
+export interface StandaloneFailure extends ShrunkCommands {
   readonly fault: Fault;
   readonly trial: Trial;
-  /** The fast-check seed that, together with `path`, reproduces the failure. */
+  /** The fast-check seed that, together with `path` and `trimmed`, reproduces the failure. */
   readonly seed: number;
-  readonly path: string;
-  readonly shrinks: number;
+  /** Null if the case was only repeated. */
+  readonly shrinks: number | null;
 }
 
 export interface StandaloneLimits {
@@ -122,34 +123,17 @@ function faultWithoutStacks(subject: Subject, trial: Trial): Promise<Fault | nul
 
 /** Runs random command sequences on the state machine until one fails, and then shrinks that sequence. */
 export async function searchStandalone(
-  { subject, commands, queries }: StandaloneSearch,
+  search: StandaloneSearch,
   { seed, runsMax, timeMs, path, examples = [], skipsExamples = false }: StandaloneLimits,
 ): Promise<{ readonly found: StandaloneFailure | null; readonly sequences: number }> {
+  const { subject } = search;
   const untilMs = realNow() + timeMs * (1 + TRIM_TIME_SHARE);
-  // Store the position at which to take the snapshot as a mark on the following command rather than as an
-  // index, so that it stays with that command when shrinking removes others.
-  const steps = fc.record({ command: commands, snapshots: fc.nat({ max: MARK_MAX }) });
-  const sequences = fc.record({
-    // Generate short command sequences about as often as long ones.
-    steps: subject.hasFiles
-      ? fc.array(steps, { minLength: 1, maxLength: COMMANDS_ON_DISK, size: 'max' })
-      : fc.oneof(
-          { weight: 6, arbitrary: fc.array(steps, { maxLength: 6 }) },
-          { weight: 5, arbitrary: fc.array(steps, { minLength: 1, maxLength: COMMANDS_MAX, size: 'max' }) },
-          {
-            weight: 1,
-            arbitrary: fc.array(steps, { minLength: COMMANDS_MAX, maxLength: COMMANDS_MANY, size: 'max' }),
-          },
-        ),
-    queries:
-      queries === null ? fc.constant<unknown[]>([]) : fc.array(queries, { minLength: 1, maxLength: 3 }),
-  });
   // While shrinking, accept a smaller sequence only if it exposes the same kind of bug as the first failure.
   let kind: FaultKind | null = null;
   let running: Promise<Fault | null> = Promise.resolve(null);
   let waits: QueryWaits | null = null;
   let skips = skipsExamples ? examples.length : 0;
-  const property = fc.asyncProperty(sequences, async (sequence) => {
+  const property = fc.asyncProperty(sequencesOf(search), async (sequence) => {
     // Shrinking is of no use if the test starts again.
     if (waits !== null) return;
     skips -= 1;
@@ -168,7 +152,7 @@ export async function searchStandalone(
     numRuns: runsMax,
     interruptAfterTimeLimit: timeMs,
     markInterruptAsFailure: false,
-    examples: examples.map((trial) => [sequenceOf(trial)]),
+    examples: examples.map((trial): [Sequence] => [sequenceOf(trial)]),
     ...(path === undefined ? {} : { path }),
   });
   // At its time limit, fast-check abandons the test case in progress, which may still have open files.
@@ -177,9 +161,66 @@ export async function searchStandalone(
   if (error === null || counterexample === null) return { found: null, sequences: numRuns };
   if (!(error instanceof FaultFound)) throw error;
   const shrunk = { trial: trialOf(counterexample[0]), fault: error.fault };
-  const { trial, fault } = await trim(subject, shrunk, () => realNow() < untilMs);
-  const found = { fault, trial, seed, path: counterexamplePath ?? '', shrinks: numShrinks };
+  const smallest = await trim(subject, shrunk, () => realNow() < untilMs);
+  const found = { ...smallest, seed, path: counterexamplePath ?? '', shrinks: numShrinks };
   return { found, sequences: numRuns };
+}
+
+/**
+ * Runs the one case to which an earlier `searchStandalone` has shrunk its failure. Returns null if that case passes, or
+ * no longer exists because the arbitraries have changed.
+ */
+export async function repeatShrunk(
+  search: StandaloneSearch,
+  {
+    seed,
+    examples,
+    path,
+    trimmed,
+  }: ShrunkCommands & { readonly seed: number; readonly examples: readonly Trial[] },
+): Promise<StandaloneFailure | null> {
+  let trial: Trial;
+  try {
+    // `fc.sample` would draw with another bias. A property that always fails yields the case at the path.
+    const { counterexample } = fc.check(
+      fc.property(sequencesOf(search), (_sequence: Sequence) => false),
+      {
+        seed,
+        path,
+        endOnFailure: true,
+        examples: examples.map((one): [Sequence] => [sequenceOf(one)]),
+      },
+    );
+    if (counterexample === null) return null;
+    trial = trialOf(counterexample[0]);
+  } catch {
+    return null;
+  }
+  for (let at = trial.commands.length - 1; at >= 0; at -= 1)
+    if ((trimmed >> BigInt(at)) & 1n) trial = withoutCommand(trial, at);
+  const fault = await faultOf(search.subject, trial);
+  return fault && { fault, trial, seed, path, trimmed, shrinks: null };
+}
+
+function sequencesOf({ subject, commands, queries }: StandaloneSearch): fc.Arbitrary<Sequence> {
+  // Store the position at which to take the snapshot as a mark on the following command rather than as an
+  // index, so that it stays with that command when shrinking removes others.
+  const steps = fc.record({ command: commands, snapshots: fc.nat({ max: MARK_MAX }) });
+  return fc.record({
+    // Generate short command sequences about as often as long ones.
+    steps: subject.hasFiles
+      ? fc.array(steps, { minLength: 1, maxLength: COMMANDS_ON_DISK, size: 'max' })
+      : fc.oneof(
+          { weight: 6, arbitrary: fc.array(steps, { maxLength: 6 }) },
+          { weight: 5, arbitrary: fc.array(steps, { minLength: 1, maxLength: COMMANDS_MAX, size: 'max' }) },
+          {
+            weight: 1,
+            arbitrary: fc.array(steps, { minLength: COMMANDS_MAX, maxLength: COMMANDS_MANY, size: 'max' }),
+          },
+        ),
+    queries:
+      queries === null ? fc.constant<unknown[]>([]) : fc.array(queries, { minLength: 1, maxLength: 3 }),
+  });
 }
 
 /**
@@ -190,19 +231,23 @@ async function trim(
   subject: Subject,
   found: Pick<StandaloneFailure, 'fault' | 'trial'>,
   isTimeLeft: () => boolean,
-): Promise<typeof found> {
-  let smallest = found;
+): Promise<Pick<StandaloneFailure, 'fault' | 'trial' | 'trimmed'>> {
+  let smallest = { ...found, trimmed: 0n };
   for (let at = found.trial.commands.length - 1; at >= 0 && isTimeLeft(); at -= 1) {
-    const { commands, snapshotAfter, queries } = smallest.trial;
-    const trial = {
-      commands: commands.toSpliced(at, 1),
-      snapshotAfter: snapshotAfter > at ? snapshotAfter - 1 : snapshotAfter,
-      queries,
-    };
+    const trial = withoutCommand(smallest.trial, at);
     const fault = await faultOf(subject, trial).catch(() => null);
-    if (fault?.kind === found.fault.kind) smallest = { trial, fault };
+    if (fault?.kind === found.fault.kind)
+      smallest = { trial, fault, trimmed: smallest.trimmed | (1n << BigInt(at)) };
   }
   return smallest;
+}
+
+function withoutCommand({ commands, snapshotAfter, queries }: Trial, at: number): Trial {
+  return {
+    commands: commands.toSpliced(at, 1),
+    snapshotAfter: snapshotAfter > at ? snapshotAfter - 1 : snapshotAfter,
+    queries,
+  };
 }
 
 interface Sequence {

@@ -2,7 +2,7 @@ import { describeStandaloneFailure } from '../describe-failure.ts';
 import { type Fault, StateMachineAtFault } from '../fault.ts';
 import { blameOutsideState } from '../outside-state.ts';
 import { realNow } from '../real-clock.ts';
-import type { StandaloneReplay } from '../replay.ts';
+import { type ShrunkCommands, type StandaloneReplay, withShrunkCommands } from '../replay.ts';
 import { RESUMED_UNTIL, SHRINK_UNTIL, STANDALONE_UNTIL, type TimeShares } from '../time-shares.ts';
 import { SEQUENCES } from '../warnings.ts';
 import { LargeTablesRun } from '../writes/large-tables.ts';
@@ -11,6 +11,7 @@ import {
   faultOf,
   firstTrial,
   longTrial,
+  repeatShrunk,
   type StandaloneFailure,
   type StandaloneSearch,
   searchStandalone,
@@ -63,17 +64,23 @@ export class StandalonePhase {
       path: String(this.sequences),
     });
     this.sequences += sequences;
-    if (found !== null) this.#report(found, `alone:${seed}:${found.path}`);
+    if (found !== null) this.#reportDrawn(found);
   }
 
   async replay(replay: StandaloneReplay): Promise<void> {
-    const { seed } = replay;
-    if (replay.kind === 'alone') return this.#searchSequences(seed, SEQUENCES, replay.path);
-    if (replay.kind === 'long') return this.#check(longTrial(this.#search, seed), seed, `long:${seed}`);
+    const { seed, shrunk } = replay;
+    if (replay.kind === 'alone') {
+      const examples = [firstTrial(this.#search, seed)];
+      const found =
+        shrunk && (await repeatShrunk(this.#search, { ...shrunk, seed, examples, path: replay.path }));
+      return found === null ? this.#searchSequences(seed, SEQUENCES, replay.path) : this.#reportDrawn(found);
+    }
+    if (replay.kind === 'long')
+      return this.#check(longTrial(this.#search, seed), seed, `long:${seed}`, shrunk);
     // The first test case finds the fields that are specific to a replica, which the comparisons must ignore.
     await faultOf(this.#search.subject, firstTrial(this.#search, seed));
-    if (replay.kind === 'large') await this.#growState(seed, replay.count, () => true);
-    else await this.#walk(seed, () => true);
+    if (replay.kind === 'large') await this.#growState(seed, replay.count, () => true, shrunk === null);
+    else await this.#walk(seed, () => true, shrunk);
   }
 
   async #searchSequences(seed: number, runsMax: number, path?: string): Promise<void> {
@@ -92,16 +99,25 @@ export class StandalonePhase {
     });
     this.sequences += Math.max(1, sequences);
     const found = smallest ?? (fault && unshrunk(fault, first, seed));
-    if (found !== null) this.#report(found, `alone:${found.seed}:${found.path}`);
+    if (found !== null) this.#reportDrawn(found);
   }
 
-  /** Runs one test case, and shrinks it if it fails. */
-  async #check(trial: Trial, seed: number, replay: string): Promise<void> {
+  /** Runs one test case, and shrinks it if it fails: as `shrunk` records, or else by a search. */
+  async #check(
+    trial: Trial,
+    seed: number,
+    drawn: string,
+    shrunk: ShrunkCommands | null = null,
+  ): Promise<void> {
     const fault = await faultOf(this.#search.subject, trial);
     if (fault === null) return;
     const timeMs = this.#time.remainingMs(SHRINK_UNTIL) / 2;
-    const { found } = await searchStandalone(this.#search, { seed, runsMax: 1, timeMs, examples: [trial] });
-    this.#report(found ?? unshrunk(fault, trial, seed), replay);
+    const examples = [trial];
+    const found =
+      (shrunk && (await repeatShrunk(this.#search, { ...shrunk, seed, examples }))) ??
+      (await searchStandalone(this.#search, { seed, runsMax: 1, timeMs, examples })).found ??
+      unshrunk(fault, trial, seed);
+    this.#report(found, withShrunkCommands(drawn, found));
   }
 
   async #walkSeveral(seed: number): Promise<void> {
@@ -112,15 +128,15 @@ export class StandalonePhase {
   }
 
   /** @returns Whether the walk has met a suspect. */
-  async #walk(seed: number, hasTime: () => boolean): Promise<boolean> {
+  async #walk(seed: number, hasTime: () => boolean, shrunk: ShrunkCommands | null = null): Promise<boolean> {
     const walk = new SnapshotWalk(this.#search, seed);
     const lead = await walk.findLead(hasTime);
-    if (lead !== null) await this.#check(lead, seed, `walk:${seed}`);
+    if (lead !== null) await this.#check(lead, seed, `walk:${seed}`, shrunk);
     return walk.hasMetSuspect;
   }
 
   /** Shrinks a failure by a binary search for its length, because the usual shrinking would take too long. */
-  async #growState(seed: number, count: number, mayGrow: () => boolean): Promise<void> {
+  async #growState(seed: number, count: number, mayGrow: () => boolean, mayShrink = true): Promise<void> {
     const beganAt = realNow();
     const Run = this.#search.subject.logsWrites ? LargeTablesRun : LargeStateRun;
     const run = new Run(this.#search, seed);
@@ -129,14 +145,27 @@ export class StandalonePhase {
     const runMs = realNow() - beganAt;
     let smallest = unshrunk(fault, run.trial, seed);
     let passing = 0;
-    while (smallest.trial.snapshotAfter - passing > 1 && this.#time.remainingMs(SHRINK_UNTIL) > runMs) {
+    let shrinks = 0;
+    while (
+      mayShrink &&
+      smallest.trial.snapshotAfter - passing > 1 &&
+      this.#time.remainingMs(SHRINK_UNTIL) > runMs
+    ) {
       const middle = Math.floor((passing + smallest.trial.snapshotAfter) / 2);
       const shorter = new Run(this.#search, seed);
       const found = await shorter.faultWithin(middle);
       if (found?.kind !== fault.kind) passing = middle;
-      else smallest = { ...smallest, fault: found, trial: shorter.trial, shrinks: smallest.shrinks + 1 };
+      else smallest = { ...smallest, fault: found, trial: shorter.trial, shrinks: ++shrinks };
     }
-    this.#report(smallest, `large:${seed}:${smallest.trial.snapshotAfter}`);
+    this.#report(
+      smallest,
+      withShrunkCommands(`large:${seed}:${smallest.trial.snapshotAfter}`, { path: '', trimmed: 0n }),
+    );
+  }
+
+  /** Reports a failure of a random sequence. */
+  #reportDrawn(found: StandaloneFailure): never {
+    this.#report(found, withShrunkCommands(`alone:${found.seed}:${found.path}`, { ...found, path: '' }));
   }
 
   #report(failure: StandaloneFailure, replay: string): never {
@@ -151,5 +180,5 @@ export class StandalonePhase {
 }
 
 function unshrunk(fault: Fault, trial: Trial, seed: number): StandaloneFailure {
-  return { fault, trial, seed, path: FIRST_PATH, shrinks: 0 };
+  return { fault, trial, seed, path: FIRST_PATH, trimmed: 0n, shrinks: 0 };
 }

@@ -128,7 +128,7 @@ describe('with a large state, underFaults', () => {
       timeMs: 600_000,
     };
     const { message } = await underFaults(options).catch((error) => error);
-    expect(message).toContain(`replay: 'large:1:${LIMIT + 1}'`);
+    expect(message).toContain(`replay: 'large:1:${LIMIT + 1}/t0'`);
     expect(message.split('\n').length).toBeLessThan(50);
   });
 });
@@ -143,7 +143,7 @@ describe('a snapshot walk', () => {
     }
     await expect(
       replayed('walk:1', { stateMachine: () => new Amends(), commands: fc.nat() }),
-    ).rejects.toThrow(/after 37 commands includes changes from later commands.*replay: 'walk:1'/s);
+    ).rejects.toThrow(/after 37 commands includes changes from later commands.*replay: 'walk:1\//s);
   });
 
   class Total {

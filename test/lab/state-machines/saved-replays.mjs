@@ -39,7 +39,7 @@ function optionsOf({ cell, defineStateMachine }, fc, { kind, limit, needsCluster
   };
 }
 
-/** Returns the `replay` string, the faults and the first commands of the failure at a total above `limit`. */
+/** Returns the `replay` string up to its slash, the faults and the first commands of the failure at a total above `limit`. */
 export async function replayed(
   library,
   { fc, underFaults },
@@ -49,7 +49,7 @@ export async function replayed(
   const { message } = await underFaults({ ...options, timeMs: 600_000, ...given }).catch((error) => error);
   const lines = message.split('\n').map((line) => line.trim());
   return {
-    replay: /replay: '(.*)'/.exec(message)[1],
+    replay: /replay: '([^/']*)/.exec(message)[1],
     faults: lines.filter((line) => /^\d+\.\d+ s/.test(line)),
     commands: lines.filter((line) => /^\d+\. /.test(line)).slice(0, 9),
   };

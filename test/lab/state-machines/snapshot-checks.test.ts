@@ -21,7 +21,7 @@ it('a query is blamed for an entry that it creates, even if a command after the 
 
 it('the long test case takes its snapshot late, and can be replayed', async () => {
   await expect(underFaults({ ...brief('archive'), replay: 'long:1' })).rejects.toThrow(
-    /read late.*replay: 'long:1'/s,
+    /read late.*replay: 'long:1\//s,
   );
 });
 

@@ -176,7 +176,7 @@ describe('underFaults', () => {
     expect(part.commands).toBeGreaterThan(0);
     expect(part.commands).toBeLessThan(full.commands / 2);
     const { message } = await failureOf(() => new RandomAfterLimit(6), { timeMs: 1 });
-    const [, replay = ''] = /replay: '(cluster:7:\d+)'/.exec(message) ?? [];
+    const [, replay = ''] = /replay: '(cluster:7:\d+\/.+)'/.exec(message) ?? [];
     expect((await failureOf(() => new RandomAfterLimit(6), { seed: 8, replay })).message).toContain(replay);
   });
 
