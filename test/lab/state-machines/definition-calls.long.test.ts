@@ -86,7 +86,7 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
       const invariant = (db) => db.tasks.list().every(({ column }) => column < 2);
       await test(stateMachine, options);
       await expect(test(stateMachine, { ...options, invariant })).rejects.toThrow(
-        /1\. add\(\d\)\n {2}2\. move\(('[\da-f-]+')\)\n {2}3\. move\(\1\)\n\n/,
+        /1\. add\(\d\).*\n {2}2\. move\(('[\da-f-]+')\)\n {2}3\. move\(\1\)\n\n/,
       );
     });
 
@@ -288,7 +288,7 @@ describe('timers with a date', () => {
     ['soon, in a cluster', soon, 'cluster:1'],
   ])('fire and are listed: %s', (_, dateOf, replay) =>
     expect(test(reminders(dateOf, complain), { replay })).rejects.toThrow(
-      /1\. add\(\d\)\s+the timer ring\('\d+'\)/,
+      /1\. add\(\d\).*\s+the timer ring\('\d+'\)/,
     ),
   );
 
