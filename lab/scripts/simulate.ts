@@ -74,6 +74,13 @@ export async function simulate(given: object, script: (cluster: never) => unknow
   }
 }
 
+/** The warnings of all runs of a test. */
+interface Findings {
+  readonly uses: Set<string>;
+  readonly slips: Set<string>;
+  readonly untested: Omissions;
+}
+
 async function runSeeds(options: AnyOptions, script: Script, context: TestContext): Promise<SimulateReport> {
   const site = captureStack();
   const { seed = defaultSeed(), runs = RUNS } = options;
@@ -82,9 +89,16 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
   const report = { seed, clusters: 0, commands: 0, faults: 0 };
   const untested = new Omissions(options);
   const uses = new Set<string>();
+  const slips = new Set<string>();
   for (let isLast = false; !isLast; ) {
     const beganAt = realNow();
-    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, { uses, untested }, context);
+    const run = await runSeed(
+      options,
+      script,
+      (seed + report.clusters) % SEEDS,
+      { uses, slips, untested },
+      context,
+    );
     if (run.failure !== null)
       throw errorOf({ ...run.failure, site: run.failure.site ?? site }, run, reportFailure(run, options));
     report.clusters += 1;
@@ -98,7 +112,9 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
   const omissions = untested.describe();
   warn('KONTIKI_TESTED_LITTLE', 'tested less than it was asked to', omissions);
   warn('KONTIKI_NONDETERMINISM', 'the state machine uses values that can differ between servers', uses);
-  return omissions.size + uses.size === 0 ? report : { ...report, warnings: [...omissions, ...uses] };
+  warn('KONTIKI_HANDLER_MISTAKE', 'a handler has a likely mistake', slips);
+  const warnings = [...omissions, ...uses, ...slips];
+  return warnings.length === 0 ? report : { ...report, warnings };
 }
 
 /** Each seed has a new subject, so that its verdict does not depend on what earlier seeds have learned. */
@@ -106,7 +122,7 @@ async function runSeed(
   options: AnyOptions,
   script: Script,
   seed: number,
-  { uses, untested }: { readonly uses: Set<string>; readonly untested: Omissions },
+  { uses, slips, untested }: Findings,
   context: TestContext,
 ): Promise<ScriptRun> {
   const subject = new Subject(options as UnderFaultsOptions<AnyStateMachine>);
@@ -117,6 +133,7 @@ async function runSeed(
     untested.watchQueries(subject, run);
     await run.run(script);
     for (const use of subject.uses.describe()) uses.add(use);
+    for (const slip of subject.slips) slips.add(slip);
     return run;
   } finally {
     await subject.releaseAll();

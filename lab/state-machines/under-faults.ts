@@ -140,7 +140,14 @@ class Trials {
         code: 'KONTIKI_NONDETERMINISM',
         detail: [...uses, 'If they can affect the state or a result, put them into the command.'].join('\n'),
       });
-    return warnings.length + uses.length === 0 ? report : { ...report, warnings: [...warnings, ...uses] };
+    const { slips } = this.#subject;
+    if (slips.size > 0)
+      emitWarning('underFaults passed, but a handler has a likely mistake.', {
+        code: 'KONTIKI_HANDLER_MISTAKE',
+        detail: [...slips].join('\n'),
+      });
+    const all = [...warnings, ...uses, ...slips];
+    return all.length === 0 ? report : { ...report, warnings: all };
   }
 
   play(options: ScenarioPlayOptions): Promise<RunResult> {
@@ -152,6 +159,7 @@ class Trials {
         ...result,
         notes: [
           ...subject.uses.describe(),
+          ...subject.slips,
           ...refusedHandlers(subject.coverage),
           ...this.#untestedHandlers(),
         ],

@@ -92,7 +92,9 @@ export function handlerMeta(
     get stamp() {
       const stamp = current().stamp as Stamp;
       return {
-        time: stamp.time,
+        get time() {
+          return stamp.time;
+        },
         get seed() {
           return stamp.seed;
         },

@@ -9,8 +9,12 @@ const ROUND_MS = [365 * DAY_MS, 365.25 * DAY_MS, 1e11, 2 ** 32];
  * last until the replica restarts, as it does for the deploy of a fix.
  */
 export class Slips implements Iterable<string> {
-  onAdded: (warning: string) => void = () => {};
+  #onAdded: (warning: string) => void = () => {};
   readonly #warnings = new Map<string, string>();
+
+  reportTo(listener: (warning: string) => void): void {
+    this.#onAdded = listener;
+  }
 
   checkDelay(timer: string, delayMs: number, takesDates: boolean): void {
     if (delayMs < TIMESTAMP_MS.from || delayMs >= TIMESTAMP_MS.to || this.#warnings.has(timer)) return;
@@ -20,7 +24,7 @@ export class Slips implements Iterable<string> {
       : "Subtract `stamp.time`, or pass `new Date(timestamp)` once `replicate: 'writes'` is active";
     const warning = `the timer ${timer} got a number that looks like a timestamp. A number is a delay, so it waits for decades. ${remedy}`;
     this.#warnings.set(timer, warning);
-    this.onAdded(warning);
+    this.#onAdded(warning);
   }
 
   [Symbol.iterator](): Iterator<string> {

@@ -114,7 +114,7 @@ export class ReplicaMachine {
         },
       }),
       ...(given !== undefined && {
-        [hooks]: withoutPauses(this.#wrapHooks(leader === null ? given : leaderHooks(given, leader))),
+        [hooks]: withoutNodeServices(this.#wrapHooks(leader === null ? given : leaderHooks(given, leader))),
       }),
     };
   }
@@ -244,10 +244,16 @@ export class ReplicaMachine {
   }
 }
 
-/** Keeps the node from pausing a definition's migration between slices, which would look like a wait of the user's code. */
-function withoutPauses(given: StateMachineHooks): StateMachineHooks {
+/**
+ * Keeps the node from pausing a definition's migration between slices, which would look like a wait of the user's code. The node
+ * also prints no warnings of the definition, because the test reports them once.
+ */
+function withoutNodeServices(given: StateMachineHooks): StateMachineHooks {
   const defined = definedHooksOf(given);
-  return { ...given, ...(defined && { [definedKey]: { ...defined, attach: (): void => {} } }) };
+  return {
+    ...given,
+    ...(defined && { [definedKey]: { ...defined, attach: (): void => {}, warnings: () => [] } }),
+  };
 }
 
 /** Shows `report` what `call` throws, or what its promise rejects with. */

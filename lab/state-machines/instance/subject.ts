@@ -41,6 +41,8 @@ export class Subject {
   readonly hasPrevious: boolean;
   readonly hasModel: boolean;
   readonly uses: UseLog;
+  /** The warnings about handlers that any instance of a definition has run. */
+  readonly slips = new Set<string>();
   readonly coverage: Coverage = {
     accepted: 0,
     refused: 0,
@@ -110,6 +112,7 @@ export class Subject {
     const created = new CreatedMachine(machine as UntypedStateMachine, directory, environment);
     if (directory !== null) this.#unreleased.add(created);
     if (created.isPersistent) this.startIndex = 1;
+    this.#watchForSlips(created.machine);
     if (code === 'new') [this.isPersistent, this.hasFiles] = [created.isPersistent, directory !== null];
     if (code === 'new') this.isDefined = internalsOf(created.machine) !== undefined;
     const problems = validateVersioning({ stateMachine: machine });
@@ -122,6 +125,13 @@ export class Subject {
       problems.push('model: a model receives only commands, so it cannot follow a state machine with timers');
     if (problems.length === 0) return created;
     throw new InvalidOptions(problems.map((problem) => problem.replace(/^stateMachine/, option)));
+  }
+
+  #watchForSlips(machine: UntypedStateMachine): void {
+    const internals = internalsOf(machine);
+    if (internals === undefined) return;
+    internals.slips.reportTo((warning) => this.slips.add(warning));
+    internals.database.watchesEveryMigration = true;
   }
 
   async release(created: CreatedMachine): Promise<void> {

@@ -63,7 +63,7 @@ export function leaderHooks(
       throw error;
     }
   };
-  return { ...given, tryMigrate, [definedKey]: { ...defined, evaluation, warnings: () => [] } };
+  return { ...given, tryMigrate, [definedKey]: { ...defined, evaluation } };
 }
 
 /** An entry gets the operation number of its call, by which the checks find the call in the log. */

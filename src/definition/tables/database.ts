@@ -31,6 +31,8 @@ export class Database {
   /** The first argument of every handler. */
   readonly tables: object;
   waits = WITHOUT_NODE;
+  /** The lab sets this, because it activates versions without a trial. */
+  watchesEveryMigration = false;
   readonly shared: Shared;
   readonly #stores = new Map<string, Store>();
   readonly #cells: Store[] = [];
@@ -159,7 +161,9 @@ export class Database {
    * the log must replay as it first did.
    */
   runMigration(migrate: Migrate): unknown {
-    return this.#mode === 'trial' ? this.#watchingLoops(migrate) : migrate(this.tables);
+    return this.#mode === 'trial' || this.watchesEveryMigration
+      ? this.#watchingLoops(migrate)
+      : migrate(this.tables);
   }
 
   async #watchingLoops(migrate: Migrate): Promise<void> {
