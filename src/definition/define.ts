@@ -5,6 +5,7 @@ import { bind, type CallTarget, type IdempotencyOptions } from './calls.ts';
 import type { DefinedCall } from './envelope.ts';
 import type { EventOf, HandlerMeta } from './handler-meta.ts';
 import { DefinedMachine } from './machine.ts';
+import type { MigrationMeta } from './migration-meta.ts';
 import { type Options, type Plan, planOf } from './plan.ts';
 import type { InputOf, OutputOf, Schema } from './standard-schema.ts';
 import type {
@@ -163,8 +164,11 @@ export function defineStateMachine<
       readonly commands?: readonly NoInference<keyof Commands>[];
       /** The commands that it refuses. Their handlers stay until `minVersion` has reached it. */
       readonly retired?: readonly NoInference<keyof Commands>[];
-      /** Converts the existing state when the version is activated. It may await only the rows of a table. */
-      migrate?(db: MigratingTables<Declared>): unknown;
+      /**
+       * Converts the existing state when the version is activated. It may await only the rows of a table. Calls wait
+       * meanwhile, so let it set a timer that changes a large table page by page.
+       */
+      migrate?(db: MigratingTables<Declared>, meta: MigrationMeta<NoInference<TimerName>>): unknown;
     }
   >;
   /** The oldest version that this code can run or replay. Default: 1. */

@@ -57,6 +57,12 @@ export interface CallMeta extends TimedMeta {
 
 const DELAY_MS_MAX = 2 ** 51;
 
+/** Returns the name of the node's timer for a handler and an id. @throws TypeError or CommandRefused. */
+export function timerNameOf(isTimer: (name: string) => boolean, timer: string, id: string): string {
+  if (!isTimer(timer)) throw new TypeError(`the timer ${String(timer)} is not declared in \`timers\``);
+  return detached(`${timer}:${checkedText(id, `${timer}.id`)}`);
+}
+
 /** Returns the handler and the id in the name of a timer of the node. */
 export function parseTimerName(name: string): readonly [timer: string, id: string] {
   const colon = name.indexOf(':');
@@ -75,10 +81,7 @@ export function handlerMeta(
   isTimer: (name: string) => boolean,
   slips: Slips,
 ): AnyHandlerMeta {
-  const nameOf = (timer: string, id: string): string => {
-    if (!isTimer(timer)) throw new TypeError(`the timer ${String(timer)} is not declared in \`timers\``);
-    return detached(`${timer}:${checkedText(id, `${timer}.id`)}`);
-  };
+  const nameOf = (timer: string, id: string): string => timerNameOf(isTimer, timer, id);
   return Object.freeze<AnyHandlerMeta>({
     get index() {
       return current().index;

@@ -6,6 +6,7 @@ import { copyData } from './data.ts';
 import { type Envelope, NAME_PATTERN, type Outcome, openEnvelope, refusalOutcome } from './envelope.ts';
 import { type AnyHandlerMeta, handlerMeta, parseTimerName } from './handler-meta.ts';
 import { EXPIRY_TIMER, IdempotentCalls } from './idempotency.ts';
+import { migrationMeta, type SetDate } from './migration-meta.ts';
 import type { Handler, Plan } from './plan.ts';
 import { malformedCall, unknownQuery } from './refusals.ts';
 import { Slips } from './slips.ts';
@@ -88,10 +89,30 @@ export class Handlers {
   }
 
   /** Runs the migrations after version `from`. The caller is within `Database.migrate`. */
-  async migrate({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
-    for (let version = from + 1; version <= to; version += 1) {
-      const migrate = this.plan.migrations.get(version);
-      await (migrate && this.database.runMigration(migrate));
+  async migrate({ from, to }: { readonly from: number; readonly to: number }, setDate: SetDate): Promise<void> {
+    const { plan, database } = this;
+    let isRunning = true;
+    const meta = migrationMeta(
+      (name) => plan.timers.has(name),
+      (name, dateMs) => {
+        // A later call would change the state of this replica alone.
+        if (!isRunning) throw new TypeError('the second parameter of `migrate` may be used only while it runs');
+        try {
+          setDate(name, dateMs);
+        } catch (error) {
+          // The migration fails even if it catches the error, because its work would never be done.
+          database.shared.writeFailure ??= error as Error;
+          throw error;
+        }
+      },
+    );
+    try {
+      for (let version = from + 1; version <= to; version += 1) {
+        const migrate = plan.migrations.get(version);
+        await (migrate && database.runMigration((tables) => migrate(tables, meta)));
+      }
+    } finally {
+      isRunning = false;
     }
   }
 

@@ -147,6 +147,9 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       limitMigrations(bytesMax) {
         writes.migrations.bytesMax = bytesMax;
       },
+      watchDelays(hasDelay) {
+        writes.migrations.hasDelay = hasDelay;
+      },
       failingTimers: () => writes.retries.status(),
       inspect: (call) => readRows(this.#handlers, call),
     };

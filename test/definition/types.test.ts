@@ -172,6 +172,27 @@ defineStateMachine({
   versions: { 2: { migrate: (db) => db.users.delete(0) } },
 });
 
+defineStateMachine({
+  replicate: 'writes',
+  tables: {},
+  commands: {},
+  queries: {},
+  timers: { backfill() {} },
+  versions: {
+    2: {
+      migrate(_db, { timers }) {
+        timers.set('backfill', '', new Date());
+        // @ts-expect-error A migration cannot set a delay.
+        timers.set('backfill', '', 0);
+        // @ts-expect-error No such timer is declared.
+        timers.set('other', '', new Date());
+        // @ts-expect-error A migration can only set timers.
+        timers.cancel('backfill', '');
+      },
+    },
+  },
+});
+
 void ([(note) => note.id] satisfies Parameters<typeof table<Note, number>>);
 
 const shared = {

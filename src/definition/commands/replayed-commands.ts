@@ -4,6 +4,7 @@ import type { Migration, TimedMeta } from '../../node/base/state-machine.ts';
 import { NAME_PATTERN, openEnvelope } from '../envelope.ts';
 import { parseTimerName } from '../handler-meta.ts';
 import { type Handlers, HandlerThrew } from '../handlers.ts';
+import { needsWrites } from '../migration-meta.ts';
 import type { Handler } from '../plan.ts';
 import { malformedCall, unknownCommand, withDateAdvice } from '../refusals.ts';
 
@@ -56,7 +57,10 @@ export class ReplayedCommands {
 
   migrate(migration: Migration): Promise<void> {
     const isTrial = migration.isTrial === true;
-    return this.#handlers.database.migrate(() => this.#handlers.migrate(migration), { isTrial });
+    const setDate = (name: string): never => {
+      throw needsWrites(name);
+    };
+    return this.#handlers.database.migrate(() => this.#handlers.migrate(migration, setDate), { isTrial });
   }
 
   /** Code that lacks a command, and code that has it for another version, must refuse it alike. */

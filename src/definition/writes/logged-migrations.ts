@@ -5,7 +5,9 @@
 import type { Migration } from '../../node/base/state-machine.ts';
 import type { ContentPart } from '../../storage/library-format.ts';
 import type { Handlers } from '../handlers.ts';
+import { pendingWithDelay, type SetDate } from '../migration-meta.ts';
 import type { Store } from '../tables/store.ts';
+import type { DatedTimers } from './dated-timers.ts';
 import { MigrationRecorder } from './migration-recorder.ts';
 import { applyWrites } from './row-writes.ts';
 
@@ -17,13 +19,17 @@ type PartRow = readonly [position: number, bytes: Uint8Array];
 export class LoggedMigrations {
   /** Returns the memory that the writes of a trial may take. */
   bytesMax = (): number => Number.POSITIVE_INFINITY;
+  /** Whether the node has this timer pending with a delay. */
+  hasDelay = (_timer: string): boolean => false;
   readonly #handlers: Handlers;
+  readonly #dates: DatedTimers;
   /** The parts are state, because a snapshot can hold those that no activation has followed yet. */
   readonly #parts: Store;
   #records: readonly Uint8Array[] = [];
 
-  constructor(handlers: Handlers) {
+  constructor(handlers: Handlers, dates: DatedTimers) {
     this.#handlers = handlers;
+    this.#dates = dates;
     this.#parts = handlers.database.add(PARTS_TABLE, { key: ([position]: PartRow) => position, indexes: {} });
   }
 
@@ -41,7 +47,7 @@ export class LoggedMigrations {
     let records: readonly Uint8Array[] = [];
     database.shared.journal = recorder;
     const work = async (): Promise<void> => {
-      await this.#handlers.migrate(migration);
+      await this.#handlers.migrate(migration, this.#setDate);
       records = await recorder.finish(database, this.#parts.size > 0);
     };
     try {
@@ -75,4 +81,10 @@ export class LoggedMigrations {
       await database.pause();
     }
   }
+
+  /** The timer would otherwise be pending twice. The leader holds all timers during a trial, so no delay can appear later. */
+  readonly #setDate: SetDate = (name, dateMs) => {
+    if (this.hasDelay(name)) throw pendingWithDelay(name);
+    this.#dates.set(name, dateMs);
+  };
 }

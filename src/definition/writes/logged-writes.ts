@@ -22,9 +22,9 @@ export class LoggedWrites {
   readonly #database: Database;
 
   constructor(handlers: Handlers) {
-    this.migrations = new LoggedMigrations(handlers);
-    this.retries = new TimerRetries(handlers.database);
     this.dates = new DatedTimers(handlers.database);
+    this.migrations = new LoggedMigrations(handlers, this.dates);
+    this.retries = new TimerRetries(handlers.database);
     this.#database = handlers.database;
   }
 

@@ -27,6 +27,8 @@ export interface EvaluationHooks {
   cleanupTimer(): string | undefined;
   /** @param bytesMax - Returns the memory that the writes of a trial may take. */
   limitMigrations(bytesMax: () => number): void;
+  /** @param hasDelay - Whether a timer of the applied state is pending with a delay. A migration cannot replace that. */
+  watchDelays(hasDelay: (timer: string) => boolean): void;
   failingTimers(): FailingTimers | null;
   /** Answers an operator from the state as it is now. Each value is made in a short step, when it is read. */
   inspect(call: OperatorCall): Iterable<unknown>;

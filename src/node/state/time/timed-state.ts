@@ -72,6 +72,7 @@ export class TimedState {
     this.isDeclared = hasTimedHooks(this.#hooks);
     this.timers = new TimerTable(definedHooksOf(hooks)?.checkTimer);
     this.events = new EventTable(this.#hooks.events ?? {});
+    this.#evaluation?.watchDelays((name) => this.timers.has(name));
   }
 
   get status(): TimerStatus {

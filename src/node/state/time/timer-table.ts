@@ -48,6 +48,10 @@ export class TimerTable implements LibraryTable {
     return this.#queue.nameBytes + TIMER_BYTES * this.size;
   }
 
+  has(name: string): boolean {
+    return this.#queue.has(name);
+  }
+
   /** Returns by how much `memoryBytes` grows if this timer becomes pending, or stops being so. */
   growthOf(name: string, isPending: boolean): number {
     return (Number(isPending) - Number(this.#queue.has(name))) * (textMemoryBytes(name) + TIMER_BYTES);
