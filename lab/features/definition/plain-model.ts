@@ -114,7 +114,10 @@ export class PlainModel {
   }
 
   async migrate(to: number): Promise<void> {
-    await this.#options.versions?.[to]?.migrate?.(this.db);
+    const set = (timer: string, id: string, date: Date): void => {
+      this.state.timers[`${timer}:${id}`] = { dateMs: date.getTime() };
+    };
+    await this.#options.versions?.[to]?.migrate?.(this.db, { timers: { set } });
   }
 
   #run(

@@ -2,6 +2,7 @@
 // differ between two editions of the code that have the same version.
 import { CommandRefused } from '../../../../src/common/errors.ts';
 import type { AnyHandlerMeta } from '../../../../src/definition/handler-meta.ts';
+import type { MigrationMeta } from '../../../../src/definition/migration-meta.ts';
 import { stream, type Tables, table, unique } from '../../../../src/definition/tables/declarations.ts';
 import type { LedgerOptions, Transfer } from '../ledger.ts';
 import { PlannedFailure } from '../plain-model.ts';
@@ -57,8 +58,11 @@ export function erraticOptions(plain: LedgerOptions, isEdited: boolean, source: 
   const wrapAll = (handlers: object): object =>
     Object.fromEntries(Object.entries(handlers).map(([name, one]) => [name, erratic(one, source)]));
   const versions = Object.entries(plain.versions).map(([version, step]) => {
-    const migrate = async (db: ErraticDb): Promise<void> => {
-      noteBonus(db, version, source.bonusOf(Number(version)));
+    const migrate = async (db: ErraticDb, { timers }: MigrationMeta): Promise<void> => {
+      const bonus = source.bonusOf(Number(version));
+      noteBonus(db, version, bonus);
+      // No handler sets this id, so the trial cannot find it pending with a delay.
+      if (bonus % 3 > 0) timers.set('alarm', `version ${version}`, new Date(bonus));
       await step.migrate(db as never);
     };
     return [version, { ...step, migrate }];

@@ -42,6 +42,7 @@ export const writesFeature: Feature = {
     },
     'src/definition/writes/logged-migrations.js': {
       "a migration's writes are applied": 'group.push(bytes.subarray(1));',
+      'a migration sets a timer': 'this.#dates.set(name, dateMs);',
     },
     'lab/features/definition/writes/checked-writes.js': {
       'writes are applied after a changeover': ['const emitted = [];', 'this.#since > 1'],

@@ -141,6 +141,14 @@ export const writesMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'migration-loses-its-timer',
+    description:
+      "The records of a migration leave out the internal tables, and with them the migration's timer.",
+    file: 'src/definition/writes/migration-recorder.js',
+    edits: [{ find: 'this.#add(write);', plant: 'if (!write.store.isInternal) this.#add(write);' }],
+  },
+  {
+    ...common,
     name: 'tree-changes-a-shared-child',
     description: 'A write copies only the root of a tree that shares its nodes.',
     file: 'src/definition/tables/tree.js',
