@@ -140,7 +140,7 @@ export function defineProgram(
   add(cluster.backup, async () => (await maintenance()).backupCommand);
   add(cluster.check, async () => (await maintenance()).checkCommand);
   add(cluster.repair, async () => (await maintenance()).repairCommand);
-  add(cluster.upgrade, async () => (await maintenance()).upgradeCommand);
+  add(cluster.upgrade, async () => (await import('./operate/cluster/upgrade.ts')).upgradeCommand);
   add(cluster.migrations, async () => (await import('./operate/cluster/migrations.ts')).migrationsCommand);
   add(rows, async () => (await import('./operate/rows/rows.ts')).rowsCommand);
   addParentCommand(program, hosts.hosts);

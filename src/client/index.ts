@@ -41,9 +41,9 @@ export type {
 } from '../common/subscriptions/subscription.ts';
 export type { ClientChannel, ClientWelcome, Dial, DialOwner } from '../transport/client-channel.ts';
 export type { TlsOptions } from '../transport/tcp/tls/tls-options.ts';
+export type { AdminActivationOptions } from './admin/activation.ts';
 export {
   type Admin,
-  type AdminActivationOptions,
   type AdminBackupOptions,
   type AdminMemberOptions,
   type AdminMembershipOptions,

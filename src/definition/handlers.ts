@@ -89,14 +89,18 @@ export class Handlers {
   }
 
   /** Runs the migrations after version `from`. The caller is within `Database.migrate`. */
-  async migrate({ from, to }: { readonly from: number; readonly to: number }, setDate: SetDate): Promise<void> {
+  async migrate(
+    { from, to }: { readonly from: number; readonly to: number },
+    setDate: SetDate,
+  ): Promise<void> {
     const { plan, database } = this;
     let isRunning = true;
     const meta = migrationMeta(
       (name) => plan.timers.has(name),
       (name, dateMs) => {
         // A later call would change the state of this replica alone.
-        if (!isRunning) throw new TypeError('the second parameter of `migrate` may be used only while it runs');
+        if (!isRunning)
+          throw new TypeError('the second parameter of `migrate` may be used only while it runs');
         try {
           setDate(name, dateMs);
         } catch (error) {

@@ -141,6 +141,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       dates: writes.dates,
       isEntryOf,
       takeMigration: () => writes.migrations.takeRecords(),
+      migrationProgress: () => writes.migrations.progress,
+      triedRows: () => writes.migrations.triedRows,
       storePart: (part) => writes.migrations.store(part),
       cleanupTimer: () =>
         this.#mode === writes && writes.migrations.partsBytes > 0 ? EXPIRY_TIMER : undefined,

@@ -24,7 +24,7 @@ export function migrationMeta(isTimer: (name: string) => boolean, setDate: SetDa
     const name = timerNameOf(isTimer, timer, id);
     if (!types.isDate(date) || Number.isNaN(date.getTime()))
       throw new TypeError(
-        `a migration can set the timer ${timer} only to a valid Date. To run it at the activation, pass \`new Date()\``,
+        `a migration can set the timer ${timer} only to a valid Date. To run it at the activation, pass \`new Date(0)\``,
       );
     setDate(name, date.getTime());
   };

@@ -260,6 +260,10 @@ that lacks the active version can no longer run in the cluster.
 If the state machine can try its migration, the leader does so first, also with
 --dry-run. Writes wait meanwhile, and a migration that fails changes nothing.
 
+With replicate: 'writes', the command shows the migration's progress, and waits
+for as long as there is any, unless you set a timeout. A dry run reports the rows
+and the time.
+
 If the version changes a definition to replicate: 'writes', the command first
 checks that the members agree, and afterwards waits until each has a snapshot.
 Change no handler until it has succeeded.

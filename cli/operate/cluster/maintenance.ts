@@ -1,20 +1,15 @@
 import { type Admin, TransferFailed } from '../../../src/client/index.ts';
 import { streamServiceBackup } from '../../../src/service/backup/backup-stream.ts';
 import { chooseLastCopy, LAST_COPY_SURVEY_MS } from '../../../src/service/backup/last-copy.ts';
-import { VERSION_MAX } from '../../../src/storage/library-format.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
-import { integerOption } from '../../option-values.ts';
 import { adminCommand } from './admin-command.ts';
 import { type SavedBackup, withBackupFile } from './backup-file.ts';
-import { awaitSnapshots, changeoverAt, checkAgreement } from './changeover.ts';
-import type { ClusterContext } from './cluster-command.ts';
-import type { backup, check, repair, snapshot, transferLeader, upgrade } from './commands.ts';
+import type { backup, check, repair, snapshot, transferLeader } from './commands.ts';
 import { divergenceOf, inGroup, withGroup } from './diagnosis.ts';
 import { formatBytes } from './formats.ts';
-import { activateFormat, startJournal } from './migrations.ts';
 import { advisedGroup } from './service-scope.ts';
 
 export function transferLeaderCommand(
@@ -137,49 +132,4 @@ export function repairCommand(args: ArgumentsOf<typeof repair>, env: CliEnvironm
       return exitCode.ok;
     }),
   );
-}
-
-export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnvironment): Promise<ExitCode> {
-  const problems: string[] = [];
-  const format =
-    args.commandFormat === undefined
-      ? undefined
-      : integerOption('--command-format', args.commandFormat, 1, VERSION_MAX, problems);
-  if (format !== undefined && args.journal) problems.push('run --journal first, and then --command-format');
-  if (args.version === undefined && !args.journal && args.commandFormat === undefined)
-    problems.push("missing required argument 'version'");
-  const version =
-    args.version === undefined ? undefined : integerOption('version', args.version, 1, VERSION_MAX, problems);
-  return adminCommand(
-    'upgrade',
-    args,
-    env,
-    async (admin, context) => {
-      const { dryRun = false } = args;
-      if (format !== undefined)
-        return activateFormat(admin, context, version, { commandFormat: format, dryRun });
-      if (args.journal || version === undefined) return startJournal(admin, context, version, dryRun);
-      return activateVersion(admin, context, version, { dryRun, stamps: args.stamps });
-    },
-    problems,
-  );
-}
-
-async function activateVersion(
-  admin: Admin,
-  context: ClusterContext,
-  version: number,
-  { dryRun, stamps }: { readonly dryRun: boolean; readonly stamps: boolean | undefined },
-): Promise<ExitCode> {
-  const { output, signal } = context;
-  const changeover = await changeoverAt(version, admin, context);
-  const checked = changeover === 'check' ? await checkAgreement(admin, context) : exitCode.ok;
-  if (checked !== exitCode.ok) return checked;
-  output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
-  await admin.activateVersion(version, { signal, dryRun, stamps });
-  if (dryRun)
-    output.result({ version, dryRun }, [`Version ${version} passed the dry run. Nothing was changed.`]);
-  else if (changeover !== null) return awaitSnapshots(version, admin, context);
-  else output.result({ version }, [`Version ${version} is active${stamps ? ', with stamps' : ''}.`]);
-  return exitCode.ok;
 }

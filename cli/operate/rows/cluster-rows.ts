@@ -1,6 +1,5 @@
-import { adminSettings } from '../../../src/client/admin/admin-options.ts';
-import { AdminServers, resultOf } from '../../../src/client/admin/admin-servers.ts';
-import { type CallPlan, GroupCaller } from '../../../src/client/admin/group-caller.ts';
+import { resultOf } from '../../../src/client/admin/admin-servers.ts';
+import type { CallPlan, GroupCaller } from '../../../src/client/admin/group-caller.ts';
 import { AdminRefused } from '../../../src/common/admin/errors.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
@@ -12,6 +11,7 @@ import type {
   TableSummary,
 } from '../../../src/definition/admin/protocol.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
+import { groupCallerFor } from '../cluster/admin-command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { CommandFailed } from '../cluster/failures.ts';
 import type { RowSink, RowSource } from './row-source.ts';
@@ -27,8 +27,7 @@ export class ClusterRows implements RowSource {
   readonly #signal: AbortSignal;
 
   constructor({ connection, signal }: Pick<ClusterContext, 'connection' | 'signal'>) {
-    const settings = adminSettings(connection);
-    this.#caller = new GroupCaller(new AdminServers(settings), settings.group, null);
+    this.#caller = groupCallerFor(connection);
     this.#signal = signal;
   }
 

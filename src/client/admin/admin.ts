@@ -1,7 +1,6 @@
 import { AdminFailed } from '../../common/admin/errors.ts';
 import type { AdminProgress } from '../../common/admin/progress.ts';
 import {
-  ActivationRefused,
   BackupFailed,
   InvalidOptions,
   KontikiError,
@@ -19,6 +18,7 @@ import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
 import { aFunction, expecting, formatValue, required, unchecked } from '../../raft/option-validation.ts';
 import { Hosts } from '../hosts/hosts.ts';
+import { type AdminActivationOptions, activateVersion } from './activation.ts';
 import { type AdminOptions, adminSettings } from './admin-options.ts';
 import { AdminServers, isUnreachable, resultOf } from './admin-servers.ts';
 import { type ClusterStatus, clusterStatusOf } from './cluster-status.ts';
@@ -32,17 +32,6 @@ export interface AdminMembershipOptions extends Omit<MembershipOptions, 'onProgr
    * `raft.catchUpTimeoutMs`, and aborts the change if they stay away. Default: false.
    */
   readonly force?: boolean | undefined;
-}
-
-export interface AdminActivationOptions extends RequestOptions {
-  /** Polls the members and tries the migration, but activates nothing. Default: false. */
-  readonly dryRun?: boolean | undefined;
-  /** Also activates stamps, for which the version may be the active one. Default: false. */
-  readonly stamps?: boolean | undefined;
-  /** Starts the journal of a `sqlDatabase` that has none. The version must then be the active one. Default: false. */
-  readonly journal?: boolean | undefined;
-  /** Also activates this command format of `sqlDatabase`. Format 3 rules out a return to 0.4.0. Default: the active one. */
-  readonly commandFormat?: number | undefined;
 }
 
 export interface AdminMemberOptions extends RequestOptions {
@@ -179,36 +168,7 @@ export class Admin implements AsyncDisposable {
       commandFormat: unchecked,
       ...requestOptions,
     });
-    // Earlier releases refuse these arguments, so they are sent only if they are needed.
-    const dryRun = (options.dryRun ?? false) === false ? {} : { dryRun: options.dryRun };
-    const stamps = (options.stamps ?? false) === false ? {} : { stamps: options.stamps };
-    const journal = (options.journal ?? false) === false ? {} : { journal: options.journal };
-    const format = options.commandFormat === undefined ? {} : { commandFormat: options.commandFormat };
-    let latest: NodeId = '';
-    const trials = new Map<NodeId, { readonly retryOf: unknown }>();
-    const plan: CallPlan = {
-      operation: 'activateVersion',
-      changes: options.dryRun !== true,
-      doublesTimeout: true,
-      arguments: (_before, on) => {
-        latest = on;
-        return { version, ...dryRun, ...stamps, ...journal, ...format, ...trials.get(on) };
-      },
-    };
-    try {
-      for await (const retryOf of this.#caller.call(plan, options)) trials.set(latest, { retryOf });
-    } catch (error) {
-      const lacking =
-        error instanceof InvalidOptions &&
-        /(stamps|journal|commandFormat): no such option/.exec(error.message)?.[1];
-      if (lacking) {
-        const why = `the leader, ${latest}, runs a release of Kontiki that has no ${lacking}: upgrade every member first`;
-        throw new ActivationRefused(why, [latest], { reason: 'unsupported-version' });
-      }
-      if (!(error instanceof InvalidOptions && error.message.includes('dryRun: no such option'))) throw error;
-      const why = `the leader, ${latest}, runs a release of Kontiki that has no dry run: upgrade it first`;
-      throw new ActivationRefused(why, [latest], { reason: 'no-trial-hook' });
-    }
+    await activateVersion(this.#caller, version, options);
   }
 
   /** Makes a member take a snapshot. The timeout ends once the member has begun. */

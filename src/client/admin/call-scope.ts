@@ -47,6 +47,17 @@ export class CallScope {
     this.#timer.stop();
   }
 
+  /** Moves the deadline, if less than `remainingMs` is left. */
+  extend(remainingMs: number): void {
+    const gainMs = Math.ceil(this.#clock.now() + remainingMs - this.#deadline);
+    if (gainMs <= 0) return;
+    this.#deadline += gainMs;
+    this.#timeoutMs += gainMs;
+    if (!this.#timer.isRunning) return;
+    this.#timer.stop();
+    this.restoreTimeout();
+  }
+
   /** Makes the original deadline apply again after `liftTimeout`. */
   restoreTimeout(): void {
     if (this.failure !== null) return;

@@ -12,6 +12,7 @@ import type { NodeStatus } from '../../common/status/node-status.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
+import { isOptions } from '../../raft/option-validation.ts';
 import type { DialledReplica } from '../../transport/client-channel.ts';
 import type { Exchange } from './admin-link.ts';
 import { type AdminServers, isUnreachable } from './admin-servers.ts';
@@ -41,6 +42,8 @@ export interface CallPlan {
   readonly changes: boolean;
   /** Whether the deadline moves back by one timeout when the server reports that open-ended work has begun. */
   readonly doublesTimeout?: boolean;
+  /** If present, the call has at least this much time left after each object that the server sends as its progress. */
+  readonly afterProgressMs?: number | undefined;
   /**
    * Returns the arguments of an attempt. The operation must be safe to repeat.
    *
@@ -171,9 +174,9 @@ export class GroupCaller {
           scope,
         );
         exchange.failsIfSilent = typeof plan.on === 'function';
-        const attempt = { hasBytes: false, doublesTimeout: plan.doublesTimeout === true };
+        const attempt = { hasBytes: false };
         try {
-          return yield* relay(exchange, scope, attempt);
+          return yield* relay(exchange, scope, plan, attempt);
         } catch (error) {
           if (!(error instanceof KontikiError) || attempt.hasBytes) throw error;
           const isRetried = isTransient(error) || (isUncertain && reasonOf(error) === 'transfer-in-progress');
@@ -323,14 +326,16 @@ const reasonOf = (error: KontikiError): unknown => ('reason' in error ? error.re
 async function* relay(
   exchange: Exchange,
   scope: CallScope,
-  attempt: { hasBytes: boolean; readonly doublesTimeout: boolean },
+  { doublesTimeout, afterProgressMs }: CallPlan,
+  attempt: { hasBytes: boolean },
 ): AsyncGenerator<unknown, unknown> {
   const values = exchange.read();
   try {
     for (let next = await values.next(); ; next = await values.next()) {
       if (next.done) return next.value;
       attempt.hasBytes ||= next.value instanceof Uint8Array;
-      if (next.value === null) scope.liftTimeout(attempt.doublesTimeout);
+      if (afterProgressMs !== undefined && isOptions(next.value)) scope.extend(afterProgressMs);
+      if (next.value === null) scope.liftTimeout(doublesTimeout);
       else yield next.value;
     }
   } finally {

@@ -247,6 +247,7 @@ export class Database {
     if (this.#mode !== 'migration' && this.#mode !== 'trial')
       throw new TypeError(`only a migration may use for await on ${store.name}`);
     for (const row of store.content.rows.clone().values('', PREFIX_END)) {
+      this.shared.rowsRead += 1;
       yield decodeRow(row);
       const pause = this.pause();
       if (pause !== undefined) await pause;

@@ -2,6 +2,7 @@
 // encoded in groups (row-writes.ts), and a group that is too large for one record takes several:
 //
 //     1 if the part ends its group and otherwise 0, then the bytes of the part
+import type { MigrationProgress, TriedRows } from '../../common/admin/migration-progress.ts';
 import type { Migration } from '../../node/base/state-machine.ts';
 import type { ContentPart } from '../../storage/library-format.ts';
 import type { Handlers } from '../handlers.ts';
@@ -21,11 +22,16 @@ export class LoggedMigrations {
   bytesMax = (): number => Number.POSITIVE_INFINITY;
   /** Whether the node has this timer pending with a delay. */
   hasDelay = (_timer: string): boolean => false;
+  /** The counts of the latest trial that has succeeded. */
+  triedRows: TriedRows = { rowsRead: 0, rowsWritten: 0 };
   readonly #handlers: Handlers;
   readonly #dates: DatedTimers;
   /** The parts are state, because a snapshot can hold those that no activation has followed yet. */
   readonly #parts: Store;
   #records: readonly Uint8Array[] = [];
+  /** Present during a trial. */
+  #recorder: MigrationRecorder | null = null;
+  #isApplying = false;
 
   constructor(handlers: Handlers, dates: DatedTimers) {
     this.#handlers = handlers;
@@ -37,6 +43,14 @@ export class LoggedMigrations {
     return this.#parts.memoryBytes;
   }
 
+  get progress(): MigrationProgress | null {
+    const recorder = this.#recorder;
+    if (recorder !== null)
+      return { phase: 'trial', bytes: recorder.recordedBytes, ...this.#rowsOf(recorder) };
+    const bytes = this.partsBytes;
+    return bytes === 0 ? null : { phase: this.#isApplying ? 'activation' : 'replication', bytes };
+  }
+
   /**
    * A migration that writes nothing has no records, so the earlier releases can read the log until the activation. It does
    * need an empty one if a deposed leader has left parts, because they would otherwise be applied.
@@ -46,6 +60,8 @@ export class LoggedMigrations {
     const recorder = new MigrationRecorder(this.bytesMax() - this.partsBytes);
     let records: readonly Uint8Array[] = [];
     database.shared.journal = recorder;
+    database.shared.rowsRead = 0;
+    this.#recorder = recorder;
     const work = async (): Promise<void> => {
       await this.#handlers.migrate(migration, this.#setDate);
       records = await recorder.finish(database, this.#parts.size > 0);
@@ -54,8 +70,10 @@ export class LoggedMigrations {
       await database.migrate(work, { isTrial: true });
     } finally {
       database.shared.journal = null;
+      this.#recorder = null;
     }
     this.#records = records;
+    this.triedRows = this.#rowsOf(recorder);
   }
 
   takeRecords(): readonly Uint8Array[] {
@@ -73,6 +91,7 @@ export class LoggedMigrations {
   async apply(): Promise<void> {
     const { database } = this.#handlers;
     const group: Uint8Array[] = [];
+    this.#isApplying = true;
     for (let position = 0; this.#parts.size > 0; position += 1) {
       const [, bytes] = this.#parts.get(position) as PartRow;
       this.#parts.delete(position, null);
@@ -80,6 +99,11 @@ export class LoggedMigrations {
       if (bytes[0] === 1) await applyWrites(database, Buffer.concat(group.splice(0)));
       await database.pause();
     }
+    this.#isApplying = false;
+  }
+
+  #rowsOf({ rowsWritten }: MigrationRecorder): TriedRows {
+    return { rowsRead: this.#handlers.database.shared.rowsRead, rowsWritten };
   }
 
   /** The timer would otherwise be pending twice. The leader holds all timers during a trial, so no delay can appear later. */

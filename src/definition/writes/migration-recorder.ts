@@ -10,6 +10,8 @@ const REWRITTEN_BYTES_MIN = MIB;
 
 /** Encodes the writes of a migration while it makes them, so that the work shares its slices. */
 export class MigrationRecorder {
+  /** The number of writes that the migration has made. */
+  rowsWritten = 0;
   #records: Uint8Array[] = [];
   readonly #bytesMax: number;
   readonly #stores = new Set<Store>();
@@ -24,8 +26,17 @@ export class MigrationRecorder {
     this.#bytesMax = bytesMax;
   }
 
+  get recordedBytes(): number {
+    return this.#recordedBytes;
+  }
+
   /** @throws Error if the rows take too much memory. */
   push(write: Write): void {
+    if (!write.store.isInternal) this.rowsWritten += 1;
+    this.#add(write);
+  }
+
+  #add(write: Write): void {
     const bytes = write.key.length + (write.row?.length ?? 0);
     this.#stores.add(write.store);
     this.#group.push(write);
@@ -65,7 +76,7 @@ export class MigrationRecorder {
     for (const store of this.#stores) {
       this.#group.push({ store, key: '', row: undefined });
       for (const [key, row] of store.content.rows.entries('', PREFIX_END)) {
-        this.push({ store, key, row });
+        this.#add({ store, key, row });
         const pause = database.pause();
         if (pause !== undefined) await pause;
       }

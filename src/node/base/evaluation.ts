@@ -1,5 +1,6 @@
 // The contract between the node and a state machine whose commands run only on the leader. It is not public.
 // The node passes encoded calls in, and appends the encoded entries that come out. It knows nothing of tables.
+import type { MigrationProgress, TriedRows } from '../../common/admin/migration-progress.ts';
 import type { CommandRefused } from '../../common/errors.ts';
 import type { FailingTimers } from '../../common/status/node-status.ts';
 import type { Index } from '../../raft/log/entry.ts';
@@ -20,6 +21,10 @@ export interface EvaluationHooks {
   takeMigration(): readonly Uint8Array[];
   /** Applies one of those records. */
   storePart(part: ContentPart): void;
+  /** Returns null unless a migration is being tried, or its writes are on their way. */
+  migrationProgress(): MigrationProgress | null;
+  /** Counts the rows of the latest trial that has succeeded. */
+  triedRows(): TriedRows;
   /**
    * Names a timer that may fire at any time, if the state holds such records. A new leader fires it, because its entry
    * deletes the records that no activation has followed.

@@ -41,6 +41,8 @@ export class AppliedVersions {
   firstCommandVersion = 1;
   /** The migration that has last failed its trial on this replica. */
   failedTrial = { version: 0, message: '' };
+  /** The migration that has last passed its trial on this replica. */
+  passedTrial = { version: 0, tookMs: 0 };
   /** Present if the versions count migrations. */
   readonly migrations: MigrationHooks | undefined;
   /** Present if the state machine comes from `defineStateMachine`. */

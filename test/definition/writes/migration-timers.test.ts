@@ -17,22 +17,24 @@ function withDeployed(definition, script, previous = shop()) {
   });
 }
 
-it.each(['writes', 'commands'])('a timer fires once after an activation that follows %s, and not for a dry run', (replicate) =>
-  withDeployed(
-    bumping,
-    async (cluster, api) => {
-      await cluster.leader.activateVersion(2, { dryRun: true });
-      await cluster.sleep(3000);
-      expect([await api.total(), cluster.leader.status().timers.pending]).toEqual([10, 0]);
-      await cluster.leader.activateVersion(2);
-      await cluster.sleep(100);
-      expect(await api.total()).toBe(11);
-      await deploy(cluster, bumping);
-      expect(await bumping.bind(cluster.leader).total()).toBe(11);
-      await expectAgreement(cluster);
-    },
-    shop({ replicate }),
-  ),
+it.each(['writes', 'commands'])(
+  'a timer fires once after an activation that follows %s, and not for a dry run',
+  (replicate) =>
+    withDeployed(
+      bumping,
+      async (cluster, api) => {
+        await cluster.leader.activateVersion(2, { dryRun: true });
+        await cluster.sleep(3000);
+        expect([await api.total(), cluster.leader.status().timers.pending]).toEqual([10, 0]);
+        await cluster.leader.activateVersion(2);
+        await cluster.sleep(100);
+        expect(await api.total()).toBe(11);
+        await deploy(cluster, bumping);
+        expect(await bumping.bind(cluster.leader).total()).toBe(11);
+        await expectAgreement(cluster);
+      },
+      shop({ replicate }),
+    ),
 );
 
 it('a timer waits for its date through restarts, and replaces a pending date', () => {
@@ -50,23 +52,25 @@ it('a timer waits for its date through restarts, and replaces a pending date', (
   });
 });
 
-it.each(['writes', 'commands'])('the trial fails while the timer has a delay from %s, but not for another id', (replicate) =>
-  withDeployed(
-    bumping,
-    async (cluster, api) => {
-      await api.later(['bump', 'a', 1000]);
-      await api.later(['bump', 'b', 60_000]);
-      await expect(cluster.leader.activateVersion(2)).rejects.toMatchObject(
-        refusal('the timer bump with the id "a" is pending with a delay'),
-      );
-      await cluster.sleep(2000);
-      await cluster.leader.activateVersion(2);
-      await cluster.sleep(100);
-      expect(await api.total()).toBe(12);
-      await expectAgreement(cluster);
-    },
-    shop({ replicate }),
-  ),
+it.each(['writes', 'commands'])(
+  'the trial fails while the timer has a delay from %s, but not for another id',
+  (replicate) =>
+    withDeployed(
+      bumping,
+      async (cluster, api) => {
+        await api.later(['bump', 'a', 1000]);
+        await api.later(['bump', 'b', 60_000]);
+        await expect(cluster.leader.activateVersion(2)).rejects.toMatchObject(
+          refusal('the timer bump with the id "a" is pending with a delay'),
+        );
+        await cluster.sleep(2000);
+        await cluster.leader.activateVersion(2);
+        await cluster.sleep(100);
+        expect(await api.total()).toBe(12);
+        await expectAgreement(cluster);
+      },
+      shop({ replicate }),
+    ),
 );
 
 it.each([

@@ -24,11 +24,19 @@ export interface ActivationOptions extends RequestOptions {
   readonly onTrial?: (() => void) | undefined;
 }
 
+/**
+ * The key of an internal option of `activateVersion`. Its value returns a text that changes while the migration makes progress,
+ * or undefined if none is running. Each timeout in which the text has changed is followed by another.
+ */
+export const PROGRESS_MARK = Symbol('progress mark');
+
 /** One call of `activateVersion`. */
 export class ActivationRequest extends AwaitedRequest<void> {
   readonly version: number;
   readonly options: ActivationOptions & RequestLimits;
-  readonly #progress: { hasTrial: boolean; readonly secondTimer: Timer };
+  readonly #progress: { hasTrial: boolean; extendedMs: number; readonly timer: Timer };
+  #mark: string | undefined;
+  #isDoubled = false;
 
   /**
    * @param silent - Returns the members whose reports the leader is waiting for.
@@ -40,8 +48,10 @@ export class ActivationRequest extends AwaitedRequest<void> {
     options: ActivationOptions & RequestLimits,
     silent: () => readonly NodeId[],
   ) {
-    const progress = { hasTrial: false, secondTimer: new Timer(clock) };
-    const giveUp: GiveUp = (inLog, why, interruption) => {
+    const progress = { hasTrial: false, extendedMs: 0, timer: new Timer(clock) };
+    const giveUp: GiveUp = (inLog, cause, interruption) => {
+      const hasStalled = progress.extendedMs > 0 && interruption.reason === 'timed-out';
+      const why = hasStalled ? `the migration has made no progress for ${options.timeoutMs} ms` : cause;
       if (inLog)
         return new OutcomeUnknown(`version ${version} may or may not become active: ${why}`, interruption);
       const members = silent();
@@ -59,10 +69,15 @@ export class ActivationRequest extends AwaitedRequest<void> {
     };
     const refusal = refusalOf(options, giveUp);
     if (refusal !== null) throw refusal;
-    super(clock, options, giveUp, () => progress.secondTimer.stop());
+    super(clock, options, giveUp, () => progress.timer.stop());
     this.version = version;
     this.options = options;
     this.#progress = progress;
+  }
+
+  /** The time that the call has gained through `PROGRESS_MARK`. */
+  get extendedMs(): number {
+    return this.#progress.extendedMs;
   }
 
   /** Called while a trial of this version is in progress. An error of the caller's `onTrial` fails the call. */
@@ -76,9 +91,24 @@ export class ActivationRequest extends AwaitedRequest<void> {
     }
   }
 
-  /** The migration runs twice, so a timeout that was enough without the trial must still be enough. */
   override onDue(): void {
-    if (!this.#progress.hasTrial) super.onDue();
-    else this.#progress.secondTimer.start(this.options.timeoutMs, () => super.onDue());
+    if (this.#extendForProgress() || this.#doubleForTrial())
+      this.#progress.timer.start(this.options.timeoutMs, () => this.onDue());
+    else super.onDue();
+  }
+
+  #extendForProgress(): boolean {
+    const mark: string | undefined = Reflect.get(this.options, PROGRESS_MARK)?.();
+    if (mark === this.#mark) return false;
+    this.#mark = mark;
+    this.#progress.extendedMs += this.options.timeoutMs;
+    return true;
+  }
+
+  /** The migration runs twice, so a timeout that was enough without the trial must still be enough. */
+  #doubleForTrial(): boolean {
+    if (!this.#progress.hasTrial || this.#isDoubled) return false;
+    this.#isDoubled = true;
+    return true;
   }
 }

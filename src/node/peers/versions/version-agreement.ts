@@ -413,15 +413,18 @@ export class VersionAgreement implements BootService {
   #onTried(poll: Poll, outcome: TrialOutcome, waitMs: number, stamp: Stamp | undefined): void {
     const { tookMs, content } = outcome;
     const { version } = poll;
-    const isTooSlow = tookMs > waitMs && this.#members().length > 1;
+    // A call is extended only while the event loop runs, and the followers then get their heartbeats.
+    const extendedMs = Math.max(0, ...this.#callsFor(poll).map((call) => call.extendedMs));
+    const isTooSlow = tookMs - extendedMs > waitMs && this.#members().length > 1;
     // A trial that can be interrupted fails once it is too slow.
     const failure = isTooSlow && this.#parts.versions.migrations?.limitTrials ? null : outcome.failure;
     this.#endTrial();
     this.#deferredAt = null;
     poll.beganAt = this.#clock.now();
-    if (failure === null && !isTooSlow)
+    if (failure === null && !isTooSlow) {
       this.#passed = { ...poll, lastIndex: this.#state.log.lastIndex, stamp, content };
-    else {
+      this.#parts.versions.passedTrial = { version, tookMs };
+    } else {
       const error = failure === null ? tooSlow(poll, tookMs, waitMs) : trialFailed(poll, failure.error);
       const calls = this.#callsFor(poll);
       this.#parts.versions.failedTrial = { version, message: error.message };

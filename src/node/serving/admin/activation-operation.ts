@@ -1,17 +1,55 @@
+import type { MigrationWatch, TrialReport } from '../../../common/admin/migration-progress.ts';
 import { ActivationRefused } from '../../../common/errors.ts';
+import { Timer } from '../../../platform/timer.ts';
+import { PROGRESS_MARK } from '../../peers/versions/activation-request.ts';
 import type { AdminCall } from './admin-call.ts';
 import type { AdminTarget } from './admin-target.ts';
+
+const REPORT_EVERY_MS = 500;
 
 /** The latest call on each node that had a trial. */
 const latestTrials = new WeakMap<object, { readonly id: string; outcome(): Promise<void> }>();
 
+/** Activates a version. With the argument `watch`, it also reports on a definition's migration (migration-progress.ts). */
+export async function activateVersion(
+  target: AdminTarget,
+  call: AdminCall,
+): Promise<TrialReport | undefined> {
+  const { versions, clock } = target.parts;
+  const evaluation = versions.defined?.evaluation;
+  const { version, dryRun, watch } = call.arguments;
+  if (watch === undefined || evaluation === undefined) return void (await activate(target, call, {}));
+
+  const timer = new Timer(clock);
+  const report = (): void => {
+    const progress = evaluation.migrationProgress();
+    if (progress !== null) call.progress(progress);
+    timer.start(REPORT_EVERY_MS, report);
+  };
+  const mark = (): string | undefined => JSON.stringify(evaluation.migrationProgress() ?? undefined);
+  report();
+  await activate(target, call, {
+    mark: (Object(watch) as MigrationWatch).waits ? mark : undefined,
+    // A synchronous migration blocks all later reports.
+    onTrial: () => call.progress({ phase: 'trial', bytes: 0, rowsRead: 0, rowsWritten: 0 }),
+  }).finally(() => timer.stop());
+
+  const { passedTrial, active } = versions;
+  const wasTried = dryRun === true && passedTrial.version === version && version > active.stateMachine;
+  return wasTried ? { ...evaluation.triedRows(), trialMs: Math.round(passedTrial.tookMs) } : undefined;
+}
+
 /**
- * Activates a version. When a trial begins, the client is sent `null`, which lifts its timeout, and an id.
+ * When a trial begins, the client is sent `null`, which lifts its timeout, and an id.
  *
  * A trial that blocks the event loop for long costs the client its connection, and with it the answer. The client then
  * repeats the call with that id as `retryOf`, and gets the trial's result instead of causing another trial.
  */
-export async function activateVersion({ node, parts }: AdminTarget, call: AdminCall): Promise<void> {
+async function activate(
+  { node, parts }: AdminTarget,
+  call: AdminCall,
+  watcher: { readonly mark?: (() => string | undefined) | undefined; onTrial?(): void },
+): Promise<void> {
   const { version, dryRun, stamps, journal, commandFormat, retryOf } = call.arguments;
   const latest = latestTrials.get(node);
   if (latest !== undefined && latest.id === retryOf) {
@@ -25,6 +63,7 @@ export async function activateVersion({ node, parts }: AdminTarget, call: AdminC
   const onTrial = (): void => {
     call.progress(null);
     call.progress(id);
+    watcher.onTrial?.();
     latestTrials.set(node, { id, outcome: () => outcome });
   };
   const outcome = node.activateVersion(version as number, {
@@ -34,6 +73,7 @@ export async function activateVersion({ node, parts }: AdminTarget, call: AdminC
     journal: journal as boolean,
     commandFormat: commandFormat as number,
     onTrial,
+    ...{ [PROGRESS_MARK]: watcher.mark },
   });
   return outcome;
 }

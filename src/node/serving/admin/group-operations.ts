@@ -36,7 +36,7 @@ export function groupOperations(targetOf: (call: AdminCall) => AdminTarget): Adm
     },
     activateVersion: {
       isAudited: true,
-      parameters: ['version', 'dryRun', 'stamps', 'journal', 'commandFormat', 'retryOf'],
+      parameters: ['version', 'dryRun', 'stamps', 'journal', 'commandFormat', 'retryOf', 'watch'],
       run: (call) => activateVersion(targetOf(call), call),
     },
     snapshot: {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { upgradeCommand } from '../../../../cli/operate/cluster/maintenance.ts';
 import { statusCommand } from '../../../../cli/operate/cluster/status.ts';
+import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
 import { deploy } from '../../../definition/cluster.ts';
 import { bug, shop } from '../../../definition/writes/shop.ts';
 import { Operator, served } from './operator.ts';

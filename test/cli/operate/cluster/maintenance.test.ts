@@ -3,8 +3,8 @@ import {
   checkCommand,
   snapshotCommand,
   transferLeaderCommand,
-  upgradeCommand,
 } from '../../../../cli/operate/cluster/maintenance.ts';
+import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
 import { hooks, InvalidOptions } from '../../../../src/index.ts';
 import { Total } from '../../../node/nodes.ts';
 import { Operator } from './operator.ts';

@@ -1,0 +1,82 @@
+// The member `c` runs release 0.8.0, and the others run this build.
+import { expect, it } from 'vitest';
+import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
+import { current, release0_8_0 } from '../../../promises/0.3.0-workloads.ts';
+import { expectAgreement, lead, members } from '../../../promises/definition-cluster.ts';
+import { Operator, served } from '../cluster/operator.ts';
+
+const shopOf = ({ defineStateMachine, table, cell }, versions) =>
+  defineStateMachine({
+    replicate: 'writes',
+    tables: { items: table((item) => item.id, { owner: (item) => item.owner }), total: cell(0) },
+    commands: { put: (db, item) => db.items.put(item) },
+    timers: { bump: (db) => db.total.set(db.total.get() + 1) },
+    queries: { total: (db) => db.total.get(), items: (db) => db.items.list() },
+    versions,
+  });
+
+/** Runs a script on a cluster with one row, whose members have then been restarted with these versions. */
+async function withMixedCluster(context, versionsOf, script) {
+  const old = await release0_8_0(context);
+  const operator = new Operator();
+  const { cluster } = operator;
+  const start = async (id, versions) => {
+    const kontiki = id === 'c' ? old : current;
+    await cluster.stop(id);
+    cluster.storages.set(id, cluster.storages.get(id) ?? kontiki.memoryStorage());
+    const { clock, random } = cluster.clientPlatform;
+    const node = await kontiki.RaftNode.open({
+      id,
+      bootstrap: { members },
+      storage: cluster.storages.get(id),
+      transport: cluster.network.transport(id),
+      stateMachine: shopOf(kontiki, versions).create(),
+      platform: { clock, random },
+      ...served,
+    });
+    cluster.nodes.push(node);
+  };
+  await cluster.play(async () => {
+    const api = () => shopOf(cluster.leader.id === 'c' ? old : current, {}).bind(cluster.leader);
+    for (const { id } of members) await start(id, {});
+    await lead(cluster, 'a');
+    await api().put({ id: 0, owner: 'ada' });
+    for (const { id } of members) await start(id, versionsOf(cluster));
+    await script({ operator, cluster, api });
+    await expectAgreement(cluster);
+    await cluster.close();
+  });
+}
+
+it('a member of 0.8.0 stores the timer of a migration, and fires it as the leader', (context) =>
+  withMixedCluster(
+    context,
+    ({ clock }) => ({
+      2: { migrate: (_db, { timers }) => timers.set('bump', '', new Date(clock.wall() + 5000)) },
+    }),
+    async ({ cluster, api }) => {
+      await lead(cluster, 'c');
+      await expect(cluster.leader.activateVersion(2)).rejects.toMatchObject({ reason: 'migration-failed' });
+      await lead(cluster, 'a');
+      await cluster.leader.activateVersion(2);
+      await lead(cluster, 'c');
+      expect(await api().total()).toBe(0);
+      await cluster.sleep(10_000);
+      expect(await api().total()).toBe(1);
+    },
+  ));
+
+it('`kontiki upgrade` works with a leader of 0.8.0, which reports no rows', (context) =>
+  withMixedCluster(
+    context,
+    () => ({ 2: { migrate: (db) => db.total.set(7) } }),
+    async ({ operator, cluster, api }) => {
+      await lead(cluster, 'c');
+      expect(await operator.run(upgradeCommand, { version: '2', dryRun: true })).toMatchObject({
+        code: 0,
+        out: 'Version 2 passed the dry run. Nothing was changed.\n',
+      });
+      expect((await operator.run(upgradeCommand, { version: '2' })).code).toBe(0);
+      expect(await api().total()).toBe(7);
+    },
+  ));
