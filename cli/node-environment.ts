@@ -83,9 +83,7 @@ function readText(
 
 /** @param source - Names the bytes in an error. @throws FileRefused if they are not text. */
 export function decodeText(bytes: Uint8Array, source: string, format: keyof typeof FORMAT_NAMES): string {
-  // Windows PowerShell writes redirected output as UTF-16 with a byte order mark.
-  const mark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
-  const encoding = mark === 0xfffe ? 'UTF-16LE' : mark === 0xfeff ? 'UTF-16BE' : 'UTF-8';
+  const encoding = encodingOf(bytes);
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (error) {
@@ -93,6 +91,12 @@ export function decodeText(bytes: Uint8Array, source: string, format: keyof type
       cause: error,
     });
   }
+}
+
+/** Windows PowerShell writes redirected output as UTF-16 with a byte order mark. */
+export function encodingOf(head: Uint8Array): 'UTF-8' | 'UTF-16LE' | 'UTF-16BE' {
+  const mark = ((head[0] ?? 0) << 8) | (head[1] ?? 0);
+  return mark === 0xfffe ? 'UTF-16LE' : mark === 0xfeff ? 'UTF-16BE' : 'UTF-8';
 }
 
 /** @throws FileRefused if the file cannot be read, or is too large. */
@@ -127,7 +131,7 @@ function readAtMost(path: string, bytesMax: number): Uint8Array {
   }
 }
 
-function describeReadError(error: unknown): string {
+export function describeReadError(error: unknown): string {
   switch (codeOf(error)) {
     case 'ENOENT':
     case 'ENOTDIR':

@@ -5,12 +5,16 @@ import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type {
   Correction,
+  Import,
+  ImportedBatch,
+  IndexSelection,
   Preview,
   ReadRequest,
   Selection,
   TableSummary,
 } from '../../../src/definition/admin/protocol.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
+import { messageOf } from '../../environment.ts';
 import { groupCallerFor } from '../cluster/admin-command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { CommandFailed } from '../cluster/failures.ts';
@@ -35,8 +39,10 @@ export class ClusterRows implements RowSource {
     return lastOf(this.#call(READ, { action: 'list' }));
   }
 
-  async read(selection: Selection, sink: RowSink): Promise<void> {
-    for await (const value of this.#call(READ, { action: 'get', ...selection })) {
+  async read(selection: Selection | IndexSelection, sink: RowSink): Promise<void> {
+    const request: ReadRequest =
+      'index' in selection ? { action: 'get-by-index', ...selection } : { action: 'get', ...selection };
+    for await (const value of this.#call(READ, request)) {
       if (value instanceof Uint8Array) await addChunk(value, sink);
       else sink.begin(value as TableSummary);
     }
@@ -50,25 +56,50 @@ export class ClusterRows implements RowSource {
     return resultOf(this.#call(CORRECT, correction, row));
   }
 
+  /** `isRepeated` is true if an earlier attempt may have added rows, which then count as equal. */
+  async import(request: Import, rows: Uint8Array): Promise<ImportedBatch & { readonly isRepeated: boolean }> {
+    let isRepeated = false;
+    const onRepeated = (): void => {
+      isRepeated = true;
+    };
+    const batch = await resultOf<ImportedBatch>(this.#call(CORRECT, request, rows, onRepeated));
+    return { ...batch, isRepeated };
+  }
+
   close(): void {
     this.#caller.close();
   }
 
-  async *#call(plan: CallPlan, request: ReadRequest, data?: Uint8Array): AsyncGenerator<unknown> {
+  async *#call(
+    plan: CallPlan,
+    request: ReadRequest | Import,
+    data?: Uint8Array,
+    onRepeated?: () => void,
+  ): AsyncGenerator<unknown> {
     let member = '';
-    const argumentsFor: CallPlan['arguments'] = (_before, on) => {
+    const argumentsFor: CallPlan['arguments'] = (before, on) => {
+      if (before !== null) onRepeated?.();
       member = on;
       return { request, data };
     };
     try {
-      yield* this.#caller.call({ ...plan, arguments: argumentsFor }, { signal: this.#signal });
+      return yield* this.#caller.call({ ...plan, arguments: argumentsFor }, { signal: this.#signal });
     } catch (error) {
-      throw explained(error, member);
+      throw explained(error, member, request.action);
     }
   }
 }
 
-function explained(error: unknown, member: string): unknown {
+/** A member of 0.8.0 has the operations, and refuses these actions with this text. */
+const LATER_ACTIONS: Readonly<Record<string, string>> = { import: 'import', 'get-by-index': '--index' };
+const UNKNOWN_ACTION = 'this member does not know the request';
+
+function explained(error: unknown, member: string, action: string): unknown {
+  if (action in LATER_ACTIONS && messageOf(error).includes(UNKNOWN_ACTION) && Object(error).outcomeKnown)
+    return new AdminRefused(
+      `${member} runs a release of Kontiki that has no \`kontiki rows ${LATER_ACTIONS[action]}\`. Upgrade every member first`,
+      { reason: 'unknown-operation' },
+    );
   if (error instanceof CommandRefused)
     return new CommandFailed(error.code, error.message, { reason: Object(error.details).reason });
   if (!(error instanceof AdminRefused && error.reason === 'unknown-operation')) return error;

@@ -1,15 +1,11 @@
-import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type { Correction, Preview } from '../../../src/definition/admin/protocol.ts';
-import { copyData } from '../../../src/definition/data.ts';
-import { encodeRow, itemOf, ROW_BYTES_MAX } from '../../../src/definition/tables/row-writer.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
-import { InvalidInput } from '../cluster/failures.ts';
 import type { Output } from '../cluster/output.ts';
 import type { ClusterRows } from './cluster-rows.ts';
 import { noSuchRow } from './print-rows.ts';
-import { formatKey, formatValue, hasFields, parseValue, tagged } from './row-text.ts';
+import { formatKey, formatValue, hasFields, tagged } from './row-text.ts';
 
 export interface RequestedCorrection {
   readonly correction: Correction;
@@ -27,17 +23,6 @@ interface Sides {
 const DONE = { add: 'Added', replace: 'Replaced', delete: 'Deleted' } as const;
 const OTHER_KEY =
   'No row has this key yet. If you have edited the key, the old row stays until you delete it.';
-
-/** Turns the text of a row into an item. @throws InvalidInput */
-export function itemFrom(text: string, source: string): Uint8Array {
-  try {
-    const row = encodeRow(copyData(parseValue(text, source), 'row'));
-    if (row === null) throw new InvalidInput(`${source}: a row cannot have more than ${ROW_BYTES_MAX} bytes`);
-    return Buffer.from(itemOf(row), 'latin1');
-  } catch (error) {
-    throw error instanceof CommandRefused ? new InvalidInput(`${source}: ${error.message}`) : error;
-  }
-}
 
 /** Shows a correction, and makes it if its phrase was given. The phrase fits only this row, before and after. */
 export async function correctRow(

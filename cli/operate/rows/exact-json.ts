@@ -8,7 +8,7 @@ const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|(-?\d[\d.eE+-]*)|[{}[\]]/g;
 const HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
   [/^\s*$/, 'it is empty'],
   [/\0/, 'save it as UTF-8'],
-  [/[}\]]\s*[\r\n][{[]/, 'put takes one row, so import many with a command of the application'],
+  [/[}\]]\s*[\r\n][{[]/, 'put takes one row, so add many with `kontiki rows import`'],
   [/^(```|~~~)/m, 'delete the lines of the Markdown code fence'],
   [/[{[:,]\s*['“”„]/, 'use straight double quotes'],
   [/,\s*[}\]]/, 'delete the comma before the closing bracket'],

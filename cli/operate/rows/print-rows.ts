@@ -1,8 +1,14 @@
-import type { KeyParts, Selection, TableSummary } from '../../../src/definition/admin/protocol.ts';
+import { InvalidOptions } from '../../../src/common/errors.ts';
+import type {
+  IndexSelection,
+  KeyParts,
+  Selection,
+  TableSummary,
+} from '../../../src/definition/admin/protocol.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
-import { CommandFailed } from '../cluster/failures.ts';
+import { CommandFailed, InvalidInput } from '../cluster/failures.ts';
 import { formatBytes } from '../cluster/formats.ts';
 import { table } from '../cluster/output.ts';
 import type { RowSink, RowSource } from './row-source.ts';
@@ -19,7 +25,7 @@ const BATCH_CHARACTERS = 64 * 1024;
 /** Prints the selected rows, or else the list of the tables. */
 export async function printRows(
   source: RowSource,
-  selection: Selection | null,
+  selection: Selection | IndexSelection | null,
   printing: Printing,
 ): Promise<void> {
   const { output } = printing;
@@ -33,20 +39,28 @@ export async function printRows(
     ]);
     return output.result({ tables }, table([['NAME', 'KIND', 'ROWS', 'SIZE'], ...lines]));
   }
-  const { table: name, key, prefix } = selection;
-  const printer = new RowPrinter(printing, prefix === undefined);
+  const { table: own, key, prefix } = selection;
+  const name = 'index' in selection ? `the index ${own}.${selection.index}` : own;
+  const printer = new RowPrinter(printing, prefix === undefined || 'index' in selection);
   try {
     await source.read(selection, printer);
     await printer.flush();
   } catch (error) {
     if (printer.count > 0)
       output.note(`The output is incomplete: it ends after ${formatCounted(printer.count, 'row')}.`);
-    throw error;
+    throw withImportHint(error, selection);
   }
   if (printer.count > 0) return;
   if (key !== undefined) throw noSuchRow(name, key);
   if (prefix === undefined) output.note(`${name} has no rows.`);
   else output.note(`No key begins with the whole parts ${formatValue(prefix)}.${quotingHint(prefix)}`);
+}
+
+/** `kontiki rows import users` asks for a row of the table `import`. */
+function withImportHint(error: unknown, { table }: Selection): unknown {
+  if (table !== 'import' || !(error instanceof InvalidOptions) || !error.message.includes('no table import'))
+    return error;
+  return new InvalidInput('import: expected a table, and then a file or - for standard input');
 }
 
 export function noSuchRow(table: string, key: KeyParts): CommandFailed {

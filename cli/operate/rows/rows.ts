@@ -1,4 +1,4 @@
-import type { Selection } from '../../../src/definition/admin/protocol.ts';
+import type { IndexSelection, Selection } from '../../../src/definition/admin/protocol.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, interruptible } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -9,16 +9,16 @@ import { pipedText, STANDARD_INPUT } from '../cluster/piped-input.ts';
 import { BackupRows } from './backup-rows.ts';
 import { ClusterRows } from './cluster-rows.ts';
 import type { rows } from './commands.ts';
-import { correctRow, itemFrom, type RequestedCorrection } from './correct-row.ts';
+import { correctRow, type RequestedCorrection } from './correct-row.ts';
+import { importRows } from './import/import-rows.ts';
+import { InputText } from './import/input-text.ts';
 import { printRows } from './print-rows.ts';
-import { parseKey } from './row-text.ts';
+import { itemFrom, ROW_TEXT_MAX } from './row-item.ts';
+import { parseKey, parseValue } from './row-text.ts';
 
 type Arguments = ArgumentsOf<typeof rows>;
 
-/** The text of the largest row can be about 20 times as long as its encoding. */
-const FILE_BYTES_MAX = 32 * 2 ** 20;
-
-/** `kontiki rows`: prints the tables of a definition, or corrects one row. */
+/** `kontiki rows`: prints the tables of a definition, corrects one row, or imports many. */
 export function rowsCommand(args: Arguments, env: CliEnvironment): Promise<ExitCode> {
   const output = new Output(env, args.json === true);
   return interruptible(env, (signal) =>
@@ -33,7 +33,13 @@ async function run(
   env: CliEnvironment,
   own: Pick<ClusterContext, 'output' | 'signal'>,
 ): Promise<ExitCode> {
-  const [first, second] = args.words;
+  const [first, second, third] = args.words;
+  // With fewer words, `import` is the name of a table, and the second word is a key.
+  if (first === 'import' && second !== undefined && third !== undefined) {
+    checkImport(args);
+    const requested = { table: second, input: new InputText(third, env) };
+    return onCluster('rows import', args, env, (rows, context) => importRows(rows, requested, context));
+  }
   // Without a second word, `put` and `delete` can only be the names of tables.
   if ((first === 'put' || first === 'delete') && second !== undefined) {
     const requested = await correctionOf(first, args, env, own.signal);
@@ -65,16 +71,41 @@ function onCluster(
   return clusterCommand(name, args, env, withRows, { api: 'admin' });
 }
 
-function selectionOf({ words, prefix, file, confirm }: Arguments): Selection | null {
+function selectionOf({
+  words,
+  prefix,
+  index,
+  backup,
+  file,
+  confirm,
+}: Arguments): Selection | IndexSelection | null {
   const [table, key] = words;
   checkLength(words, 2);
   if ((file ?? confirm) !== undefined)
-    throw new InvalidInput('--file and --confirm need put or delete, and then a table');
+    throw new InvalidInput(
+      '--file and --confirm need put or delete, and then a table. An import is `kontiki rows import TABLE FILE`',
+    );
   if (prefix !== undefined && words.length !== 1)
     throw new InvalidInput('--prefix: expected a table, and no key');
+  if (index !== undefined && table === undefined) throw new InvalidInput('--index: expected a table');
+  if (index !== undefined && backup !== undefined)
+    throw new InvalidInput('--index: a backup holds no indexes, so export its table and filter the lines');
   if (table === undefined) return null;
-  if (prefix !== undefined) return { table, prefix: parseKey(prefix, '--prefix') };
-  return key === undefined ? { table } : { table, key: parseKey(key, 'the key') };
+  return {
+    table,
+    ...(index !== undefined && { index }),
+    ...(prefix !== undefined && { prefix: parseKey(prefix, '--prefix') }),
+    ...(key !== undefined && { key: parseKey(key, 'the key') }),
+  };
+}
+
+function checkImport(args: Arguments): void {
+  if (args.words.length > 3)
+    throw new InvalidInput('import takes one file. Join several with `cat`, and pass - as the file');
+  if (args.backup !== undefined)
+    throw new InvalidInput('--backup: first export the rows of the backup to a file, and then import that');
+  const flag = (['prefix', 'index', 'file', 'confirm'] as const).find((name) => args[name] !== undefined);
+  if (flag !== undefined) throw new InvalidInput(`--${flag}: import takes only a table and a file`);
 }
 
 async function correctionOf(
@@ -88,6 +119,7 @@ async function correctionOf(
   checkLength(words, 3);
   if (args.backup !== undefined) throw new InvalidInput(`--backup: ${action} changes only a running cluster`);
   if (args.prefix !== undefined) throw new InvalidInput(`--prefix: ${action} changes only one row`);
+  if (args.index !== undefined) throw new InvalidInput(`--index: ${action} finds a row only by its own key`);
   if (action === 'delete') {
     if (file !== undefined) throw new InvalidInput('--file: delete takes a key');
     const key = text === undefined ? undefined : parseKey(text, 'the key');
@@ -98,14 +130,18 @@ async function correctionOf(
   const row =
     (text ?? file) === '-'
       ? await pipedRow(env, signal)
-      : itemFrom(text ?? env.readText(file as string, 'json', FILE_BYTES_MAX), file ?? 'the row');
+      : rowFrom(text ?? env.readText(file as string, 'json', ROW_TEXT_MAX), file ?? 'the row');
   return { correction: { action, table }, row, confirm };
 }
 
 async function pipedRow(env: CliEnvironment, signal: AbortSignal): Promise<Uint8Array> {
-  const text = await pipedText(env, { bytesMax: FILE_BYTES_MAX, signal });
+  const text = await pipedText(env, { bytesMax: ROW_TEXT_MAX, signal });
   if (text === null) throw new InvalidInput('expected a row on standard input, but found no data');
-  return itemFrom(text, STANDARD_INPUT);
+  return rowFrom(text, STANDARD_INPUT);
+}
+
+function rowFrom(text: string, source: string): Uint8Array {
+  return Buffer.from(itemFrom(parseValue(text, source), source), 'latin1');
 }
 
 function checkLength(words: readonly string[], lengthMax: number): void {

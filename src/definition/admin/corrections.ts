@@ -15,7 +15,7 @@ import { type Encoded, encodeRow, itemOf } from '../tables/row-writer.ts';
 import type { Store } from '../tables/store.ts';
 import type { Correction, Preview } from './protocol.ts';
 import { CELL_KEY, partsOf, rangeOf } from './selection.ts';
-import { findTable, type Tables } from './visible-tables.ts';
+import { declarationOf, findTable, type Tables } from './visible-tables.ts';
 
 /** The name in the entry of a correction. No handler can have it. */
 export const CORRECTION = '#correction';
@@ -46,9 +46,9 @@ export function correctRow(tables: Tables, call: OperatorCall): void {
 }
 
 /** An error in the function of a key or an index only means that the operator's row does not suit the table. */
-export function refusalOfCorrection(error: unknown): CommandRefused {
+export function refusalOfCorrection(error: unknown, what = 'correction'): CommandRefused {
   const isRefusal = error instanceof CommandRefused;
-  const message = isRefusal ? error.message : `the table cannot take this correction: ${messageOf(error)}`;
+  const message = isRefusal ? error.message : `the table cannot take this ${what}: ${messageOf(error)}`;
   const { reason = 'invalid-value' } = Object(isRefusal && error.details);
   return new CommandRefused(message.toWellFormed(), { reason: String(reason) });
 }
@@ -82,14 +82,13 @@ function write(tables: Tables, { request, data }: OperatorCall): Preview {
 }
 
 /** Writes as a handler does, so that the same limits and indexes apply. Returns the sort key. */
-function put({ plan, database }: Tables, store: Store, data: Uint8Array): string {
-  const declaration = plan.tables.get(store.name);
-  if (declaration === undefined)
-    throw new Error(
-      `the leader's code does not declare ${store.name}, so it cannot compute the key of a row`,
-    );
+function put(tables: Tables, store: Store, data: Uint8Array): string {
+  const declaration = declarationOf(tables, store);
   const value = copyData(new ItemReader(bufferOf(data)).read(), store.name);
-  const handle: Cell<unknown> & Table<unknown, unknown, never> = Reflect.get(database.tables, store.name);
+  const handle: Cell<unknown> & Table<unknown, unknown, never> = Reflect.get(
+    tables.database.tables,
+    store.name,
+  );
   if (declaration.kind === 'cell') {
     handle.set(value);
     return CELL_KEY;

@@ -1,5 +1,7 @@
 // `kontiki rows` sends these requests in the admin operations `readState` and `correctState`. The audit log shows a request,
-// so the new value of a row travels beside it, as one item (common/items/item-tags.ts).
+// so new rows travel beside it, as items (common/items/item-tags.ts).
+//
+// A member ignores the fields that it does not know, so a request with a new meaning needs a new `action`.
 //
 // A key is the list of its parts. The value of a cell travels without the list in which it is stored.
 
@@ -12,6 +14,11 @@ export interface Selection {
   readonly prefix?: KeyParts | undefined;
 }
 
+/** Like a `Selection`, by the keys that the rows have in an index. */
+export interface IndexSelection extends Selection {
+  readonly index: string;
+}
+
 /** Only the member can compute the key of a new row, so the preview of a `put` needs none. */
 export interface Correction {
   readonly action: 'put' | 'delete';
@@ -21,11 +28,40 @@ export interface Correction {
   readonly fingerprint?: string | undefined;
 }
 
+/** One batch of an import. Its answer is an `ImportedBatch`. */
+export interface Import {
+  readonly action: 'import';
+  readonly table: string;
+  /** The number of rows in the earlier batches of this import. Only the log of the leader uses it. */
+  readonly offset: number;
+}
+
+/** A batch has at most this many rows, so that the leader evaluates it in about one slice. */
+export const IMPORT_ROWS_MAX = 500;
+export const EXAMPLES_MAX = 5;
+
 /**
- * The answer to `list` is one list of `TableSummary`, and that to a correction is one `Preview`. The answer to `get` is a
- * `TableSummary`, and then chunks of items, in which each row follows its sort key.
+ * Counts the rows that the leader has taken from the beginning of a batch. It takes at least one, or else refuses the batch
+ * because of its first row. The caller sends the others again.
  */
-export type ReadRequest = { readonly action: 'list' } | ({ readonly action: 'get' } & Selection) | Correction;
+export interface ImportedBatch {
+  readonly added: number;
+  /** The rows whose keys were present, with the same data or with other data. */
+  readonly equal: number;
+  readonly differing: number;
+  /** The first `EXAMPLES_MAX` differing rows, with their positions in the batch. */
+  readonly examples: readonly (readonly [position: number, key: KeyParts])[];
+}
+
+/**
+ * The answer to `list` is one list of `TableSummary`, and that to a correction is one `Preview`. The answer to `get` and
+ * `get-by-index` is a `TableSummary`, and then chunks of items, in which each row follows its own sort key.
+ */
+export type ReadRequest =
+  | { readonly action: 'list' }
+  | ({ readonly action: 'get' } & Selection)
+  | ({ readonly action: 'get-by-index' } & IndexSelection)
+  | Correction;
 
 export interface TableSummary {
   readonly name: string;

@@ -25,25 +25,40 @@ export function rangeOf(
   return { from, to: from + (key === undefined ? PREFIX_END : '\x00') };
 }
 
+/** Like `rangeOf`, for the entries of an index. Each is a key in the index, a zero byte, and the sort key of a row. */
+export function indexRangeOf(selection: Selection): ReturnType<typeof rangeOf> {
+  const { from, to } = rangeOf(selection, 'table');
+  return selection.key === undefined ? { from, to } : { from: to, to: `${from}\x01` };
+}
+
+/** Returns the sort key of the row in an entry of an index. */
+export function rowKeyIn(entry: string): string {
+  let at = 0;
+  while (at < entry.length && entry[at] !== '\x00') at = endOfPart(entry, at);
+  return entry.slice(at + 1);
+}
+
 /** Reverses `sortKey`. */
 export function partsOf(key: string): KeyParts {
   const parts: (string | number)[] = [];
   for (let at = 0; at < key.length; ) {
-    const isNumber = key[at] === '\x01';
-    const end = isNumber ? at + 9 : endOfString(key, at);
-    const text = key.slice(at + 1, end);
-    parts.push(
-      isNumber ? numberIn(text) : Buffer.from(text.replaceAll('\x00\xff', '\x00'), 'latin1').toString(),
-    );
-    at = isNumber ? end : end + 1;
+    const end = endOfPart(key, at);
+    parts.push(key[at] === '\x01' ? numberIn(key.slice(at + 1, end)) : stringIn(key.slice(at + 1, end - 1)));
+    at = end;
   }
   return parts;
 }
 
-function endOfString(key: string, from: number): number {
+/** Returns the position after the part that begins at `from`. */
+function endOfPart(key: string, from: number): number {
+  if (key[from] === '\x01') return from + 9;
   let at = from;
   while (at < key.length && (key[at] !== '\x00' || key[at + 1] === '\xff')) at += 1;
-  return at;
+  return at + 1;
+}
+
+function stringIn(text: string): string {
+  return Buffer.from(text.replaceAll('\x00\xff', '\x00'), 'latin1').toString();
 }
 
 function numberIn(text: string): number {

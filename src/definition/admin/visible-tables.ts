@@ -1,4 +1,5 @@
 import type { Handlers } from '../handlers.ts';
+import type { Declaration } from '../tables/database.ts';
 import type { Store } from '../tables/store.ts';
 import type { TableSummary } from './protocol.ts';
 import { unknownTable } from './selection.ts';
@@ -28,4 +29,11 @@ export function findTable(
     visible.map((one) => one.name),
     'the state machine',
   );
+}
+
+/** @throws Error if only other code declares the table. */
+export function declarationOf({ plan }: Tables, { name }: Store): Declaration {
+  const declaration = plan.tables.get(name);
+  if (declaration !== undefined) return declaration;
+  throw new Error(`the leader's code does not declare ${name}, so it cannot compute the key of a row`);
 }

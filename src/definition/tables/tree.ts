@@ -110,8 +110,8 @@ export class Tree {
     return Math.max(0, countBelow(this.#root, this.#height, to) - countBelow(this.#root, this.#height, from));
   }
 
-  keys(from = ''): Generator<string> {
-    return keysIn(this.#root, this.#height, from);
+  keys(): Generator<string> {
+    return keysIn(this.#root, this.#height);
   }
 
   #swapIn(node: TreeNode, level: number, key: string, value: string | undefined): string | undefined {
@@ -191,12 +191,9 @@ function floorOf({ keys }: TreeNode, key: string): number {
   return low - 1;
 }
 
-function* keysIn(node: TreeNode, level: number, from: string): Generator<string> {
-  const first = floorOf(node, from);
-  if (level === 0) yield* node.keys.slice(node.keys[first] === from ? first : first + 1);
-  else
-    for (const child of node.items.slice(Math.max(0, first)))
-      yield* keysIn(child as TreeNode, level - 1, from);
+function* keysIn(node: TreeNode, level: number): Generator<string> {
+  if (level === 0) yield* node.keys;
+  else for (const child of node.items) yield* keysIn(child as TreeNode, level - 1);
 }
 
 function spanOf(node: TreeNode, level: number, from: string, to: string): Span {

@@ -4,6 +4,7 @@ import type { Draft, DraftContext, Evaluated, OperatorCall } from '../../node/ba
 import { asError } from '../../platform/thrown-value.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { CORRECTION, correctRow, refusalOfCorrection } from '../admin/corrections.ts';
+import { IMPORT, importRows } from '../admin/imports.ts';
 import { type Envelope, NAME_PATTERN, type Outcome, openEnvelope, refusalOutcome } from '../envelope.ts';
 import { parseTimerName } from '../handler-meta.ts';
 import { Handlers } from '../handlers.ts';
@@ -128,12 +129,18 @@ export class TableDraft implements Draft {
 
   correct(call: OperatorCall, index: Index): Evaluated {
     this.#begin(index);
-    const head = { handler: CORRECTION, hash: 0, codec: this.#codec };
+    const isImport = Object(call.request).action === 'import';
+    const head = { handler: isImport ? IMPORT : CORRECTION, hash: 0, codec: this.#codec };
+    const limits = { entryBytesMax: this.#context.entryBytesMax, shortage: this.#context.shortage() };
     try {
-      const entry = this.#attempt(head, () => [1, correctRow(this.#handlers, call)]);
+      const entry = this.#attempt(head, () => [
+        1,
+        isImport ? importRows(this.#handlers, call, limits) : correctRow(this.#handlers, call),
+      ]);
       return this.#end(head, entry);
     } catch (error) {
-      return this.#end(head, this.#encode(head, refusalOutcome(refusalOfCorrection(error))));
+      const refusal = refusalOfCorrection(error, isImport ? 'row' : 'correction');
+      return this.#end(head, this.#encode(head, refusalOutcome(refusal)));
     }
   }
 
@@ -173,7 +180,7 @@ export class TableDraft implements Draft {
         const entry = this.#encode(head, outcome);
         // The expiry of records has a bound of its own, and must proceed under any limit.
         if (entry.length <= entryBytesMax || head.handler === EXPIRY_TIMER) return entry;
-        if (head.handler === CORRECTION)
+        if (head.handler === CORRECTION || head.handler === IMPORT)
           throw new RangeError(
             `it takes ${entry.length} bytes, more than commandBytesMax (${entryBytesMax})`,
           );

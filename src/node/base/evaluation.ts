@@ -53,7 +53,7 @@ export interface Draft {
   run(call: Uint8Array, index: Index, isInSession: boolean): Evaluated;
   /** The entry cancels the timer, or sets it again. */
   fire(timer: string, index: Index): Evaluated;
-  /** Makes an operator's correction. If that is impossible, the entry holds a refusal. */
+  /** Makes an operator's correction, or imports a batch of rows. If that is impossible, the entry holds a refusal. */
   correct(call: OperatorCall, index: Index): Evaluated;
   /** Returns the `digest` that a replica has once it has applied the entries so far. */
   digest(): string;

@@ -6,11 +6,12 @@ import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
-import { describeAdminCall, describeCaller } from '../base/admin-events.ts';
+import { describeCaller } from '../base/admin-events.ts';
 import type { RaftNodeEvents } from '../base/events.ts';
 import { describeWaiting, needsAttention } from '../cluster/describe-waiting.ts';
 import { describeRebuild } from '../state/persistence/stored-state.ts';
 import { describeBlocking } from '../state/snapshots/blocking-watch.ts';
+import { adminLog } from './admin-log.ts';
 
 /**
  * Writes a node's events to a pino logger. Events that need an operator's attention are logged at `warn` or
@@ -189,7 +190,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   node.on('digest-failed', ({ error, index }) =>
     logError(logger, 'error', { err: error, index }, 'digest() failed, so the state cannot be compared'),
   );
-  node.on('admin-call', (event) => logger.info(event, describeAdminCall(event)));
+  node.on('admin-call', adminLog(logger));
   node.on('admin-refused', ({ message, ...event }) =>
     logger.warn(event, `refused an admin call from ${describeCaller(event.caller)}: ${message}`),
   );

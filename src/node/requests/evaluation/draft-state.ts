@@ -11,7 +11,7 @@ import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
 import { cachedEntry } from '../../../raft/log/log.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import type { Draft, DraftContext, Evaluated, EvaluationHooks } from '../../base/evaluation.ts';
+import type { Draft, DraftContext, Evaluated, EvaluationHooks, OperatorCall } from '../../base/evaluation.ts';
 import type { Timer } from '../../base/timed-hooks.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { SessionTable } from '../../sessions/session-table.ts';
@@ -129,8 +129,7 @@ export class DraftState {
   /** A duplicate, or a command of a session that is gone, stays as it is. Every replica then skips it (6.3). */
   run({ kind, payload }: CommandProposal): CommandProposal {
     const correction = correctionFor(payload);
-    if (correction !== undefined)
-      return this.#entry(kind, this.#entryOf(this.#draft.correct(correction, this.index + 1)));
+    if (correction !== undefined) return this.#entry(kind, this.#correct(correction));
     if (kind === 'command') return this.#entry(kind, this.#evaluate(payload, false));
     const record = parseSessionRecord(payload);
     const verdict = this.#sessions.apply(this.index + 1, record);
@@ -143,6 +142,13 @@ export class DraftState {
   #evaluate(call: Uint8Array, isInSession: boolean): Uint8Array {
     const evaluated = this.#draft.run(call, this.index + 1, isInSession);
     this.#reports.onHandler(evaluated);
+    return this.#entryOf(evaluated);
+  }
+
+  #correct(call: OperatorCall): Uint8Array {
+    const evaluated = this.#draft.correct(call, this.index + 1);
+    // The next handler must not be blamed for the time of an import.
+    this.#reports.begin();
     return this.#entryOf(evaluated);
   }
 

@@ -19,11 +19,13 @@ export async function readState(parts: AnyNodeParts, call: AdminCall): Promise<v
   }
 }
 
-/** Resolves once the correction's entry is applied. A follower refuses it, because a token cannot be forwarded. */
-export async function correctState(parts: AnyNodeParts, call: AdminCall): Promise<void> {
+/** Resolves with the outcome of the call's entry, once that is applied. A follower refuses it, because a token cannot be forwarded. */
+export async function correctState(parts: AnyNodeParts, call: AdminCall): Promise<unknown> {
   const asked = operatorCallOf(call);
   const token = await withHooks(parts, call, () => tokenFor(asked));
-  await parts.queue.proposeEncoded(token, { ...call.limits, forward: false, priority: 'high' });
+  // A correction may be what ends an overload, but an import must wait its turn.
+  const priority = Object(asked.request).action === 'import' ? 'normal' : 'high';
+  return parts.queue.proposeEncoded(token, { ...call.limits, forward: false, priority });
 }
 
 /** The mode is checked within the read, because a replica that replays its log may not have reached the activation. */

@@ -103,7 +103,9 @@ it('a service needs no --group, and gives no row to a client without the admin r
   const deletion = ['delete', 'items', '1'];
   const confirm = phraseIn(await run('rows', ...deletion));
   const [ca, cert, key] = ['ca.pem', 'client.pem', 'client.key'].map((name) => join(certs, name));
-  for (const words of [[], ['items'], [...deletion, '--confirm', confirm]])
+  const file = join(certs, 'items.jsonl');
+  writeFileSync(file, '{"id":2}');
+  for (const words of [[], ['items'], [...deletion, '--confirm', confirm], ['import', 'items', file]])
     expect(await run('rows', ...words, '--cert', cert, '--key', key)).toMatchObject({
       code: 3,
       out: '',
@@ -117,11 +119,15 @@ it('a service needs no --group, and gives no row to a client without the admin r
     members,
     platform: { dial: (to, _, owner) => dial(to, { group: BACKUP_CHANNEL }, owner) },
   });
-  for (const operation of ['readState', 'correctState'])
-    await expect(client.call(operation, { request: { action: 'list' } }, 'machine')).rejects.toMatchObject({
+  for (const [operation, action] of [
+    ['readState', 'list'],
+    ['correctState', 'import'],
+  ])
+    await expect(client.call(operation, { request: { action } }, 'machine')).rejects.toMatchObject({
       reason: 'not-admin',
     });
   expect((await run('rows', 'items', '1')).code).toBe(0);
+  expect((await run('rows', 'import', 'items', file)).out).toContain('Added 1 row');
 });
 
 it('a closed pipe ends the export on the member, and a damaged backup prints no row', async () => {

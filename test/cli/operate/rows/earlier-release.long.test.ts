@@ -1,6 +1,8 @@
 // The member `c` runs release 0.8.0, and the others run this build.
+import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
+import { rowsCommand } from '../../../../cli/operate/rows/rows.ts';
 import { current, release0_8_0 } from '../../../promises/0.3.0-workloads.ts';
 import { expectAgreement, lead, members } from '../../../promises/definition-cluster.ts';
 import { Operator, served } from '../cluster/operator.ts';
@@ -78,5 +80,31 @@ it('`kontiki upgrade` works with a leader of 0.8.0, which reports no rows', (con
       });
       expect((await operator.run(upgradeCommand, { version: '2' })).code).toBe(0);
       expect(await api().total()).toBe(7);
+    },
+  ));
+
+it('a member of 0.8.0 applies an import, and as the leader refuses both that and an index', (context) =>
+  withMixedCluster(
+    context,
+    () => ({}),
+    async ({ operator, cluster, api }) => {
+      const importing = (id) => {
+        const input = Readable.from([Buffer.from(`{"id":${id},"owner":"zoe"}`)]);
+        const env = Object.assign(operator.environment(), { openInput: () => ({ input, echo: null }) });
+        return operator.run(rowsCommand, { words: ['import', 'items', '-'] }, env);
+      };
+      const refused = (what) => ({
+        code: 1,
+        out: '',
+        err: expect.stringContaining(`c runs a release of Kontiki that has no \`kontiki rows ${what}\``),
+      });
+      await lead(cluster, 'a');
+      expect((await importing(1)).code).toBe(0);
+      await lead(cluster, 'c');
+      expect(await importing(2)).toMatchObject(refused('import'));
+      expect(await operator.run(rowsCommand, { words: ['items', 'zoe'], index: 'owner' })).toMatchObject(
+        refused('--index'),
+      );
+      expect((await api().items()).map(({ id }) => id)).toEqual([0, 1]);
     },
   ));

@@ -1,3 +1,4 @@
+import { table } from 'kontiki';
 import { expect, it, vi } from 'vitest';
 import { ACK_WITHIN_MS } from '../../../../src/node/serving/admin/admin-call.ts';
 import { AdminService } from '../../../../src/node/serving/admin/admin-service.ts';
@@ -31,6 +32,52 @@ it('selects by key, and by whole parts of a key', () =>
     expect(await rows(['items', '7'])).toMatchObject({
       code: 1,
       err: expect.stringContaining(`write '"7"'`),
+    });
+  }));
+
+it('selects by a key of an index, or by its whole parts, in the order of that index', () => {
+  const items = table(({ id }) => id, { place: ({ place }) => place });
+  const placed = shop({ tables: { items } });
+  return withRows(
+    async ({ cluster, rows, operator }) => {
+      const places = ['oslo', ['os', 0], 'os', 'os\0', 'os', undefined];
+      for (const [at, place] of places.entries())
+        await placed.bind(cluster.leader).put({ id: `k${at}`, place });
+      const ids = async (words, flags) =>
+        linesOf(await rows(words, { index: 'place', ...flags })).map(({ id }) => id);
+      expect(await ids(['items'])).toEqual(['k2', 'k4', 'k1', 'k3', 'k0']);
+      expect(await ids(['items', 'os'])).toEqual(['k2', 'k4']);
+      expect(await ids(['items'], { prefix: 'os' })).toEqual(['k2', 'k4', 'k1']);
+      const terminal = operator.environment({ liveColumns: 80 });
+      expect((await rows(['items', '["os",0]'], { index: 'place' }, terminal)).out).toMatch(/^KEY.*\n"k1" /);
+      for (const [words, flags, code, message] of [
+        [['items', 'lima'], {}, 1, 'the index items.place has no row with the key "lima"'],
+        [['items'], { index: 'city' }, 2, 'has no index city; its indexes are place'],
+        [['total'], {}, 2, 'has no index place'],
+        [[], {}, 2, 'expected a table'],
+        [['items'], { backup: 'file' }, 2, 'a backup holds no indexes'],
+        [['delete', 'items', 'os'], {}, 2, 'only by its own key'],
+      ])
+        expect(await rows(words, { index: 'place', ...flags })).toMatchObject({
+          code,
+          out: '',
+          err: expect.stringContaining(message),
+        });
+    },
+    () => ({ stateMachine: placed.create() }),
+  );
+});
+
+it('refuses an index that would lack a row', () =>
+  withRows(async ({ cluster, rows }) => {
+    await shop().bind(cluster.leader).put({ id: 1 });
+    await deploy(
+      cluster,
+      shop({ tables: { items: table(({ id }) => id, { name: ({ name }) => name.trim() }) } }),
+    );
+    expect(await rows(['items'], { index: 'name' })).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('fails for a stored row'),
     });
   }));
 

@@ -1,11 +1,13 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { itemFrom } from '../../../../cli/operate/rows/correct-row.ts';
+import { itemFrom as encode } from '../../../../cli/operate/rows/row-item.ts';
 import { formatKey, formatValue, parseKey, parseValue } from '../../../../cli/operate/rows/row-text.ts';
 import { partsOf } from '../../../../src/definition/admin/selection.ts';
 import { copyData } from '../../../../src/definition/data.ts';
 import { encodeRow, itemOf } from '../../../../src/definition/tables/row-writer.ts';
 import { sortKey } from '../../../../src/definition/tables/sort-key.ts';
+
+const itemFrom = (text, source) => Buffer.from(encode(parseValue(text, source), source), 'latin1');
 
 const text = fc.oneof(
   fc.string({ unit: 'binary' }),

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { table, unique } from 'kontiki';
 import { rowsCommand } from '../../../../cli/operate/rows/rows.ts';
 import { eventsOf, shop } from '../../../definition/writes/shop.ts';
@@ -20,6 +21,15 @@ export const linesOf = ({ out }) =>
     .split('\n')
     .slice(0, -1)
     .map((line) => JSON.parse(line));
+
+export const textOf = (rows) => rows.map((row) => `${JSON.stringify(row)}\n`).join('');
+export const items = (count, fields = {}) => Array.from({ length: count }, (_, id) => ({ id, ...fields }));
+
+/** Imports from standard input. */
+export function pipe({ rows, operator }, name, text, flags = {}, env = operator.environment()) {
+  const input = typeof text === 'string' ? Readable.from([Buffer.from(text)]) : text;
+  return rows(['import', name, '-'], flags, Object.assign(env, { openInput: () => ({ input, echo: null }) }));
+}
 
 /** Runs a script with `kontiki rows` on three replicas of a shop, in virtual time. */
 export function withRows(script, options = () => ({})) {

@@ -1,0 +1,107 @@
+// An import adds the rows whose keys are absent, and replaces none. So a batch can be repeated after a lost answer, and a whole
+// import after an interruption. A member keeps nothing between two batches.
+import { isDeepStrictEqual } from 'node:util';
+import { CommandRefused } from '../../common/errors.ts';
+import { ItemReader } from '../../common/items/item-reader.ts';
+import type { OperatorCall, Shortage } from '../../node/base/evaluation.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { copyData } from '../data.ts';
+import { invalidValue } from '../refusals.ts';
+import type { Undo } from '../tables/indexes.ts';
+import { decodeRow } from '../tables/row-reader.ts';
+import type { Keys, Store } from '../tables/store.ts';
+import { EXAMPLES_MAX, IMPORT_ROWS_MAX, type Import, type ImportedBatch, type KeyParts } from './protocol.ts';
+import { partsOf } from './selection.ts';
+import { declarationOf, findTable, type Tables } from './visible-tables.ts';
+
+/** The name in the entry of a batch. No handler can have it. */
+export const IMPORT = '#import';
+
+interface Limits {
+  readonly entryBytesMax: number;
+  readonly shortage: Shortage | null;
+}
+
+/** These bound what an entry needs beside its keys and rows: once, and for each row. */
+const ENTRY_OVERHEAD_BYTES = 256;
+const ROW_OVERHEAD_BYTES = 16;
+
+/**
+ * Imports rows from the beginning of a batch, until one cannot be taken. The caller is within `Database.atomically`.
+ *
+ * @throws CommandRefused or Error if that is the first.
+ */
+export function importRows(tables: Tables, { request, data }: OperatorCall, limits: Limits): ImportedBatch {
+  const { database } = tables;
+  const { store } = findTable(tables, (request as Import).table);
+  const declaration = declarationOf(tables, store);
+  if (declaration.kind === 'cell') throw new Error(`${store.name} is a cell, which has no rows`);
+  const batch = new Batch(store, declaration, limits);
+  const items = new ItemReader(bufferOf(data ?? new Uint8Array()));
+  while (!items.isAtEnd && batch.taken < IMPORT_ROWS_MAX) {
+    try {
+      database.atomically(() => batch.take(items.read(), database.undo));
+    } catch (error) {
+      database.shared.writeFailure = null;
+      if (batch.taken === 0 || database.shared.isTorn) throw error;
+      break;
+    }
+  }
+  return batch.counts;
+}
+
+class Batch {
+  readonly counts = { added: 0, equal: 0, differing: 0, examples: [] as [number, KeyParts][] };
+  readonly #store: Store;
+  readonly #keys: Pick<Keys, 'key'>;
+  readonly #limits: Limits;
+  #bytes = ENTRY_OVERHEAD_BYTES;
+
+  constructor(store: Store, keys: Pick<Keys, 'key'>, limits: Limits) {
+    this.#store = store;
+    this.#keys = keys;
+    this.#limits = limits;
+  }
+
+  get taken(): number {
+    const { added, equal, differing } = this.counts;
+    return added + equal + differing;
+  }
+
+  /** Nothing is counted if this throws, and the caller undoes the write. */
+  take(item: unknown, undo: Undo | null): void {
+    const store = this.#store;
+    if (typeof item !== 'object' || item === null)
+      throw invalidValue(store.name, 'takes only objects as rows');
+    const row = copyData(item, store.name);
+    const key = store.sortKeyOf(this.#keys.key(row as never));
+    const stored = store.content.rows.get(key);
+    if (stored === undefined) this.#add(key, row, undo);
+    else if (isDeepStrictEqual(decodeRow(stored), row)) this.counts.equal += 1;
+    else this.#countDiffering(key);
+  }
+
+  /** Only a new row needs memory, so an import that is repeated in a shortage gets as far as it did before. */
+  #add(key: string, row: object, undo: Undo | null): void {
+    const { shortage } = this.#limits;
+    if (shortage !== null) throw new CommandRefused(shortage.message, { reason: 'short-of-memory' });
+    this.#store.put(row, undo);
+    this.#reserve(key.length + (this.#store.content.rows.get(key)?.length ?? 0));
+    this.counts.added += 1;
+  }
+
+  #countDiffering(key: string): void {
+    const { examples } = this.counts;
+    if (examples.length < EXAMPLES_MAX) {
+      this.#reserve(2 * key.length);
+      examples.push([this.taken, partsOf(key)]);
+    }
+    this.counts.differing += 1;
+  }
+
+  /** The first row is exempt, because the estimate must not refuse a row that fits. The draft checks the finished entry. */
+  #reserve(bytes: number): void {
+    this.#bytes += bytes + ROW_OVERHEAD_BYTES;
+    if (this.#bytes > this.#limits.entryBytesMax && this.taken > 0) throw new RangeError('the entry is full');
+  }
+}
