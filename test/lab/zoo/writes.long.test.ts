@@ -66,6 +66,8 @@ const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
   'draft-misses-session-timestamps': ['expiry', WRONG_DRAFT],
   'draft-outlives-its-term': ['reelection', WRONG_DRAFT],
   'correction-replaces-a-changed-row': ['corrections', /the correction at entry/],
+  'import-replaces-a-row': ['corrections', /the import at entry/],
+  'import-passes-a-refused-row': ['corrections', /the import at entry/],
   'reads-see-the-draft': ['busy', WRONG_DRAFT],
   'unique-index-refuses-its-holder': ['tables', WRONG_DRAFT],
   'unique-index-is-not-checked': ['tables', WRONG_DRAFT],

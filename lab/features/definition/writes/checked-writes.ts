@@ -9,7 +9,7 @@ import { commandsOf, ledgerOptions, type Transfer } from '../ledger.ts';
 import { type Emitted, type Outcome, outcomeOf } from '../plain-model.ts';
 import { bonusIn, type DrawSource, type ErraticDb, erraticOptions, NEW_COMMAND } from './erratic-ledger.ts';
 import { type HandlerRun, type HandlerRuns, isNumbered, type NumberedEntry } from './handler-runs.ts';
-import { correctModel } from './row-operator.ts';
+import { correctModel, importIntoModel } from './row-operator.ts';
 
 /**
  * The ledger on a replica with `replicate: 'writes'`. For each entry, the model repeats the leader's handler on the
@@ -95,7 +95,8 @@ export class CheckedWrites extends CheckedLedger {
     try {
       if (typeof cause === 'string') return cause === EXPIRY_TIMER ? {} : this.model.fire(cause, meta) && {};
       if ('action' in cause) {
-        const outcome = correctModel(this.model, cause);
+        const outcome =
+          cause.action === 'import' ? importIntoModel(this.model, cause) : correctModel(this.model, cause);
         this.checker.onApplied(cause.request, outcome);
         return outcome;
       }
@@ -113,5 +114,6 @@ export class CheckedWrites extends CheckedLedger {
 
 function nameOf({ cause }: HandlerRun): string {
   if (typeof cause === 'string') return `the timer ${cause}`;
-  return 'action' in cause ? 'the correction' : cause[1];
+  if (!('action' in cause)) return cause[1];
+  return cause.action === 'import' ? 'the import' : 'the correction';
 }

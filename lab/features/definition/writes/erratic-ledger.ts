@@ -36,7 +36,7 @@ export const GUESTS = 13;
 export const SEATS = 17;
 const ALARMS = 3;
 
-interface Guest {
+export interface Guest {
   id: number;
   seat: number;
 }

@@ -37,6 +37,10 @@ export const writesFeature: Feature = {
     'src/definition/admin/corrections.js': {
       'a row changes before its correction is confirmed': 'if (isChange &&',
     },
+    'src/definition/admin/imports.js': {
+      'an import adds a row': 'this.counts.added += 1;',
+      'an import stops within its batch': ['if (batch.taken === 0', 'batch.taken > 0'],
+    },
     'src/definition/writes/row-writes.js': {
       'an entry is applied in several slices': 'if (pause !== undefined)',
     },

@@ -11,12 +11,12 @@ import type { Stamp } from '../../../../src/storage/library-format.ts';
 import { isForeignCommand } from '../../../workload/kv.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import { type Draw, type DrawSource, ENTRY_BYTES_MAX } from './erratic-ledger.ts';
-import type { GuestCorrection } from './row-operator.ts';
+import type { GuestCorrection, GuestImport } from './row-operator.ts';
 
 /** The input of a leader's draft for one entry, and its digest afterwards. */
 export interface HandlerRun {
-  /** A call, a correction, or the name of a timer. */
-  readonly cause: Envelope | GuestCorrection | string;
+  /** A call, a correction, an import, or the name of a timer. */
+  readonly cause: Envelope | GuestCorrection | GuestImport | string;
   readonly index: Index;
   readonly draw: Draw;
   readonly stamp: Stamp | undefined;
@@ -83,7 +83,7 @@ export class HandlerRuns {
       digest: () => draft.digest(),
       fire: (timer, index) => record(timer, index, () => draft.fire(timer, index)),
       correct: (call, index) =>
-        record(call.request as GuestCorrection, index, () => draft.correct(call, index)),
+        record(call.request as GuestCorrection | GuestImport, index, () => draft.correct(call, index)),
       run(bytes, index, isInSession) {
         const command = codec.decode(bytes);
         if (!isForeignCommand(command)) return { entry: bytes, handler: 'kv', rowsRead: 0, rowsWritten: 0 };

@@ -1,17 +1,22 @@
-// An operator corrects the ledger's guests through the admin API, as `kontiki rows` does, while handlers write the same rows.
+// An operator corrects and imports the ledger's guests through the admin API, as `kontiki rows` does, while handlers write the same rows.
 import { isDeepStrictEqual } from 'node:util';
 import { type AdminOptions, adminSettings } from '../../../../src/client/admin/admin-options.ts';
 import { AdminServers, resultOf } from '../../../../src/client/admin/admin-servers.ts';
 import { GroupCaller } from '../../../../src/client/admin/group-caller.ts';
 import { CommandRefused, InvalidOptions, KontikiError } from '../../../../src/common/errors.ts';
-import type { Correction, Preview } from '../../../../src/definition/admin/protocol.ts';
+import {
+  type Correction,
+  EXAMPLES_MAX,
+  type Import,
+  type Preview,
+} from '../../../../src/definition/admin/protocol.ts';
 import { decodeRow } from '../../../../src/definition/tables/row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from '../../../../src/definition/tables/row-writer.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { LedgerChecker } from '../checked-ledger.ts';
 import { type Outcome, outcomeOf, type PlainModel } from '../plain-model.ts';
-import { GUESTS, SEATS } from './erratic-ledger.ts';
+import { GUESTS, type Guest, SEATS } from './erratic-ledger.ts';
 
 /** Kontiki ignores the further fields, from which the model repeats the correction. Null stands for no row. */
 export interface GuestCorrection extends Correction {
@@ -21,8 +26,14 @@ export interface GuestCorrection extends Correction {
   readonly after: unknown;
 }
 
+export interface GuestImport extends Import {
+  readonly request: number;
+  readonly rows: readonly Guest[];
+}
+
 const PAUSE_MS_MAX = 400;
 const DELETIONS_PER_MILLE = 250;
+const IMPORTS = { perMille: 400, rowsMax: 8, repeatsPerMille: 200 };
 
 /** Returns the outcome that the entry of a correction must have. */
 export function correctModel(model: PlainModel, { key, before, after }: GuestCorrection): Outcome {
@@ -36,6 +47,21 @@ export function correctModel(model: PlainModel, { key, before, after }: GuestCor
     model.state.tables = tables;
     throw new CommandRefused('changed', { reason: 'row-changed' });
   });
+}
+
+/** Returns the outcome that the entry of an import must have. */
+export function importIntoModel(model: PlainModel, { rows }: GuestImport): Outcome {
+  const { guests } = model.db;
+  const counts = { added: 0, equal: 0, differing: 0, examples: [] as unknown[] };
+  for (const [position, row] of rows.entries()) {
+    const found = guests?.get?.(row.id);
+    const outcome = outcomeOf(() => found ?? guests?.put?.(row));
+    if ('refusal' in outcome) return position === 0 ? outcome : { result: counts };
+    if (found === undefined) counts.added += 1;
+    else if (isDeepStrictEqual(found, row)) counts.equal += 1;
+    else if (++counts.differing <= EXAMPLES_MAX) counts.examples.push([position, [row.id]]);
+  }
+  return { result: counts };
 }
 
 export class RowOperator {
@@ -52,12 +78,15 @@ export class RowOperator {
 
   async correctUntil(signal: AbortSignal): Promise<void> {
     for (let request = -1; !signal.aborted; request -= 1) {
-      await this.#correct(request, signal).catch((error: unknown) => {
+      const work = this.#random.chance(IMPORTS.perMille)
+        ? this.#import(request)
+        : this.#correct(request, signal);
+      await work.catch((error: unknown) => {
         const isBug =
           !(error instanceof KontikiError) ||
           error instanceof InvalidOptions ||
           Object(error).reason === 'operation-failed';
-        if (isBug) this.#checker.report(`a correction threw ${error}`);
+        if (isBug) this.#checker.report(`a correction or an import threw ${error}`);
       });
       await this.#pause(signal);
     }
@@ -69,7 +98,7 @@ export class RowOperator {
     const after = this.#random.chance(DELETIONS_PER_MILLE)
       ? null
       : { id, seat: this.#random.integer(0, SEATS) };
-    const data = after === null ? undefined : Buffer.from(itemOf(encodeRow(after) as Encoded), 'latin1');
+    const data = after === null ? undefined : itemsOf([after]);
     const asked: Correction = { action: after === null ? 'delete' : 'put', table: 'guests', key: [id] };
     const previews: unknown[] = [];
     await resultOf(this.#call('readState', asked, data), (preview) => previews.push(preview));
@@ -77,16 +106,34 @@ export class RowOperator {
     const before = item && decodeRow(Buffer.from(item).toString('latin1'));
     const confirmed: GuestCorrection = { ...asked, fingerprint, request, before, after };
     await this.#pause(signal);
+    await this.#change(confirmed, data);
+  }
+
+  #import(request: number): Promise<void> {
+    const random = this.#random;
+    const rows: Guest[] = [];
+    for (let left = random.integer(0, IMPORTS.rowsMax); left >= 0; left -= 1) {
+      const repeated = random.chance(IMPORTS.repeatsPerMille) ? rows.at(-1) : undefined;
+      rows.push(repeated ?? { id: random.integer(0, GUESTS), seat: random.integer(0, SEATS) });
+    }
+    return this.#change({ action: 'import', table: 'guests', offset: 0, request, rows }, itemsOf(rows));
+  }
+
+  async #change(change: GuestCorrection | GuestImport, data: Uint8Array | undefined): Promise<void> {
     try {
-      await resultOf(this.#call('correctState', confirmed, data));
-      this.#checker.onAnswered(request, {});
+      const result = await resultOf(this.#call('correctState', change, data));
+      this.#checker.onAnswered(change.request, { result });
     } catch (error) {
       if (!(error instanceof CommandRefused)) throw error;
-      this.#checker.onAnswered(request, { refusal: Object(error.details).reason });
+      this.#checker.onAnswered(change.request, { refusal: Object(error.details).reason });
     }
   }
 
-  #call(operation: string, request: Correction, data: Uint8Array | undefined): AsyncGenerator<unknown> {
+  #call(
+    operation: string,
+    request: Correction | Import,
+    data: Uint8Array | undefined,
+  ): AsyncGenerator<unknown> {
     const changes = operation === 'correctState';
     return this.#caller.call({ operation, changes, arguments: () => ({ request, data }) }, {});
   }
@@ -94,4 +141,8 @@ export class RowOperator {
   #pause(signal: AbortSignal): Promise<void> {
     return sleep(this.#caller.servers.settings.clock, this.#random.integer(1, PAUSE_MS_MAX), signal);
   }
+}
+
+function itemsOf(rows: readonly Guest[]): Uint8Array {
+  return Buffer.from(rows.map((row) => itemOf(encodeRow(row) as Encoded)).join(''), 'latin1');
 }

@@ -2,6 +2,7 @@ import type { Mutant } from '../../mutant.ts';
 
 const EVALUATOR = 'src/node/requests/evaluation/evaluator.js';
 const DRAFT_STATE = 'src/node/requests/evaluation/draft-state.js';
+const IMPORTS = 'src/definition/admin/imports.js';
 const FOREIGN_ENTRIES = 'state.appliedIndex < this.#boot.agreement.foreignIndex';
 /** Few scenarios of a general campaign have this mode. */
 const common = { source: 'docs/reference/definitions.md', testOnly: true } as const;
@@ -82,6 +83,22 @@ export const writesMutants: readonly Mutant[] = [
     description: 'A correction replaces a row that has changed since the operator saw it.',
     file: 'src/definition/admin/corrections.js',
     edits: [{ find: 'if (isChange &&', plant: 'if (false &&' }],
+  },
+  {
+    ...common,
+    name: 'import-replaces-a-row',
+    description: 'An import replaces a stored row that differs from its own.',
+    file: IMPORTS,
+    edits: [
+      { find: 'this.#countDiffering(key);', plant: '{ this.#countDiffering(key); store.put(row, undo); }' },
+    ],
+  },
+  {
+    ...common,
+    name: 'import-passes-a-refused-row',
+    description: 'An import goes on after a row that a unique index has refused.',
+    file: IMPORTS,
+    edits: [{ find: 'break;', plant: 'continue;' }],
   },
   {
     ...common,
