@@ -99,9 +99,9 @@ async function loseMajority(site: Deployment, load: Load, kept: readonly Write[]
   renameSync(site.directoryOf('n2'), join(site.folder, 'left/n2'));
   site.dropAddresses(ADDED);
   await site.assignAddresses(['n1', 'n3']);
-  const { code, output } = await site.attempt('kontiki recover');
+  const { code, output } = await site.attempt('kontiki recover left');
   expect([code, output]).toEqual([4, expect.stringContaining('A job may be recorded as done')]);
-  await timed('recover', () => site.run('kontiki recover', /--confirm \S+/.exec(output)?.[0]));
+  await timed('recover', () => site.run('kontiki recover left', /--confirm \S+/.exec(output)?.[0]));
   const former = [...load.acknowledged];
   await timed('members ready after the recovery', () => startFrom(site, 'recovered'));
 

@@ -40,7 +40,9 @@ removed groups. For a backup file, prints its cluster, group, position and
 members, and whether it is intact.
 
 --entries prints the entries themselves. A command is decoded with the default
-codec, or else shown as JSON or hex. Long commands are truncated.
+codec, or else shown as JSON or hex. Long commands are truncated. For a
+definition with replicate: 'writes', it prints the handler, and then a line for
+each row that the handler has written or deleted.
 
   kontiki inspect data/n1 data/n2
   kontiki inspect monday.backup

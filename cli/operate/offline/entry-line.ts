@@ -3,13 +3,18 @@ import { parseSessionRecord } from '../../../src/common/sessions/session-record.
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { encodeEntryPayload } from '../../../src/raft/log/entry-codec.ts';
 import {
+  type Activation,
+  isLibraryRecord,
   parseActivation,
   parseContentRecord,
   parseStampRecord,
+  type Stamp,
 } from '../../../src/storage/library-format.ts';
 import type { FoundEntry } from '../../../src/storage/offline/found-entries.ts';
 import { parseTimeRecord } from '../../../src/storage/time-record.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
+import { tagged } from '../rows/row-text.ts';
+import { formatHandler, formatWrite, type HandlerWrites, handlerWritesIn } from './entry-writes.ts';
 
 const TEXT_SHOWN = 200;
 const HEX_BYTES_SHOWN = 64;
@@ -21,54 +26,85 @@ const DECODE_BYTES_MAX = 64 * 1024;
 
 const codec = msgpackCodec();
 
-/** Formats a log entry, or a range of missing entries, as one line. */
-export function formatFoundEntry(found: FoundEntry): string {
+/** Formats a log entry, or a range of missing entries, as one line. The writes of a definition follow on lines of their own. */
+export function formatFoundEntry(found: FoundEntry): string[] {
   if (found.kind === 'missing') {
     const { from, to } = found.range;
-    return `${from === to ? from : `${from} to ${to}`}  not available: ${found.why}`;
+    return [`${from === to ? from : `${from} to ${to}`}  not available: ${found.why}`];
   }
   const { entry, block } = found;
   const size = formatCounted(encodeEntryPayload(entry).length, 'byte');
-  return `${entry.index}  term ${entry.term}  block ${block}  ${entry.kind}  ${size}${formatContent(entry)}`;
+  const written = writtenBy(entry);
+  return [
+    `${entry.index}  term ${entry.term}  block ${block}  ${entry.kind}  ${size}${formatContent(entry, written)}`,
+    ...(written?.writes.map(formatWrite) ?? []),
+  ];
 }
 
-/** Returns a log entry, or a range of missing entries, for `--json`. Only `payload` is complete. */
+/** Returns a log entry, or a range of missing entries, for `--json`. `summary` may be truncated. */
 export function jsonOfFoundEntry(found: FoundEntry): object {
   if (found.kind === 'missing') return { missing: found.range, why: found.why };
   const { entry, block } = found;
   const { index, term, kind } = entry;
   const payload = Buffer.from(encodeEntryPayload(entry)).toString('base64');
-  return { index, term, block, kind, summary: formatContent(entry).trimStart(), payload };
+  const written = writtenBy(entry);
+  const summary = formatContent(entry, written).trimStart();
+  const writes = written && { handler: written.handler, writes: tagged(written.writes) };
+  return { index, term, block, kind, summary, ...writes, payload };
 }
 
-function formatContent(entry: Entry): string {
+function writtenBy(entry: Entry): HandlerWrites | null {
+  if (entry.kind === 'command') return handlerWritesIn(entry.payload);
+  if (entry.kind !== 'session' || isLibraryRecord(entry)) return null;
+  const record = parseSessionRecord(entry.payload);
+  return record.kind === 'command' ? handlerWritesIn(record.command) : null;
+}
+
+function formatContent(entry: Entry, written: HandlerWrites | null): string {
+  const formatCall = written === null ? formatCommand : () => formatHandler(written);
   switch (entry.kind) {
     case 'noop':
       return '';
     case 'configuration':
       return `  ${truncate(JSON.stringify(entry.configuration))}`;
     case 'command':
-      return `  ${formatCommand(entry.payload)}`;
+      return `  ${formatCall(entry.payload)}`;
     case 'session':
-      return `  ${formatSession(entry.payload)}`;
+      return `  ${formatSession(entry.payload, formatCall)}`;
   }
 }
 
-function formatSession(payload: Uint8Array): string {
+function formatSession(payload: Uint8Array, formatCall: typeof formatCommand): string {
   const activated = parseActivation(payload);
-  if (activated !== null)
-    return `activates state machine version ${activated.stateMachine}, format ${activated.format}${activated.stamped ? ', with stamps' : ''}${activated.commandFormat ? `, command format ${activated.commandFormat}` : ''}${activated.manifest ? `  ${truncate(JSON.stringify(activated.manifest))}` : ''}`;
+  if (activated !== null) return formatActivation(activated);
   const part = parseContentRecord(payload);
   if (part !== null) return `holds ${part.bytes.length} bytes of the migrations of the next activation`;
   const stamp = parseStampRecord(payload);
-  if (stamp !== null) return `stamps the next commands with the time ${stamp.time}`;
+  if (stamp !== null) return `stamps the next commands with the time ${stamp.time}${formatDate(stamp)}`;
   const time = parseTimeRecord(payload);
   if (time !== null)
     return `advances the time by ${time.elapsedMs} ms${time.settings === null ? '' : `  ${truncate(JSON.stringify(time.settings))}`}`;
   const record = parseSessionRecord(payload);
   if (record.kind === 'malformed') return `${record.reason}: ${formatHex(payload)}`;
   if (record.kind !== 'command') return truncate(JSON.stringify(record));
-  return `command ${record.sequence} of session ${record.id.index}: ${formatCommand(record.command)}`;
+  return `command ${record.sequence} of session ${record.id.index}: ${formatCall(record.command)}`;
+}
+
+function formatActivation({
+  stateMachine,
+  format,
+  stamped,
+  commandFormat,
+  stamp,
+  manifest,
+}: Activation): string {
+  const features = `${stamped ? ', with stamps' : ''}${commandFormat ? `, command format ${commandFormat}` : ''}`;
+  const listed = manifest ? `  ${truncate(JSON.stringify(manifest))}` : '';
+  return `activates state machine version ${stateMachine}, format ${format}${features}${stamp ? formatDate(stamp) : ''}${listed}`;
+}
+
+function formatDate({ time }: Stamp): string {
+  return `, at the leader's date ${new Date(time).toJSON()}`;
 }
 
 /**

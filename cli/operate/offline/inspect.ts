@@ -84,7 +84,7 @@ async function printEntries(
   if (!output.isJson) output.record(null, [`${directory}, group ${of}`]);
   for await (const entry of entriesIn(found, log, range)) {
     if (output.isJson) output.record({ directory, group: of, ...jsonOfFoundEntry(entry) }, []);
-    else output.record(null, [formatFoundEntry(entry)]);
+    else output.record(null, formatFoundEntry(entry));
   }
 }
 

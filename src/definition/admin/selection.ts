@@ -6,6 +6,11 @@ import type { KeyParts, Selection, TableSummary } from './protocol.ts';
 
 export const CELL_KEY = sortKey(0) as string;
 
+/** Neither a snapshot nor the log marks its cells, so they are recognized by their shape. */
+export function looksLikeCell(key: string, row: unknown): row is readonly [value: unknown] {
+  return key === CELL_KEY && Array.isArray(row) && row.length === 1;
+}
+
 export function unknownTable(name: unknown, names: readonly string[], place: string): InvalidOptions {
   const hint = spellingHint(String(name), names) || '; `kontiki rows` lists the tables';
   return new InvalidOptions([`${place} has no table ${String(name)}${hint}`]);

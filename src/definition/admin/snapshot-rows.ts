@@ -3,7 +3,7 @@ import { InvalidOptions } from '../../common/errors.ts';
 import { forEachItem } from '../../common/items/items.ts';
 import { checkFormat, KEYED_FORMAT } from '../tables/snapshot.ts';
 import type { TableSummary } from './protocol.ts';
-import { CELL_KEY } from './selection.ts';
+import { looksLikeCell } from './selection.ts';
 
 export type StoredTable = Omit<TableSummary, 'bytes'>;
 /** If it returns a promise, the next row waits for that. The row of a cell is the list of its value. */
@@ -36,8 +36,6 @@ function checkKeyed(item: unknown): undefined {
   ]);
 }
 
-/** A snapshot does not mark its cells, so they are recognized by their shape. */
 function withKind(table: StoredTable, key: string, row: unknown): StoredTable {
-  const isCell = table.rows === 1 && key === CELL_KEY && Array.isArray(row) && row.length === 1;
-  return isCell ? { ...table, kind: 'cell' } : table;
+  return table.rows === 1 && looksLikeCell(key, row) ? { ...table, kind: 'cell' } : table;
 }

@@ -8,6 +8,7 @@
 // key, so a replica needs neither the table's declaration nor its key function.
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { Database } from '../tables/database.ts';
+import type { Encoded } from '../tables/row-writer.ts';
 import type { Store, Write } from '../tables/store.ts';
 
 const LONG = 255;
@@ -36,25 +37,35 @@ export function encodeWrites(writes: readonly Write[]): Buffer {
 
 /** Returns a promise only if the writes do not fit into the current slice. */
 export function applyWrites(database: Database, encoded: Uint8Array): Promise<void> | undefined {
-  return new WriteReader(database, bufferOf(encoded)).apply();
+  return new WriteApplier(database, bufferOf(encoded)).apply();
+}
+
+/** Yields the writes without applying them. `key` is empty for `clear`, and `row` is empty for `delete`. */
+export function* writesIn(
+  encoded: Uint8Array,
+): Generator<{ readonly table: string; readonly key: string; readonly row: Encoded }> {
+  let table = '';
+  for (const texts = new TextReader(bufferOf(encoded)); !texts.isAtEnd; ) {
+    table = texts.next() || table;
+    yield { table, key: texts.next(), row: texts.next() };
+  }
 }
 
 /** The entry of an ordinary command has fewer writes than this, and so is applied at once. */
 const WRITES_PER_STEP = 16;
 
-class WriteReader {
+class WriteApplier {
   readonly #database: Database;
-  readonly #bytes: Buffer;
+  readonly #texts: TextReader;
   #store: Store | null = null;
-  #at = 0;
 
   constructor(database: Database, bytes: Buffer) {
     this.#database = database;
-    this.#bytes = bytes;
+    this.#texts = new TextReader(bytes);
   }
 
   apply(): Promise<void> | undefined {
-    for (let count = 1; this.#at < this.#bytes.length; count += 1) {
+    for (let count = 1; !this.#texts.isAtEnd; count += 1) {
       this.#applyNext();
       const pause = count % WRITES_PER_STEP === 0 ? this.#database.pause() : undefined;
       if (pause !== undefined) return pause.then(() => this.apply());
@@ -62,19 +73,32 @@ class WriteReader {
   }
 
   #applyNext(): void {
-    const name = this.#text();
-    const key = this.#text();
-    const row = this.#text();
+    const name = this.#texts.next();
+    const key = this.#texts.next();
+    const row = this.#texts.next();
     if (name !== '' || this.#store === null) this.#store = this.#database.storeOrUndeclared(name);
     if (key === '') this.#store.clear(null);
     else this.#store.write(key, row === '' ? undefined : row, null);
     if (row !== '') this.#store.keyCheck.sample(key, row);
   }
+}
 
-  #text(): string {
+class TextReader {
+  readonly #bytes: Buffer;
+  #at = 0;
+
+  constructor(bytes: Buffer) {
+    this.#bytes = bytes;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at >= this.#bytes.length;
+  }
+
+  next(): string {
     const bytes = this.#bytes;
     const isLong = bytes[this.#at] === LONG;
-    const length = isLong ? bytes.readUInt32LE(this.#at + 1) : (bytes[this.#at] as number);
+    const length = isLong ? bytes.readUInt32LE(this.#at + 1) : bytes.readUInt8(this.#at);
     this.#at += length + (isLong ? 5 : 1);
     return length === 0 ? '' : bytes.toString('latin1', this.#at - length, this.#at);
   }

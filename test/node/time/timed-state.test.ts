@@ -58,7 +58,9 @@ describe('format 3', () => {
       expect(hex(encodeTimeRecord(record))).toBe(bytes);
       expect(parseTimeRecord(payload)).toEqual(record);
       const entry = { kind: 'session', ...position, payload } as const;
-      expect(formatFoundEntry({ kind: 'entry', entry, block: 1 })).toContain('advances the time by 256 ms');
+      expect(formatFoundEntry({ kind: 'entry', entry, block: 1 })[0]).toContain(
+        'advances the time by 256 ms',
+      );
     }
   });
 

@@ -54,7 +54,7 @@ describe('an activation entry', () => {
     const payload = Buffer.from(golden.activation, 'hex');
     expect(hex(encodeActivation(versions))).toBe(golden.activation);
     expect(parseActivation(payload)).toEqual({ format: 2, stateMachine: 258 });
-    expect(formatFoundEntry({ kind: 'entry', entry: entryOf(payload), block: 1 })).toContain(
+    expect(formatFoundEntry({ kind: 'entry', entry: entryOf(payload), block: 1 })[0]).toContain(
       'activates state machine version 258, format 2',
     );
   });

@@ -44,7 +44,7 @@ it('a log entry with a command from a client session is printed with its session
     },
     5,
   );
-  const line = formatFoundEntry({
+  const [line] = formatFoundEntry({
     kind: 'entry',
     block: 4,
     entry: { kind: 'session', index: 20, term: 2, payload },
@@ -52,4 +52,19 @@ it('a log entry with a command from a client session is printed with its session
   expect(line).toMatch(
     /^20 {2}term 2 {2}block 4 {2}session {2}\d+ bytes {2}command 3 of session 12: \{"add":1\}$/,
   );
+});
+
+it('a command that only begins like the writes of a definition is shown as a command', () => {
+  const lineOf = (command) =>
+    formatFoundEntry({
+      kind: 'entry',
+      block: 1,
+      entry: { kind: 'command', index: 3, term: 1, payload: pack(command) },
+    });
+  expect(lineOf([2, 'add', 0, [1], 'rows', []])).toEqual([
+    expect.stringContaining('[2,"add",0,[1],"rows",[]]'),
+  ]);
+  expect(lineOf([2, 'add', 0, [1], Buffer.of(1, 97, 200), []])).toEqual([
+    expect.stringMatching(/bytes {2}0x/),
+  ]);
 });
