@@ -32,6 +32,19 @@ describe('the groups of one thread', () => {
     expect(shortOnes(48, [0.4 * 24, 0])).toEqual([false, false]);
   });
 
+  it('let a draft use the memory that the other drafts leave free, and at least its equal part', () => {
+    const thread = new ThreadMemory(() => 224 * MIB);
+    const groups = Array.from({ length: 100 }, () => ({}));
+    for (const group of groups) thread.set(group, { size: 0, doubled: 0 });
+    const [first, second] = groups;
+    expect(thread.limitDraft(first, 4 * MIB)).toBe(10 * MIB);
+    expect(thread.limitDraft(second, 0)).toBe(6 * MIB);
+    thread.limitDraft(first, 10 * MIB);
+    expect(thread.limitDraft(second, 0)).toBe(MIB / 10);
+    thread.delete(first);
+    expect(thread.limitDraft(second, 0)).toBe(10 * MIB);
+  });
+
   it('have room again once the largest has shrunk or closed', () => {
     const thread = new ThreadMemory(() => 512 * MIB);
     const [large, middle, small] = [{}, {}, {}];

@@ -72,8 +72,9 @@ export class MemoryGuard implements BootService {
     });
   }
 
-  get draftBytesMax(): number {
-    return this.#memory.draftBytesMax;
+  /** See `ThreadMemory.limitDraft`. */
+  limitDraft(bytes: number): number {
+    return this.#memory.limitDraft(bytes);
   }
 
   /** The most memory that the writes of a migration may take, so that every member can hold them beside the state. */

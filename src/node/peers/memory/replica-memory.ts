@@ -48,8 +48,9 @@ export class ReplicaMemory {
     return this.#thread?.heldBytes ?? 0;
   }
 
-  get draftBytesMax(): number {
-    return this.#thread?.draftBytesMax ?? Number.POSITIVE_INFINITY;
+  /** See `ThreadMemory.limitDraft`. */
+  limitDraft(bytes: number): number {
+    return this.#thread?.limitDraft(this, this.#isReleased ? 0 : bytes) ?? Number.POSITIVE_INFINITY;
   }
 
   /** Returns the size of the state, and enters it in the sum of the thread. */

@@ -15,7 +15,7 @@ const STATES_SHARE = 0.85;
 const RESERVE_SHARE_MIN = 0.1;
 /** The groups divide this share equally, and each may always use its part. So a large group does not stop a tiny one. */
 const GUARANTEED_SHARE = 0.05;
-/** The entries in the drafts of all leaders may take this share. */
+/** The drafts of all leaders divide this share equally, and a draft may also use the part that the others leave free. */
 const DRAFTS_SHARE = 0.05;
 
 /** The memory that a replica takes with an empty state. */
@@ -34,6 +34,9 @@ export class ThreadMemory {
   #heldBytes = 0;
   /** The group that needs the largest reserve. It is undefined if that group has shrunk, until it is next needed. */
   #largest: object | undefined;
+  /** The size of the entries in each draft that has any, and their sum. */
+  readonly #drafts = new Map<object, number>();
+  #draftBytes = 0;
 
   constructor(heapBytes: () => number) {
     this.#heapBytes = heapBytes;
@@ -43,9 +46,14 @@ export class ThreadMemory {
     return this.#heldBytes;
   }
 
-  /** The size of the entries that the draft of one group may hold. */
-  get draftBytesMax(): number {
-    return (DRAFTS_SHARE * this.#room) / Math.max(1, this.#groups.size);
+  /** Notes the size of the entries that a group's draft holds, and returns the size that it may hold. */
+  limitDraft(group: object, bytes: number): number {
+    const othersBytes = this.#draftBytes - (this.#drafts.get(group) ?? 0);
+    this.#draftBytes = othersBytes + bytes;
+    if (bytes === 0) this.#drafts.delete(group);
+    else this.#drafts.set(group, bytes);
+    const share = DRAFTS_SHARE * this.#room;
+    return Math.max(share / Math.max(1, this.#groups.size), share - othersBytes);
   }
 
   /** @param group - Any object that stands for the group. */
@@ -61,6 +69,7 @@ export class ThreadMemory {
   delete(group: object): void {
     this.#heldBytes -= heldBytesOf(this.#groups.get(group) ?? EMPTY);
     this.#groups.delete(group);
+    this.limitDraft(group, 0);
     if (this.#largest === group) this.#largest = undefined;
   }
 

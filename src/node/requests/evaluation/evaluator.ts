@@ -43,7 +43,7 @@ export interface EvaluatorBoot {
 
 /** Bounds both the entries in flight and the rows that the leader holds twice. It costs a pause of one commit. */
 const DRAFT_BYTES_MAX = 8 * 1024 * 1024;
-/** Many groups in a small heap get a lower bound, but not one that makes them pause after every batch. */
+/** Many busy groups in a small heap get a lower bound, but not one that makes them pause after every batch. */
 const DRAFT_BYTES_MIN = 256 * 1024;
 /** How soon after a batch the leader looks whether its draft can share the applied rows again. */
 const RESET_AFTER_MS = 100;
@@ -130,6 +130,7 @@ export class Evaluator implements Appender {
     this.#resetTimer.startIfIdle(RESET_AFTER_MS, this.#resetIfIdle);
     reports.begin();
     const { entries, fired } = this.#evaluate(draft, proposals as readonly CommandProposal[], elapsedMs);
+    this.#limitDraft();
     const result = core.propose(now, entries, forwardedBy, true);
     if (!result.accepted) throw new Error(`the core refused a batch that it had admitted: ${result.reason}`);
     // The caller times only the proposals. The entries of the timers follow the time record.
@@ -186,18 +187,20 @@ export class Evaluator implements Appender {
     return this.#parts.applier.readableIndex === this.#boot.core.state.log.lastIndex;
   }
 
+  /** Also reports the draft's size, on which the limits of the other groups of this thread depend. */
   #limitDraft(): void {
     const { uncommittedBytesMax, diskBacklogBytesMax } = this.#boot.core.state.options;
-    const share = Math.max(DRAFT_BYTES_MIN, this.#boot.memory?.draftBytesMax ?? DRAFT_BYTES_MAX);
+    const allowed = this.#boot.memory?.limitDraft(this.#draft?.bytes ?? 0) ?? DRAFT_BYTES_MAX;
+    const share = Math.max(DRAFT_BYTES_MIN, allowed);
     this.#bytesMax = Math.min(DRAFT_BYTES_MAX, share, uncommittedBytesMax, diskBacklogBytesMax);
   }
 
   /** Frees the draft's copy of the rows that it has written. A host has a draft for each group that it leads. */
   readonly #resetIfIdle = (): void => {
     const draft = this.#draft;
-    if (draft === null) return;
-    if (this.#isLogApplied) draft.reset();
+    if (draft === null || this.#isLogApplied) draft?.reset();
     else this.#resetTimer.start(RESET_AFTER_MS, this.#resetIfIdle);
+    this.#limitDraft();
   };
 
   /** A copy that takes several slices may be of an earlier term when it is done. `follow` then discards it. */
