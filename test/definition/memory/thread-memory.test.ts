@@ -17,6 +17,12 @@ describe('the groups of one thread', () => {
     expect(shortOnes(96, Array(40).fill(1.4))).not.toContain(false);
   });
 
+  it('count the memory of hundreds of replicas beside their states', () => {
+    // A host with this heap and these groups runs out of memory at about 22 MiB of rows.
+    expect(shortOnes(96, Array(400).fill(18 / 400))).not.toContain(false);
+    expect(shortOnes(96, Array(400).fill(15 / 400))).not.toContain(true);
+  });
+
   it('reserve a second copy only for the largest', () => {
     expect(shortOnes(512, [80, 80, 80, 80])).toEqual([false, false, false, false]);
     expect(shortOnes(512, [160, 60, 50, 50])).toEqual([true, true, true, true]);

@@ -18,8 +18,8 @@ const GUARANTEED_SHARE = 0.05;
 /** The drafts of all leaders divide this share equally, and a draft may also use the part that the others leave free. */
 const DRAFTS_SHARE = 0.05;
 
-/** The memory that a replica takes with an empty state. */
-const GROUP_BYTES = 64 * 1024;
+/** The heap that a replica takes with an empty state. That of a definition takes up to a quarter more. */
+const GROUP_BYTES = 96 * 1024;
 
 const EMPTY: GroupMemory = { size: 0, doubled: 0 };
 
