@@ -77,9 +77,14 @@ export class Store {
 
   /** An estimate. The indexes share the strings of the rows. */
   get memoryBytes(): number {
-    const { rows, indexes } = this.content;
-    let bytes = rows.keyBytes + rows.valueBytes + ROW_OVERHEAD_BYTES * rows.size;
-    for (const { entries } of indexes) bytes += entries.keyBytes + STRING_BYTES * entries.size;
+    const { rows } = this.content;
+    return rows.keyBytes + rows.valueBytes + ROW_OVERHEAD_BYTES * rows.size + this.indexBytes;
+  }
+
+  /** The part of `memoryBytes` that the indexes take. */
+  get indexBytes(): number {
+    let bytes = 0;
+    for (const { entries } of this.content.indexes) bytes += entries.keyBytes + STRING_BYTES * entries.size;
     return bytes;
   }
 

@@ -41,7 +41,9 @@ export class MigrationRecorder {
     this.#stores.add(write.store);
     this.#group.push(write);
     this.#groupBytes += bytes;
-    if (write.row !== undefined) this.#writtenBytes += bytes + ROW_OVERHEAD_BYTES;
+    // The row's own entries are not in the indexes yet, so it counts with the table's average.
+    if (write.row !== undefined)
+      this.#writtenBytes += bytes + ROW_OVERHEAD_BYTES + write.store.indexBytes / write.store.size;
     if (this.#groupBytes >= CONTENT_PART_BYTES / 2) this.#endGroup();
     if (this.#writtenBytes > this.#bytesMax && this.#tableBytes > this.#bytesMax)
       throw new Error(

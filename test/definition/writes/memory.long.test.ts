@@ -1,4 +1,6 @@
+import { table } from 'kontiki';
 import { describe, expect, it } from 'vitest';
+
 import { withCluster } from '../cluster.ts';
 import { eventsOf, failure, shop } from './shop.ts';
 import { nearlyFill, restartWithHeaps, text } from './small-heaps.ts';
@@ -101,4 +103,15 @@ describe('a migration at the capacity', () => {
         expect(await shop().bind(cluster.leader).items()).toHaveLength(7);
       },
     ));
+
+  it('fails its trial if only the indexes of its new rows are too large', () => {
+    const byName = (tag) => tag.name;
+    const tags = table((tag) => tag.id, { a: byName, b: byName, c: byName, d: byName });
+    const migrate = (db) => {
+      for (let id = 0; id < 3000; id += 1) db.tags.put({ id, name: text.slice(0, 900) });
+    };
+    return upgrade(shop({ tables: { tags }, versions: { 2: { migrate } } }), (cluster) =>
+      expect(cluster.leader.activateVersion(2)).rejects.toThrow(/its writes take more than the 7 MiB/),
+    );
+  });
 });
