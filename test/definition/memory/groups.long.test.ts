@@ -85,5 +85,6 @@ it('a host whose many groups are each small refuses before its heap is full, and
     message: expect.stringContaining('all groups of its thread'),
   });
   expect(result.rows).toBeGreaterThan(500);
-  expect(result.bytesPerRow).toBeLessThan(110_000);
+  // A row takes about 110 kB here, and a copy in a draft would add 100 kB.
+  expect(result.bytesPerRow).toBeLessThan(130_000);
 });
