@@ -110,7 +110,23 @@ groups:
           severity: critical
         annotations:
           summary: Replica {{ $labels.replica }} reports that a member of group {{ $labels.group }} is short of memory.
-          description: Its log names the member. Delete keys or rows, or give it a larger heap, and see docs/reference/coordination.md.
+          description: >-
+            `kontiki status` names the member, and what takes the most. Delete keys or rows, or give it a larger heap,
+            and see docs/reference/coordination.md.
+
+      - alert: KontikiHandlerFailing
+        # A failing timer is retried at least every five minutes, so it keeps this alert firing. The series of a
+        # handler begins with its first failure, which `increase` does not see.
+        expr: >-
+          sum by (job, group, handler) (increase(raft_handler_failures_total[10m]) > 0
+          or (raft_handler_failures_total unless last_over_time(raft_handler_failures_total[1d] offset 10m)))
+        labels:
+          severity: warning
+        annotations:
+          summary: The command or timer {{ $labels.handler }} of group {{ $labels.group }} has failed.
+          description: >-
+            The leader's log has the stack, and `kontiki status` shows a timer that keeps failing. See
+            docs/guide/troubleshooting.md#a-command-or-timer-fails.
 
       - alert: KontikiReplicasDiverged
         expr: raft_consistency_verdict{verdict="diverged"} == 1

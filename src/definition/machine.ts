@@ -1,5 +1,5 @@
 import { InvalidOptions } from '../common/errors.ts';
-import { type DefinedHooks, definedKey, withRemedy } from '../node/base/defined-hooks.ts';
+import { type DefinedHooks, definedKey, type MemoryPart, withRemedy } from '../node/base/defined-hooks.ts';
 import type { EvaluationHooks } from '../node/base/evaluation.ts';
 import {
   type ApplyMeta,
@@ -92,6 +92,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         checkTimer: (name) => this.#replayed?.checkTimer(name),
         // The parts of a migration use the reserve for a second copy.
         memoryBytes: () => database.memoryBytes() - (writes?.migrations.partsBytes ?? 0),
+        memoryParts: () => this.#memoryParts(),
         warnings: () => [...this.#stateWarnings(), ...handlers.slips],
         stateWarnings: () => this.#stateWarnings(),
         slips: handlers.slips,
@@ -155,6 +156,15 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       failingTimers: () => writes.retries.status(),
       inspect: (call) => readRows(this.#handlers, call),
     };
+  }
+
+  #memoryParts(): MemoryPart[] {
+    const tables = this.#database.filled().filter(({ isInternal }) => !isInternal);
+    return [
+      ...tables.map(({ name, memoryBytes }) => ({ kind: 'table', name, bytes: memoryBytes }) as const),
+      { kind: 'records', bytes: this.#handlers.idempotent.memoryBytes },
+      { kind: 'timers', bytes: this.#writes?.dates.memoryBytes ?? 0 },
+    ];
   }
 
   #stateWarnings(): string[] {

@@ -191,6 +191,18 @@ export const metricCatalogue = {
     unit: 'count',
     help: 'Whether the store of keys, or the tables of a definition, are as large as some member can hold.',
   },
+  raft_memory_used_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    sometimes: true,
+    help: 'Estimated memory of the store of keys, or of the tables, timers and idempotency records of a definition.',
+  },
+  raft_memory_capacity_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    sometimes: true,
+    help: 'The value of raft_memory_used_bytes at which a shortage of memory begins.',
+  },
   raft_handler_failures_total: {
     kind: 'counter',
     unit: 'count',

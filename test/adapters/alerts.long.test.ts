@@ -202,5 +202,7 @@ it('KontikiCertificateExpiring fires 14 days before the certificate expires', as
 
 it('every alert on replicas is tested', () => {
   const tested = [...Object.keys(causes), 'KontikiSqlRoomLow', 'KontikiCertificateExpiring'];
+  // promtool.long.test.ts tests this one, because `evaluate` lacks its functions.
+  tested.push('KontikiHandlerFailing');
   expect(tested.sort()).toEqual(rules.map(({ alert }) => alert).sort());
 });

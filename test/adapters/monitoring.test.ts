@@ -7,6 +7,9 @@ import { CallCounter } from '../../src/service/monitoring/call-counter.ts';
 import { fileStorage } from '../../src/storage/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
 import { Cluster } from '../coordination/cluster.ts';
+import { withCluster } from '../definition/cluster.ts';
+import { bug, eventsOf, shop } from '../definition/writes/shop.ts';
+import { restartWithHeaps } from '../definition/writes/small-heaps.ts';
 import type { Node } from '../node/nodes.ts';
 import { onSharedDisks } from '../sqlite/database/space/shared-disks.ts';
 import { temporaryFolderForFile } from '../support/folders.ts';
@@ -47,7 +50,7 @@ const GROUPING = /\b(?:by|without|on|ignoring) \(([^)]*)\)/g;
 /** Returns the metrics, labels and label values that a query names and the scrape lacks. */
 function missingFrom(scrape: ReadonlyMap<string, Labels[]>, { expr, template = '' }: Query): string[] {
   // Without groupings, ranges, functions and operators, only selectors and numbers remain.
-  const rest = expr.replace(GROUPING, '').replace(/\[[^\]]*\]|\w+ *\(|\b(?:and|or|unless)\b/g, ' ');
+  const rest = expr.replace(GROUPING, '').replace(/\[[^\]]*\]|\w+ *\(|\b(?:and|or|unless|offset)\b/g, ' ');
   const selectors = [...rest.matchAll(/\b([a-z_]\w*)(?:\{([^}]*)\})?/gi)];
   const names = selectors.map(([, name = '']) => name);
   const missing: string[] = names.length === 0 ? ['any metric'] : [];
@@ -92,7 +95,7 @@ async function serviceSources() {
 
 const directory = temporaryFolderForFile();
 
-// Some series exist only on a leader with peers, after a failure, with TLS, with SQL, or on a real disk.
+// Some series exist only on a leader with peers, after a failure, with TLS, with SQL, with a definition, or on a real disk.
 beforeAll(async () => {
   await onSharedDisks({ sizesMiB: [8] }, async (_, { node }) => capture(node));
   await VirtualCluster.play(async (cluster) => {
@@ -103,6 +106,13 @@ beforeAll(async () => {
     }
     cluster.nodes.forEach(capture);
     await cluster.close();
+  });
+  const failing = shop({ commands: { bug } });
+  await withCluster(failing, async (cluster) => {
+    await restartWithHeaps(cluster, failing);
+    eventsOf(cluster, 'handler-failed');
+    await Promise.allSettled([failing.bind(cluster.leader).bug()]);
+    capture(cluster.leader);
   });
   const served = new ServedCluster();
   try {

@@ -43,6 +43,16 @@ const cases: Case[] = [
     [5, 9],
   ],
   ['KontikiShortOfMemory', { raft_short_of_memory: '0 1' }, [1], [0]],
+  [
+    'KontikiHandlerFailing',
+    // A command fails once, and the scrapes later have a gap. From minute 60 on, a timer fails every five minutes.
+    {
+      'raft_handler_failures_total{handler="command"}': '_ 1x20 stale _x15 1x60',
+      'raft_handler_failures_total{handler="timer"}': '_x60 1x4 2x4 3x4 4x4 5x20',
+    },
+    [1, 9, 61, 74, 84],
+    [0, 12, 40, 59, 95],
+  ],
   ['KontikiReplicasDiverged', { 'raft_consistency_verdict{verdict="diverged"}': '0 1' }, [1], [0]],
   [
     'KontikiConsistencyUnknown',

@@ -26,10 +26,12 @@ export const status = {
   help: `
 Asks every member, so it also works without a quorum. LAG is the number of
 committed entries that a member has not applied. VERSION is the active version
-of the state machine, followed by the versions that the member supports.
+of the state machine, followed by the versions that the member supports. MEMORY
+is what the keys or a definition take, and the size at which a shortage begins.
 
 With --service, it shows every group, and a failing job or a pending migration
-is a problem too. Without it, these and the other groups' problems are notes.
+is a problem too. Without it, these and the other groups' problems are notes,
+except for a shortage of memory.
 
   kontiki status --service
   kontiki status --endpoints n1=10.0.0.1:7001

@@ -8,6 +8,7 @@ import { describeLostCluster, describeLostDirectories, describeQuarantined } fro
 import { definitionNotesOf } from './definition-findings.ts';
 import { describeProgress, formatBytes } from './formats.ts';
 import { describeLostQuorum, describeRollback } from './lost-quorum.ts';
+import { SHORT_OF_MEMORY, shortagesOf } from './memory-findings.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
 
 /** Something that an operator should know about a cluster, and what to do about it. */
@@ -51,6 +52,7 @@ export function diagnose(view: ClusterView, nowMs: number, group?: string): Diag
     ...(outage === null ? [] : [outage]),
     ...(consistency === undefined ? [] : [divergenceOf(consistency)]),
     ...members.flatMap((member) => problemsOf(member, view, nowMs)),
+    ...shortagesOf(members).map((shortage) => ({ kind: SHORT_OF_MEMORY, ...shortage })),
   ];
   const health = outage !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy';
   const notes =

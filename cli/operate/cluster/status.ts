@@ -151,6 +151,7 @@ const HEADING = [
   'VERSION',
   'CERT EXPIRES',
   'CONSISTENCY',
+  'MEMORY',
 ];
 
 function formatStatus(view: ClusterView, diagnosis: Diagnosis): string[] {
@@ -181,8 +182,8 @@ function formatDiagnosis(
 }
 
 function rowOf({ id, address, membership, lag, status }: MemberView): (string | number)[] {
-  if (status === null) return [id || '?', address, 'no answer', ...Array<string>(6).fill('-')];
-  const { state, role, term, disk, versions, certificates = [], consistency } = status;
+  if (status === null) return [id || '?', address, 'no answer', ...Array<string>(7).fill('-')];
+  const { state, role, term, disk, versions, certificates = [], consistency, memory } = status;
   const { min, max } = versions.supported.stateMachine;
   const expiryMs = Math.min(...certificates.map(({ validToMs }) => validToMs));
   const runningRole = membership === 'none' ? 'not a member' : membership === 'learner' ? 'learner' : role;
@@ -196,5 +197,6 @@ function rowOf({ id, address, membership, lag, status }: MemberView): (string | 
     `${versions.active.stateMachine} (${min === max ? min : `${min}-${max}`})`,
     certificates.length === 0 ? '-' : dateOf(expiryMs).slice(0, 10),
     consistency.isolated ? 'isolated' : consistency.verdict,
+    memory ? `${formatBytes(memory.usedBytes)} of ${formatBytes(memory.capacityBytes)}` : '-',
   ];
 }

@@ -48,6 +48,8 @@ export interface NodeStatus {
   readonly timers?: TimerStatus;
   /** Present if the state machine comes from `defineStateMachine`. */
   readonly definition?: DefinitionStatus;
+  /** Present while a definition or a store of keys is running. */
+  readonly memory?: MemoryStatus;
   readonly configuration: Configuration;
   /**
    * An upper bound, in milliseconds, on how stale this replica's state machine is: it reflects every command
@@ -111,6 +113,16 @@ export interface DefinitionStatus {
   readonly warnings: readonly string[];
   /** Present while the handlers of some timers fail, and are retried. */
   readonly failingTimers?: FailingTimers;
+}
+
+/** See docs/reference/coordination.md#memory. */
+export interface MemoryStatus {
+  /** An estimate of the memory that the state takes. */
+  readonly usedBytes: number;
+  /** The size at which a shortage begins. Once the state is large, it is the capacity of the smallest member. */
+  readonly capacityBytes: number;
+  /** Present while the state has reached the capacity of `member`. The message says what to do. */
+  readonly shortage?: { readonly member: NodeId; readonly message: string };
 }
 
 export interface FailingTimers {

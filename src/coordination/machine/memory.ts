@@ -18,11 +18,11 @@ export function memoryOf(
   };
   return {
     size,
-    capacity() {
+    capacity(reading = heap()) {
       // The history is limited in bytes of UTF-8, and is taken to hold text like that of the store.
       const { bytes, memoryBytes } = state().keys;
       const history = bytes === 0 ? historyBytes : (historyBytes * memoryBytes) / bytes;
-      return capacityOf(heap(), size(), history);
+      return capacityOf(reading, size(), history);
     },
     grows(command) {
       if (!Array.isArray(command)) return false;

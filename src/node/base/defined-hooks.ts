@@ -38,8 +38,16 @@ export interface DefinedHooks {
   warnings(): string[];
   /** Estimates the memory of the rows and the idempotency records. */
   memoryBytes(): number;
+  /** Divides `memoryBytes` for an operator. It always has the records and the timers. */
+  memoryParts(): MemoryPart[];
   readonly evaluation: EvaluationHooks | undefined;
 }
+
+/** A table with its indexes, all idempotency records, or the timers with a date. */
+export type MemoryPart = { readonly bytes: number } & (
+  | { readonly kind: 'table'; readonly name: string }
+  | { readonly kind: 'records' | 'timers' }
+);
 
 /** The ways in which a definition's restores and migrations let the event loop run. */
 export interface Waits {

@@ -73,6 +73,7 @@ export function metricsOf(
   const storage = parts.storage.stats();
   const disk = parts.disk.last;
   const quarantined = replica.running?.quarantines.copies ?? [];
+  const memory = running ? replica.running?.memory?.status() : null;
   const consistency = parts.consistency.status;
   const transport = parts.settings.transport.stats();
   const { latencies, requests } = instruments;
@@ -132,7 +133,9 @@ export function metricsOf(
     raft_subscriptions_compacted_total: parts.subscriptions.compactions,
     raft_subscription_events_total: parts.subscriptions.delivered,
 
-    raft_short_of_memory: Number(running && replica.running?.memory?.isShort() === true),
+    raft_short_of_memory: bit(memory?.shortage !== undefined),
+    raft_memory_used_bytes: memory?.usedBytes ?? null,
+    raft_memory_capacity_bytes: memory?.capacityBytes ?? null,
     raft_handler_failures_total: [...instruments.handlerFailures].map(([handler, value]) => ({
       labels: { handler },
       value,

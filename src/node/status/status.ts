@@ -38,6 +38,7 @@ export function statusOf({
   const { environment } = versions;
   const quarantined = running?.quarantines.copies ?? [];
   const rolledBack = running?.boots.rollbacks.members ?? [];
+  const memory = running?.memory?.status();
   const { certificates } = settings.transport.stats();
   return {
     id: settings.id,
@@ -83,6 +84,7 @@ export function statusOf({
     ...(environment === undefined ? {} : { environment }),
     ...(timed.isDeclared ? { timers: timed.status } : {}),
     ...(versions.defined && { definition: definitionOf(versions.defined, last) }),
+    ...(memory && { memory }),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
     ...(settings.transport.listensEverywhere === true && { listensEverywhere: true }),

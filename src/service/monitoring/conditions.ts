@@ -66,7 +66,7 @@ export function* replicaConditions(group: string, metrics: Metrics | undefined):
 function memoryShortage(group: string): Condition {
   if (group === 'machine')
     return {
-      text: 'the tables are as large as a member can hold: delete rows, or enlarge its heap',
+      text: 'the tables are as large as a member can hold: `kontiki status` shows what takes the most',
       ended: 'the members have enough memory for the tables again',
     };
   return {

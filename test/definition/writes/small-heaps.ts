@@ -5,8 +5,8 @@ import { eventsOf } from './shop.ts';
 export const text = 'x'.repeat(1_000_000);
 
 /** Restarts the members with heaps, of which that of the last has room for 6.4 MiB by default. */
-export async function restartWithHeaps(cluster, definition, smallestMiB = 40) {
-  for (const id of cluster.ids) {
+export async function restartWithHeaps(cluster, definition, smallestMiB = 40, ids = cluster.ids) {
+  for (const id of ids) {
     const heap = () => ({ limit: (id === cluster.ids.at(-1) ? smallestMiB : 4000) * 2 ** 20, used: 0 });
     const { clock, random } = cluster.clientPlatform;
     await cluster.start(id, {

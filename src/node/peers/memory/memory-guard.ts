@@ -1,4 +1,5 @@
 import { ProposalDropped } from '../../../common/errors.ts';
+import type { MemoryStatus } from '../../../common/status/node-status.ts';
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
@@ -10,6 +11,7 @@ import type { Shortage } from '../../base/evaluation.ts';
 import type { Emit } from '../../base/events.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
+import { mibOf } from './definition-remedy.ts';
 import type { ReplicaMemory } from './replica-memory.ts';
 
 const QUERY = 'capacity-query';
@@ -103,6 +105,23 @@ export class MemoryGuard implements BootService {
     return this.#size >= this.#smallest().capacity;
   }
 
+  /**
+   * Returns null if no capacity is known. A host can have thousands of groups, so for one that is far from any shortage, this
+   * reads no heap and sends no message.
+   */
+  status(): MemoryStatus | null {
+    const usedBytes = Math.ceil(this.#memory.measure());
+    const { sharedCapacity } = this.#memory;
+    const mayBeShort = usedBytes >= Math.min(SIZE_MIN, sharedCapacity) || this.#capacities.size > 0;
+    const isShort = mayBeShort && this.isShort();
+    const { id, capacity } = mayBeShort
+      ? this.#smallest()
+      : { id: '', capacity: Math.min(Math.max(this.#memory.recentCapacity, SIZE_MIN), sharedCapacity) };
+    if (!Number.isFinite(capacity)) return null;
+    const shortage = isShort && { shortage: { member: id, message: this.#description() } };
+    return { usedBytes, capacityBytes: Math.floor(capacity), ...shortage };
+  }
+
   shortage(): Shortage | null {
     if (!this.isShort()) return null;
     const { capacity } = this.#smallest();
@@ -170,11 +189,7 @@ export class MemoryGuard implements BootService {
       : '';
     return (
       `member ${id} is short of memory: the store takes about ${mibOf(this.#size)}, and there is room for ` +
-      `${Math.floor(capacity / MIB)} MiB${beside}. ${remedy}, or restart it with a larger heap (--max-old-space-size)`
+      `${Math.floor(capacity / MIB)} MiB${beside}. ${remedy}, or restart ${id} with a larger heap (--max-old-space-size)`
     );
   }
-}
-
-function mibOf(bytes: number): string {
-  return `${Math.ceil(bytes / MIB)} MiB`;
 }

@@ -1,8 +1,15 @@
-import { capacityOf, type MemoryHooks, memoryHooks, simulatedHeap } from '../../../common/memory-hooks.ts';
-import { oldGeneration } from '../../../platform/system/node-heap.ts';
+import {
+  capacityOf,
+  type Heap,
+  type MemoryHooks,
+  memoryHooks,
+  simulatedHeap,
+} from '../../../common/memory-hooks.ts';
+import { oldGeneration, recentHeapLimit } from '../../../platform/system/node-heap.ts';
 import { type DefinedHooks, definedHooksOf } from '../../base/defined-hooks.ts';
 import type { StateMachineHooks } from '../../base/state-machine.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
+import { definitionRemedy } from './definition-remedy.ts';
 import { type ThreadMemory, threadMemory } from './thread-memory.ts';
 
 type Platform = { readonly clock?: unknown } | undefined;
@@ -14,6 +21,7 @@ const LASTING_COPIES_MAX = 1.6;
 export class ReplicaMemory {
   readonly hooks: MemoryHooks;
   readonly #thread: ThreadMemory | null;
+  readonly #recentHeap: (() => Heap) | undefined;
   #isReleased = false;
 
   /** Returns null unless the state machine estimates its memory. */
@@ -30,12 +38,21 @@ export class ReplicaMemory {
       defined === undefined
         ? Reflect.get(given ?? {}, memoryHooks)
         : definedMemory(defined, timed, isReal ? oldGeneration : heap);
-    return hooks === undefined ? null : new ReplicaMemory(hooks, isReal ? threadMemory : null);
+    if (hooks === undefined) return null;
+    return isReal
+      ? new ReplicaMemory(hooks, threadMemory, () => ({ limit: recentHeapLimit(), used: 0 }))
+      : new ReplicaMemory(hooks, null, heap);
   }
 
-  constructor(hooks: MemoryHooks, thread: ThreadMemory | null) {
+  constructor(hooks: MemoryHooks, thread: ThreadMemory | null, recentHeap?: () => Heap) {
     this.hooks = hooks;
     this.#thread = thread;
+    this.#recentHeap = recentHeap;
+  }
+
+  /** Like `MemoryHooks.capacity`, from a reading that all groups share. It is infinite in a simulation that has no heap. */
+  get recentCapacity(): number {
+    return this.#recentHeap ? this.hooks.capacity(this.#recentHeap()) : Number.POSITIVE_INFINITY;
   }
 
   /** The size to which the other groups of this thread let the state grow, as of the latest `measure` of each. */
@@ -79,13 +96,10 @@ function definedMemory(
   return {
     size,
     doubledSize,
-    capacity() {
+    capacity(reading = heap()) {
       const copies = 1 + doubledSize() / Math.max(1, size());
-      return capacityOf(heap(), size(), 0) * Math.min(1, LASTING_COPIES_MAX / copies);
+      return capacityOf(reading, size(), 0) * Math.min(1, LASTING_COPIES_MAX / copies);
     },
-    remedy: () =>
-      defined.evaluation?.isActive()
-        ? 'Commands that enlarge the tables fail until you delete rows'
-        : "Only `replicate: 'writes'` keeps the tables from filling its heap. Delete rows",
+    remedy: () => definitionRemedy(defined, timers.memoryBytes),
   };
 }
