@@ -90,6 +90,7 @@ export {
   table,
   unique,
 } from './definition/tables/declarations.ts';
+export type { Watch, WatchOptions } from './definition/watches/watch.ts';
 export type { GroupOptions, RaftHostOptions } from './host/host-options.ts';
 export { type HostedNode, RaftHost, type RaftHostEvents } from './host/raft-host.ts';
 export {

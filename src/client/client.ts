@@ -19,7 +19,7 @@ import { Dispatcher } from './dispatcher.ts';
 import { ManagedSession } from './managed-session.ts';
 import { type ClientOptions, type ClientSettings, type ConnectOptions, clientSettings } from './options.ts';
 import { ReadCall, type ReadCallContext } from './read-call.ts';
-import { RemoteSubscriptions } from './remote-subscriptions.ts';
+import { RemoteStreams } from './streams/remote-streams.ts';
 
 /**
  * Creates a client, which uses a cluster from a process that is not a member. Returns immediately; the client
@@ -55,7 +55,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   readonly #readContext: ReadCallContext<Answer>;
   readonly #dispatcher: Dispatcher;
   readonly #session: ManagedSession<Result>;
-  readonly #subscriptions: RemoteSubscriptions;
+  readonly #streams: RemoteStreams;
   #pendingCalls = 0;
   #closing: Promise<void> | null = null;
 
@@ -67,7 +67,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     this.#dispatcher = dispatcher;
     (settings as RouteOption)[ROUTE_READER]?.(() => dispatcher.cluster.routeToLeader);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
-    this.#subscriptions = new RemoteSubscriptions(dispatcher);
+    this.#streams = new RemoteStreams(dispatcher);
     this.#readContext = {
       dispatcher,
       answerOf: (outcome) => {
@@ -156,7 +156,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * This method never throws: the iteration and `ready()` report every failure (see docs/reference/state-machines.md#subscriptions).
    */
   subscribe<Event = unknown>(stream: string, options: SubscribeOptions = {}): Subscription<Event> {
-    return this.#subscriptions.subscribe(stream, options);
+    return this.#streams.subscribe(stream, options);
   }
 
   /**
@@ -181,7 +181,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     for (const flush of pendingFlushes) flush();
     this.#dispatcher.isClosing = true;
     if (this.#closing) return this.#closing;
-    const ending = this.#subscriptions.close();
+    const ending = this.#streams.close();
     this.#closing = this.#session.close(CLOSE_WITHIN_MS).finally(() => {
       this.#dispatcher.close();
       return ending;

@@ -60,6 +60,8 @@ export interface ResponseHandler {
   /** Whether the request is a long query, which is not reported as lost while the replica may be running it. */
   readonly isLong?: boolean;
   readonly isHighPriority?: boolean;
+  /** True for a watch, which stays registered until it is cancelled or lost. */
+  readonly takesSeveralOutcomes?: boolean;
   onOutcome(outcome: Outcome): void;
   /** Present if the request can be cancelled. */
   onSent?(link: ReplicaLink, id: number): void;
@@ -225,12 +227,12 @@ export class ReplicaLink {
     return null;
   }
 
-  /** Ends a read or subscription, if it is still outstanding. Its handler is not called again. */
+  /** Ends a read, subscription or watch, if it is still outstanding. Its handler is not called again. */
   cancel(id: number): void {
     if (this.#handlers.delete(id)) this.#notify(id, { kind: 'cancel' });
   }
 
-  /** Lets the replica send more events for a subscription. */
+  /** Lets the replica send more events for a subscription, or one more result for a watch. */
   grant(id: number, credit: number): void {
     this.#notify(id, { kind: 'credit', credit });
   }
@@ -335,8 +337,8 @@ export class ReplicaLink {
     }
     // A late answer finds no handler, and is ignored, if the client has already given up its request as lost.
     const handler = this.#handlers.get(answer.id);
-    this.#handlers.delete(answer.id);
     if (handler === undefined) return;
+    if (handler.takesSeveralOutcomes !== true) this.#handlers.delete(answer.id);
     const { appliedIndex = 0 } = answer;
     if (appliedIndex > this.#owner.progress.seenIndex) this.#owner.progress.seenIndex = appliedIndex;
     handler.onOutcome(answer);

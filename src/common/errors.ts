@@ -140,7 +140,7 @@ export type OverloadReason =
   | 'queued-bytes'
   /** The session already has as many unanswered commands as the `sessionWindow` option allows. */
   | 'session-window'
-  /** The replica already serves `subscriptionsMax` subscriptions. */
+  /** The replica already serves `subscriptionsMax` subscriptions or watches, or its watches keep too many bytes. */
   | 'subscriptions';
 
 /**

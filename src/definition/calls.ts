@@ -20,6 +20,7 @@ import type { Plan } from './plan.ts';
 import { inactiveCommand, invalidValue, unknownCommand, withDateAdvice } from './refusals.ts';
 import { outputOf, type Validation } from './standard-schema.ts';
 import { hashData } from './tables/row-writer.ts';
+import { QueryWatch, type WatchOptions } from './watches/watch.ts';
 import { failureIn } from './writes/entry.ts';
 
 /** A node, a client, or the `machine()` of a service. */
@@ -191,12 +192,21 @@ export function bind(plan: Plan, target: CallTarget): object {
     const valid = call instanceof Promise ? await unlessAborted(call, options ?? {}, giveUpRead) : call;
     return settle((await target.read(valid, options)) as Outcome);
   };
+  const watcher = (name: string) => (input: unknown, options?: WatchOptions) => {
+    const prepare = (): DefinedCall | Promise<DefinedCall> => {
+      if (options === undefined && Object(input).signal instanceof AbortSignal)
+        throw invalidValue('input', 'has the options of the watch. Pass undefined before them');
+      const call = callOf(plan, name, input);
+      return call instanceof Promise ? unlessAborted(call, options ?? {}, giveUpRead) : call;
+    };
+    return new QueryWatch(target, name, prepare, options);
+  };
   const subscriber = (name: string) => ({
     subscribe: (options?: SubscribeOptions) => target.subscribe(name, options),
   });
   return Object.fromEntries([
     ...[...plan.commands.keys()].map((name) => [name, proposer(name)]),
-    ...[...plan.queries.keys()].map((name) => [name, reader(name)]),
+    ...[...plan.queries.keys()].map((name) => [name, Object.assign(reader(name), { watch: watcher(name) })]),
     ...Object.keys(plan.events).map((name) => [name, subscriber(name)]),
   ]);
 }

@@ -15,6 +15,8 @@ import type {
   StreamDeclaration,
   Tables,
 } from './tables/declarations.ts';
+import type { Frozen } from './watches/shared-value.ts';
+import type { Watch, WatchOptions } from './watches/watch.ts';
 
 /** The result of `defineStateMachine`. Its type parameters are the types of the options with those names. */
 export interface Definition<
@@ -27,15 +29,15 @@ export interface Definition<
   /** Returns a new state machine, for one call of `RaftNode.open` or `RaftHost.open`. */
   create(): StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
   /**
-   * Returns an object with a method for each command and query, and with `subscribe` for each stream. A
-   * method takes its input, and then the options of the target's `propose` or `read`.
+   * Returns an object with a method for each command and query, and with `subscribe` for each stream. A query's
+   * method also has `watch`. A method takes its input, and then the options of the target's `propose` or `read`.
    *
    * @param target - A node, a client, or the `machine()` of a service.
    */
   bind<Target extends CallTarget>(
     target: Target,
   ): Methods<Commands, Inputs, NonNullable<Parameters<Target['propose']>[1]> & IdempotencyOptions> &
-    Methods<Queries, Inputs, Parameters<Target['read']>[1]> & {
+    QueryMethods<Queries, Inputs, Parameters<Target['read']>[1]> & {
       readonly [Name in keyof Streams]: {
         subscribe(options?: SubscribeOptions): Subscription<EventOf<Streams[Name]>>;
       };
@@ -61,9 +63,22 @@ type Methods<Functions, Inputs, CallOptions> = {
   readonly [Name in keyof Functions]: Method<
     CallInput<Name, Functions[Name], Inputs>,
     Fields<CallOptions>,
-    Functions[Name] extends (...parameters: never) => infer Result ? Result : never
+    ResultOf<Functions[Name]>
   >;
 };
+
+type QueryMethods<Queries, Inputs, CallOptions> = {
+  readonly [Name in keyof Queries]: Methods<Queries, Inputs, CallOptions>[Name] & {
+    /** Yields the query's result, and again whenever that changes. */
+    readonly watch: WatchMethod<CallInput<Name, Queries[Name], Inputs>, Frozen<ResultOf<Queries[Name]>>>;
+  };
+};
+
+type ResultOf<Handler> = Handler extends (...parameters: never) => infer Result ? Result : never;
+
+type WatchMethod<Input, Result> = undefined extends Input
+  ? (input?: Input, options?: WatchOptions) => Watch<Result>
+  : (input: Input, options?: WatchOptions) => Watch<Result>;
 
 /** A user's declaration file cannot name every interface that the options of a target consist of. */
 type Fields<Of> = { [Name in keyof Of]: Of[Name] };

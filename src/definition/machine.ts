@@ -97,6 +97,9 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         stateWarnings: () => this.#stateWarnings(),
         slips: handlers.slips,
         evaluation: writes === null ? undefined : this.#evaluationHooks(writes),
+        rowsRead: () => database.shared.rowsRead,
+        nameOfQuery: (call) => (plan.queries.has(Object(call)[1]) ? Object(call)[1] : undefined),
+        track: (query, onStale) => database.track(query, onStale),
         attach(waits) {
           database.waits = waits;
         },
@@ -123,6 +126,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
+    this.#database.allReaders.onReplaced();
     await restore(this.#database, chunks);
     const [manifest, changeoverIndex = 0] = (this.#manifest.get(0) ?? []) as Partial<ManifestRow>;
     this.#version = meta?.version ?? 1;
@@ -213,6 +217,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       this.#manifest.put(row, null);
       this.#mode = mode;
       this.#version = version;
+      this.#database.allReaders.onReplaced();
     };
   }
 

@@ -277,6 +277,24 @@ export const metricCatalogue = {
     help: 'Events sent to readers, counted once per subscription.',
   },
 
+  // ---- watches
+  raft_watches: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Watches of queries that this replica serves. Equal watches of one node or client count once.',
+  },
+  raft_watch_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'The memory that those watches keep, for their results and for the record of what they have read.',
+  },
+  raft_watch_runs_total: { kind: 'counter', unit: 'count', help: 'Runs of watched queries.' },
+  raft_watch_run_seconds_total: {
+    kind: 'counter',
+    unit: 'seconds',
+    help: "The time that those runs took. Its rate is their share of the replica's thread.",
+  },
+
   // ---- client sessions
   raft_sessions: {
     kind: 'gauge',

@@ -21,6 +21,7 @@ import { MembershipRequests } from './requests/membership-requests.ts';
 import { ProposalQueue } from './requests/proposals/proposal-queue.ts';
 import { ReadQueue } from './requests/read-queue.ts';
 import { NodeSessions } from './requests/sessions/node-sessions.ts';
+import { reportingSlowQueries } from './requests/slow-queries.ts';
 import { bindClockToAsyncContext } from './runtime/context-bound-clock.ts';
 import { Lifecycle } from './runtime/lifecycle.ts';
 import { observedStateMachine } from './runtime/observed-state-machine.ts';
@@ -29,6 +30,7 @@ import { type NodePlugin, pluginOf } from './runtime/plugin.ts';
 import { Replica, type ReplicaSettings } from './runtime/replica.ts';
 import { LeaderTasks } from './serving/leader-tasks.ts';
 import { SubscriptionHub } from './serving/subscriptions/subscription-hub.ts';
+import { NodeWatches } from './serving/watches/node-watches.ts';
 import { AppliedVersions } from './state/applied-versions.ts';
 import { Applier } from './state/applier.ts';
 import { PendingRequests } from './state/pending-requests.ts';
@@ -76,6 +78,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
   readonly subscriptions: SubscriptionHub;
+  readonly watches: NodeWatches;
   readonly leaderTasks: LeaderTasks;
   readonly #blocking: BlockingWatch;
 
@@ -188,9 +191,14 @@ export class NodeParts<Command, Result, Query, Answer> {
       this.taker.migrationPause = new MigrationPause(clock, 10 * raft.electionTimeoutMaxMs, (written) =>
         this.applier.holdUntil(written),
       );
-    this.reads = new ReadQueue(this, limits, stateMachine);
+    const queried =
+      defined === undefined
+        ? stateMachine
+        : { [hooks]: stateMachine[hooks] ?? {}, query: reportingSlowQueries(stateMachine, defined, this) };
+    this.reads = new ReadQueue(this, limits, queried);
     this.consistency = new Consistency(this, options);
     this.subscriptions = new SubscriptionHub(this, options.subscriptionsMax);
+    this.watches = new NodeWatches(this, (call) => queried.query(call as Query), options.subscriptionsMax);
     this.leaderTasks = new LeaderTasks(this);
     this.versions.migrations?.attach((error) => this.lifecycle.stop(error));
     this.plugin?.attach?.({

@@ -8,6 +8,7 @@ import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/re
 import type { ConsistencyCheck, RepairStateOptions, StateRepaired } from '../common/status/consistency.ts';
 import type { NodeStatus } from '../common/status/node-status.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
+import { isWatching } from '../common/watches/feeds.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
 import { labHooks } from '../platform/lab-hooks.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
@@ -210,6 +211,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * This method never throws: the iteration and `ready()` report every failure (see docs/reference/state-machines.md#subscriptions).
    */
   subscribe<Event = unknown>(stream: string, options: SubscribeOptions = {}): Subscription<Event> {
+    if (isWatching(options)) return this.#parts.watches.watch(options);
     return subscribeLocally(this.#parts.subscriptions, stream, options);
   }
 

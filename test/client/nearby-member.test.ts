@@ -152,8 +152,16 @@ it.each([
 
 it('a barrier and the notice that allows it keep their recorded bytes', () => {
   const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
-  expect({
-    notice: hex(encodeNotice({ longQueries: 'none', takesPriority: true, takesBarriers: true })),
-    request: hex(encodeClientRequest({ id: 1, timeoutMs: 2000 }, { kind: 'barrier' })),
-  }).toEqual(JSON.parse(readFileSync(new URL('../fixtures/clients/barrier.json', import.meta.url), 'utf8')));
+  const recorded = JSON.parse(
+    readFileSync(new URL('../fixtures/clients/barrier.json', import.meta.url), 'utf8'),
+  );
+  expect(hex(encodeClientRequest({ id: 1, timeoutMs: 2000 }, { kind: 'barrier' }))).toBe(recorded.request);
+  // Each later field of the notice appends a byte, which an earlier client ignores.
+  const notice = {
+    longQueries: 'none',
+    takesPriority: true,
+    takesBarriers: true,
+    takesWatches: true,
+  } as const;
+  expect(hex(encodeNotice(notice))).toBe(`${recorded.notice}01`);
 });

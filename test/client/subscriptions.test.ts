@@ -6,9 +6,8 @@ import {
 } from '../../src/common/client-protocol/client-answer.ts';
 import { decodeClientRequest, encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
 import { NOTICE_ID } from '../../src/common/client-protocol/notice.ts';
-import { hooks, msgpackCodec, type TimedMeta } from '../../src/index.ts';
-import type { AcceptClient, ChannelOwner, ClientChannel, Dial } from '../../src/transport/client-channel.ts';
-import { memoryNetwork } from '../../src/transport/index.ts';
+import { hooks, type TimedMeta } from '../../src/index.ts';
+import type { Dial } from '../../src/transport/client-channel.ts';
 import type { Node, Options } from '../node/nodes.ts';
 import {
   Emitter,
@@ -18,7 +17,7 @@ import {
   Reader,
   withStreams,
 } from '../node/subscriptions/streams.ts';
-import { VirtualCluster } from '../support/virtual-cluster.ts';
+import { withChannel } from './manual-channel.ts';
 import { VirtualClient } from './virtual-client.ts';
 
 const ids = ['a', 'b', 'c'];
@@ -131,65 +130,6 @@ it('a replica of protocol version 1001 is sent no new message, and a subscriptio
     expect(sent).toEqual(['read']);
     await client.close();
   }));
-
-/** A client that speaks the protocol directly. Its messages stay in the channel until the test reads them. */
-class ManualChannel implements ClientChannel {
-  readonly version = 1002;
-  messageBytesMax: number | undefined;
-  readonly queue: Uint8Array[] = [];
-  readonly owner: ChannelOwner;
-
-  constructor(accept: AcceptClient) {
-    this.owner = accept(this);
-    this.queue.length = 0;
-  }
-
-  get queuedBytes(): number {
-    return this.queue.reduce((sum, { length }) => sum + length, 0);
-  }
-
-  send(message: Uint8Array): void {
-    this.queue.push(message);
-  }
-
-  close(reason: string): void {
-    this.owner.closed(reason);
-  }
-
-  subscribe(id: number, from = ''): void {
-    const request = { kind: 'subscribe', stream: 'numbers', after: 0, keys: { from }, credit: 1e9 } as const;
-    this.owner.receive(encodeClientRequest({ id, timeoutMs: 1 }, request));
-  }
-
-  read(id: number): void {
-    const request = {
-      kind: 'read',
-      consistency: null,
-      maxStalenessMs: null,
-      query: msgpackCodec().encode(''),
-    } as const;
-    this.owner.receive(encodeClientRequest({ id, timeoutMs: 60_000 }, request));
-  }
-
-  take(count = this.queue.length): ClientAnswer[] {
-    return this.queue.splice(0, count).map(decodeClientAnswer);
-  }
-}
-
-async function withChannel(
-  stateMachine: Options['stateMachine'],
-  script: (node: Node, channel: ManualChannel, sleep: (ms: number) => Promise<void>) => Promise<void>,
-): Promise<void> {
-  const cluster = new VirtualCluster();
-  const accepts: AcceptClient[] = [];
-  const transport = memoryNetwork({ clock: cluster.clock }).transport('a');
-  transport.serveClients = (_group, accept) => void accepts.push(accept);
-  await cluster.play(async () => {
-    const { leader } = await cluster.bootstrap(['a'], { stateMachine, transport, serveClients: true });
-    await script(leader, new ManualChannel(accepts[0] as AcceptClient), (ms) => cluster.sleep(ms));
-    await cluster.close();
-  });
-}
 
 const KiB = 1024;
 

@@ -13,6 +13,7 @@ import {
   type Tables,
   table,
   unique,
+  type Watch,
 } from 'kontiki';
 import { connect } from 'kontiki/client';
 import {
@@ -308,3 +309,25 @@ void function sharedOptions(options: DefinitionSimulateOptions<typeof hotel>): v
   simulate(options, async () => {});
   simulate({ ...options, faults: ['lost-answer'] }, async () => {});
 };
+
+it('a watch has the input of its query, and a readonly result', () => {
+  void (async (desk: ReturnType<typeof hotel.bind<ReturnType<typeof connect>>>) => {
+    const counts: Watch<number> = desk.count.watch(undefined, { timeoutMs: 1 });
+    expectTypeOf(counts[Symbol.asyncDispose]).toBeFunction();
+    for await (const bookings of desk.byRoom.watch('101')) {
+      expectTypeOf(bookings[0]?.guests).toEqualTypeOf<readonly string[] | undefined>();
+      // @ts-expect-error Equal watches share the value.
+      bookings.sort();
+    }
+    for await (const booking of desk.booking.watch('b1')) {
+      // @ts-expect-error Equal watches share the value.
+      booking.nights = 1;
+    }
+    // @ts-expect-error The input is required.
+    desk.booking.watch();
+    // @ts-expect-error A watch begins with a linearizable read.
+    desk.booking.watch('b1', { consistency: 'local' });
+    // @ts-expect-error A command cannot be watched.
+    desk.cancel.watch('b1');
+  });
+});

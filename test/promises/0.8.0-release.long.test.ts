@@ -85,6 +85,42 @@ it.for([
   },
 );
 
+it('a leader of 0.8.0 ends a watch with a clear error, and keeps serving', async (context) => {
+  const release = await release0_8_0(context);
+  const notice = ({ cell, defineStateMachine }: ServiceLibrary) =>
+    defineStateMachine({
+      tables: { text: cell('') },
+      commands: { post: (db, text: string) => db.text.set(text) },
+      queries: { text: (db) => db.text.get() },
+    });
+  await VirtualCluster.play(async (cluster) => {
+    for (const { id } of members) {
+      const kontiki = id === 'c' ? release : current;
+      await deploy(cluster, id, kontiki, notice(kontiki));
+    }
+    await lead(cluster, 'a');
+    const client = current.connect({ members, platform: cluster.clientPlatform });
+    const board = notice(current).bind(client);
+    const watch = board.text.watch();
+    await watch.next();
+    const second = watch.next();
+    await lead(cluster, 'b');
+    await board.post('one');
+    expect((await second).value).toBe('one');
+
+    const third = watch.next().catch((error: unknown) => error);
+    await lead(cluster, 'c');
+    expect(await third).toMatchObject({
+      reason: 'other-version',
+      message: expect.stringContaining('c runs a release of kontiki without watches: upgrade it'),
+    });
+    await board.post('two');
+    expect(await board.text()).toBe('two');
+    await client.close();
+    await cluster.close();
+  });
+});
+
 it('0.8.0 opens its directory after the current code has added a snapshot and a log tail', async (context) => {
   const release = await release0_8_0(context);
   const directory = temporaryFolder();

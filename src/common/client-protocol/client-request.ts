@@ -6,6 +6,7 @@ import type { ReadConsistency } from '../requests/read-options.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 import type { SubscriptionRequest } from '../subscriptions/buffered-subscription.ts';
 import { FILTER_BYTES_MAX } from '../subscriptions/subscribe-options.ts';
+import type { WatchRequest } from '../watches/protocol.ts';
 
 /** A request from a client to a replica. */
 export type ClientRequest =
@@ -41,8 +42,10 @@ export type ClientRequest =
  */
 export type StreamRequest =
   | ({ readonly kind: 'subscribe' } & SubscriptionRequest)
+  /** Send it only if the replica's notice allows it. Its messages are outcomes of the kind `answered`, all with its id. */
+  | ({ readonly kind: 'watch' } & WatchRequest)
   | { readonly kind: 'credit'; readonly credit: number }
-  /** Ends a subscription, or aborts the signal of a query. */
+  /** Ends a subscription or a watch, or aborts the signal of a query. */
   | { readonly kind: 'cancel' }
   /** Fails a read with `NotLeader`, unless its query has started. */
   | { readonly kind: 'withdraw' };
@@ -84,6 +87,10 @@ export function encodeClientRequest(
       return writer.integer('credit', request.credit).pack();
     case 'subscribe':
       return writeSubscription(writer, request).pack();
+    case 'watch':
+      if (request.known === null) writer.nullValue();
+      else writer.checkedText(request.known);
+      return writer.flag(request.isFresh).flag(request.hasCredit).pack([request.call]);
     case 'close-session':
       return writeSession(writer, request.session).pack();
     case 'command':
@@ -128,7 +135,11 @@ export function decodeClientRequest(message: Uint8Array): { head: RequestHead; r
     isHighPriority: hasPriority ? reader.flag('isHighPriority') : undefined,
   };
   const request = readRequest(reader, kind, message);
-  const isComplete = request.kind === 'command' || 'query' in request || reader.position === message.length;
+  const isComplete =
+    request.kind === 'command' ||
+    request.kind === 'watch' ||
+    'query' in request ||
+    reader.position === message.length;
   if (!isComplete)
     throw new MalformedFrame(`${message.length - reader.position} unexpected bytes follow the request`);
   return { head, request };
@@ -145,6 +156,12 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
       return { kind, credit: reader.integer('credit') };
     case 'subscribe':
       return { kind, ...readSubscription(reader) };
+    case 'watch': {
+      const known = reader.skipNull() ? null : reader.text('known');
+      const isFresh = reader.flag('isFresh');
+      const hasCredit = reader.flag('hasCredit');
+      return { kind, known, isFresh, hasCredit, call: message.subarray(reader.position) };
+    }
     case 'close-session':
       return { kind, session: readSession(reader) };
     case 'command': {
@@ -178,6 +195,7 @@ const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['read', 5],
   ['short-read', 5],
   ['subscribe', 8],
+  ['watch', 6],
   ['credit', 4],
   ['barrier', 3],
   ['cancel', 3],

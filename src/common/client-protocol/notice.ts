@@ -11,6 +11,8 @@ export interface Notice {
   readonly takesPriority: boolean;
   /** Whether the client may send the request `barrier`. It also means that reads are linearizable by default. */
   readonly takesBarriers: boolean;
+  /** Whether the client may send the request `watch`. */
+  readonly takesWatches: boolean;
 }
 
 /**
@@ -21,13 +23,28 @@ export type LongQueries = 'none' | 'some' | 'all';
 
 export const NOTICE_ID = 0;
 /** The defaults for a replica that has sent no notice. */
-export const NO_NOTICE: Notice = { longQueries: 'none', takesPriority: false, takesBarriers: false };
+export const NO_NOTICE: Notice = {
+  longQueries: 'none',
+  takesPriority: false,
+  takesBarriers: false,
+  takesWatches: false,
+};
 
 /** On the wire, the notice has one byte for each field. The first is an index into this list. */
 const SCOPES: readonly LongQueries[] = ['none', 'some', 'all'];
 
-export function encodeNotice({ longQueries, takesPriority, takesBarriers }: Notice): Uint8Array {
-  const payload = Uint8Array.of(SCOPES.indexOf(longQueries), Number(takesPriority), Number(takesBarriers));
+export function encodeNotice({
+  longQueries,
+  takesPriority,
+  takesBarriers,
+  takesWatches,
+}: Notice): Uint8Array {
+  const payload = Uint8Array.of(
+    SCOPES.indexOf(longQueries),
+    Number(takesPriority),
+    Number(takesBarriers),
+    Number(takesWatches),
+  );
   return encodeOutcome(NOTICE_ID, { kind: 'answered', payload });
 }
 
@@ -36,5 +53,6 @@ export function decodeNotice(payload: Uint8Array): Notice {
     longQueries: SCOPES[payload[0] ?? 0] ?? 'none',
     takesPriority: payload[1] === 1,
     takesBarriers: payload[2] === 1,
+    takesWatches: payload[3] === 1,
   };
 }

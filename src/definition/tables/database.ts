@@ -4,6 +4,7 @@ import { invalidValue } from '../refusals.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
 import type { Undo } from './indexes.ts';
 import { type AnyRange, count, list, page } from './ranges.ts';
+import { Readers, ReadLog, ReadSet } from './readers.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
 import { type Keys, type Shared, Store } from './store.ts';
@@ -35,6 +36,8 @@ export class Database {
   watchesEveryMigration = false;
   readonly shared: Shared;
   readonly #stores = new Map<string, Store>();
+  /** All watched queries. A restore or an activation can change any result. */
+  readonly allReaders = new Readers();
   readonly #cells: Store[] = [];
   #mode: 'reading' | 'command' | 'migration' | 'trial' = 'reading';
   /** Present while a trial runs one `migrate`. */
@@ -46,6 +49,7 @@ export class Database {
       trustsLog: false,
       journal: null,
       rowsRead: 0,
+      reads: null,
       writeFailure: null,
       isTorn: false,
       treeEntriesMax,
@@ -108,6 +112,19 @@ export class Database {
   filled(): Store[] {
     const stores = [...this.#stores.values()].filter(({ size }) => size > 0);
     return stores.sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** See `DefinedHooks.track`. */
+  track(query: () => void, onStale: () => void): ReadSet {
+    const log = new ReadLog();
+    log.addKey(this.allReaders, '');
+    this.shared.reads = log;
+    try {
+      query();
+    } finally {
+      this.shared.reads = null;
+    }
+    return new ReadSet(log, onStale);
   }
 
   /** Runs `work`, which may write. If it throws, its writes are undone, also those of nested calls that have succeeded. */
@@ -203,6 +220,7 @@ export class Database {
   #table(store: Store): Table<unknown, unknown, never> & AsyncIterable<unknown> {
     return Object.freeze({
       get size() {
+        store.noteRange(undefined, '', PREFIX_END);
         return store.size;
       },
       get: (key: unknown) => store.get(key),
@@ -234,7 +252,10 @@ export class Database {
   #cell(store: Store, initial: unknown): Cell<unknown> {
     this.#cells.push(store);
     return Object.freeze({
-      get: () => (store.size === 0 ? copyData(initial, store.name) : (store.get(0) as unknown[])[0]),
+      get() {
+        const row = store.get(0) as unknown[] | undefined;
+        return row === undefined ? copyData(initial, store.name) : row[0];
+      },
       set: (value: unknown) => {
         store.put([asData(value, store.name)], this.#undoFor(store));
         return value;

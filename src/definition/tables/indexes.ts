@@ -1,6 +1,7 @@
 import { messageOf } from '../../platform/thrown-value.ts';
 import { duplicateKey } from '../refusals.ts';
 import { uniqueFunctionOf } from './declarations.ts';
+import { Readers, type ReadLog } from './readers.ts';
 import type { Encoded } from './row-writer.ts';
 import { PREFIX_END, sortKey } from './sort-key.ts';
 import type { Tree } from './tree.ts';
@@ -43,6 +44,9 @@ const UNINDEXED_END = '\x05';
 /** Keeps one index in step with its table. An index is not replicated state, so each replica follows its own code. */
 export class TableIndex {
   readonly name: string;
+  readonly readers = new Readers();
+  /** The watched queries that have read any range, because one unindexed row makes the whole index unreadable. */
+  readonly #users = new Readers();
   readonly #table: string;
   readonly #keyOf: (row: never) => unknown;
   readonly #isUnique: boolean;
@@ -78,6 +82,8 @@ export class TableIndex {
     const isLogged = trustsLog && journal === null;
     const from = oldRow === undefined ? null : this.#entryOf(oldRow, key, trustsLog);
     const to = row === undefined ? null : this.#entryOf(row, key, isLogged);
+    this.#onWrite(from);
+    if (to !== from) this.#onWrite(to);
     if (from !== null && from !== to) {
       if (swap(content.entries, from, undefined, undo) === undefined) this.#onSecondKey(content, isLogged);
       else if (this.#isUnique && isTaken(content.entries, from, key)) countDuplicates(content, -1, undo);
@@ -87,8 +93,23 @@ export class TableIndex {
     swap(content.entries, to, encoded, undo);
   }
 
+  noteUse(reads: ReadLog): void {
+    reads.addKey(this.#users, UNINDEXED);
+  }
+
+  onCleared(): void {
+    this.#users.onReplaced();
+  }
+
+  #onWrite(entry: string | null): void {
+    if (entry === null) return;
+    if (entry >= UNINDEXED) this.#users.onReplaced();
+    else this.readers.onWrite(entry);
+  }
+
   /** The row's earlier entry cannot be found, so the index stays unreadable until a restart builds it again. */
   #onSecondKey({ entries }: IndexContent, isLogged: boolean): void {
+    this.#users.onReplaced();
     if (isLogged) entries.swap(UNINDEXED, '');
     else this.#fail('gave one row two keys. It may depend only on the row');
   }

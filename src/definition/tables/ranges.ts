@@ -24,6 +24,7 @@ export function list(store: Store, range: AnyRange): unknown[] {
   checkFields(store, 'list', range);
   const limit = limitOf(store, range);
   const { low, high } = boundsOf(store, range);
+  noteRead(store, range, { low, high }, limit);
   const rows: unknown[] = [];
   for (const row of store.treeOf(range.index).values(low, high, range.reverse)) {
     if (rows.length === limit) break;
@@ -36,6 +37,8 @@ export function count(store: Store, range: AnyRange): number {
   checkFields(store, 'count', range);
   const limit = limitOf(store, range);
   const { low, high } = boundsOf(store, range);
+  // Finding the row at a limit would cost more than the count.
+  store.noteRange(range.index, low, high);
   return Math.min(limit, store.treeOf(range.index).count(low, high));
 }
 
@@ -47,6 +50,8 @@ export function page(store: Store, range: AnyRange): { rows: unknown[]; cursor: 
   const order = { table: store.name, index };
   const whole = boundsOf(store, range);
   const { low, high } = cursor === null ? whole : after(whole, decodeCursor(order, cursor), reverse);
+  // The row after the page decides whether there is a cursor.
+  noteRead(store, range, { low, high }, limit + 1);
   const rows: unknown[] = [];
   let lastKey = '';
   for (const [key, row] of store.treeOf(index).entries(low, high, reverse)) {
@@ -55,6 +60,24 @@ export function page(store: Store, range: AnyRange): { rows: unknown[]; cursor: 
     lastKey = key;
   }
   return { rows, cursor: null };
+}
+
+/** Records the part of a range that holds its first `limit` rows, because no write beyond that part changes them. */
+function noteRead(store: Store, { index, reverse }: AnyRange, { low, high }: Bounds, limit: number): void {
+  if (!store.isWatchedQueryRunning || limit === 0) return;
+  const tree = store.treeOf(index);
+  const last = tree.count(low, high) < limit ? undefined : keyAt(tree.entries(low, high, reverse), limit - 1);
+  if (last === undefined) store.noteRange(index, low, high);
+  else if (reverse) store.noteRange(index, last, high);
+  else store.noteRange(index, low, `${last}\0`);
+}
+
+function keyAt(entries: Iterable<readonly [key: string, row: string]>, position: number): string | undefined {
+  let left = position;
+  for (const [key] of entries) {
+    if (left === 0) return key;
+    left -= 1;
+  }
 }
 
 /** A cursor comes from a caller, so it may only narrow the range. */

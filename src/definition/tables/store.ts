@@ -2,6 +2,7 @@ import { invalidValue } from '../refusals.ts';
 import { finish, hashKey, mix } from './hash.ts';
 import { hasUnindexedRow, type IndexContent, type IndexContext, TableIndex, type Undo } from './indexes.ts';
 import { KeyCheck } from './key-check.ts';
+import { Readers, type ReadLog } from './readers.ts';
 import { decodeRow } from './row-reader.ts';
 import { type Encoded, encodeRow, hashOf, ROW_BYTES_MAX } from './row-writer.ts';
 import { KEY_BYTES_MAX, sortKey } from './sort-key.ts';
@@ -38,6 +39,8 @@ export interface Shared extends IndexContext {
   /** Gets every write, while handlers or migrations run on the leader. */
   journal: { push(write: Write): void } | null;
   rowsRead: number;
+  /** Gets every read, while a watched query runs. */
+  reads: ReadLog | null;
   /** True once a write or its undo was interrupted at an unknown step, as by a stack overflow. A tree may then be corrupt. */
   isTorn: boolean;
   readonly treeEntriesMax: number | undefined;
@@ -55,6 +58,7 @@ export class Store {
   readonly #keys: Keys;
   readonly #indexes: readonly TableIndex[];
   readonly #shared: Shared;
+  readonly #readers = new Readers();
 
   constructor(name: string, keys: Keys, shared: Shared) {
     this.#shared = shared;
@@ -108,16 +112,33 @@ export class Store {
   }
 
   get(key: unknown): unknown {
-    const row = this.content.rows.get(this.sortKeyOf(key));
+    const text = this.sortKeyOf(key);
+    const row = this.content.rows.get(text);
+    this.#shared.reads?.addKey(this.#readers, text);
     this.#shared.rowsRead += 1;
     return row === undefined ? undefined : decodeRow(row);
+  }
+
+  get isWatchedQueryRunning(): boolean {
+    return this.#shared.reads !== null;
+  }
+
+  /** Records that a watched query depends on a range of an index, or of the rows. */
+  noteRange(index: string | undefined, from: string, to: string): void {
+    this.#shared.reads?.addRange(
+      this.#indexes.find(({ name }) => name === index)?.readers ?? this.#readers,
+      from,
+      to,
+    );
   }
 
   /** Returns the tree of an index, or that of the rows. */
   treeOf(index: string | undefined): Tree {
     const { rows, indexes } = this.content;
     if (index === undefined) return rows;
-    const content = indexes[this.#indexes.findIndex(({ name }) => name === index)];
+    const position = this.#indexes.findIndex(({ name }) => name === index);
+    const content = indexes[position];
+    if (this.#shared.reads !== null) this.#indexes[position]?.noteUse(this.#shared.reads);
     // This is no refusal, because other replicas may run code that has the index.
     if (content === undefined) throw new TypeError(`the table ${this.name} has no index ${String(index)}`);
     // A list would silently lack that row.
@@ -155,6 +176,8 @@ export class Store {
     const before = this.content;
     try {
       this.content = this.#empty();
+      this.#readers.onReplaced();
+      for (const index of this.#indexes) index.onCleared();
       undo?.push(() => {
         this.content = before;
       });
@@ -190,6 +213,7 @@ export class Store {
     const { rows, indexes, hash } = content;
     const before = rows.swap(key, encoded);
     if (before === encoded) return before !== undefined;
+    this.#readers.onWrite(key);
     const keyHash = hashKey(key);
     content.hash = (hash - hashRow(keyHash, before) + hashRow(keyHash, encoded)) | 0;
     undo?.push(() => {

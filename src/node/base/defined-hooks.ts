@@ -41,6 +41,21 @@ export interface DefinedHooks {
   /** Divides `memoryBytes` for an operator. It always has the records and the timers. */
   memoryParts(): MemoryPart[];
   readonly evaluation: EvaluationHooks | undefined;
+  /** Counts the rows that handlers have read from the applied tables. */
+  rowsRead(): number;
+  /** Returns undefined unless the call is that of a query of the definition. */
+  nameOfQuery(call: unknown): string | undefined;
+  /**
+   * Calls `query`, which must be synchronous, and records what it reads. `onStale` is called once, during the first write that
+   * can change its result, so it must only take note.
+   */
+  track(query: () => void, onStale: () => void): TrackedReads;
+}
+
+export interface TrackedReads {
+  /** An estimate of the memory that the record takes. */
+  readonly memoryBytes: number;
+  release(): void;
 }
 
 /** A table with its indexes, all idempotency records, or the timers with a date. */

@@ -85,7 +85,7 @@ export interface RaftNodeEvents {
   'timer-refused': [TimerRefused];
   /** A handler with `replicate: 'writes'` has failed on this leader. `error.cause` is what it threw. At most once a second for each handler. */
   'handler-failed': [{ readonly handler: string; readonly error: Error }];
-  /** Such a handler has blocked this leader for over a quarter of `electionTimeoutMinMs`. At most once a second for each handler. */
+  /** Such a handler, or a query of any definition, has blocked this replica for over a quarter of `electionTimeoutMinMs`. At most once a second for each handler. */
   'handler-slow': [
     {
       readonly handler: string;

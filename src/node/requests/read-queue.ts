@@ -97,6 +97,7 @@ export class ReadQueue<Query, Answer> {
    * counted against `pendingMax`, one slow client would make the reads of all others fail.
    */
   readonly #delayed = new RenewedSet<QueuedRead<Query, Answer>>();
+  #onReadable: (() => void) | null = null;
   #isContinuationScheduled = false;
   #unsettled = 0;
   #observedReads = 0;
@@ -121,7 +122,7 @@ export class ReadQueue<Query, Answer> {
       whyWaiting: (read) => this.#whyWaiting(read),
       onSettled: (read, failure) => {
         this.#unsettled -= 1;
-        instruments.requestEnded('read', read.beganAt, failure);
+        if (read.query !== UNCOUNTED) instruments.requestEnded('read', read.beganAt, failure);
         this.#remove(read);
       },
     };
@@ -152,38 +153,57 @@ export class ReadQueue<Query, Answer> {
    * in the end. The repetitions have growing timeouts, because the default may be shorter than any read.
    */
   barrier(signal: AbortSignal, timeoutMs?: number): Promise<unknown> {
-    return this.tryBarrier(signal, timeoutMs).catch((error: unknown) =>
-      error instanceof ReadFailed && error.reason === 'timed-out'
-        ? this.barrier(signal, Math.min(2 * (timeoutMs ?? 500), BARRIER_TIMEOUT_MAX_MS))
-        : Promise.reject(error),
-    );
+    return this.#repeat(NO_WORK, signal, timeoutMs);
+  }
+
+  /** Like `barrier`, but neither the metrics nor `pendingMax` count it. The caller has only one at a time. */
+  uncountedBarrier(signal: AbortSignal): Promise<unknown> {
+    return this.#repeat(UNCOUNTED, signal, undefined);
+  }
+
+  /** Calls `resume` once, as soon as the state can be read. Under load, that may be only between two entries of a batch. */
+  whenReadable(resume: () => void): void {
+    this.#onReadable = resume;
   }
 
   /** Like `barrier`, but makes only one attempt. */
   tryBarrier(signal: AbortSignal, timeoutMs?: number): Promise<unknown> {
-    return this.inspect(() => undefined, { signal, timeoutMs });
+    return this.#inspect(NO_WORK, { signal, timeoutMs });
   }
 
   /** Makes a linearizable read that calls `work` in the place of `query`, and so between two commands. */
   inspect<Result>(work: () => Result, options: ReadOptions): Promise<Result> {
-    const read: Promise<unknown> = this.#read(new Inspection(work) as Query, 'linearizable', options);
+    return this.#inspect(new Inspection(work), options) as Promise<Result>;
+  }
+
+  #inspect(inspection: Inspection, options: ReadOptions): Promise<unknown> {
+    const read = this.#read(inspection as Query, 'linearizable', options);
     this.#replica.wake();
-    return read as Promise<Result>;
+    return read;
+  }
+
+  #repeat(inspection: Inspection, signal: AbortSignal, timeoutMs: number | undefined): Promise<unknown> {
+    return this.#inspect(inspection, { signal, timeoutMs }).catch((error: unknown) =>
+      error instanceof ReadFailed && error.reason === 'timed-out'
+        ? this.#repeat(inspection, signal, Math.min(2 * (timeoutMs ?? 500), BARRIER_TIMEOUT_MAX_MS))
+        : Promise.reject(error),
+    );
   }
 
   #read(query: Query, consistency: ReadConsistency, options: ServedReadOptions): Promise<Answer> {
+    const isCounted = query !== UNCOUNTED;
     const refused =
       refusalOf(options, notStartedError) ??
       validateMaxStaleness(consistency, options.maxStalenessMs) ??
       this.#refuseIfIsolated() ??
-      this.#overload() ??
+      (isCounted ? this.#overload() : null) ??
       this.#refuseDuringReplay(consistency, options);
     if (refused !== null) {
-      this.#instruments.requestRefused('read', refused);
+      if (isCounted) this.#instruments.requestRefused('read', refused);
       return Promise.reject(refused);
     }
     this.#unsettled += 1;
-    const beganAt = this.#instruments.requestBegan('read');
+    const beganAt = isCounted ? this.#instruments.requestBegan('read') : 0;
     const caller = new AwaitingCaller<Answer>();
     const read = new QueuedRead(
       this.#readOwner,
@@ -258,6 +278,7 @@ export class ReadQueue<Query, Answer> {
    * command.
    */
   answerReady(): void {
+    if (this.#onReadable !== null) this.#resumeIfReadable(this.#onReadable);
     if (this.#unsettled === 0 && this.#due.length === 0) return;
     const appliedIndex = this.#applier.readableIndex;
     if (appliedIndex === null) return;
@@ -276,6 +297,12 @@ export class ReadQueue<Query, Answer> {
     if (this.#due.length === 0 || this.#isContinuationScheduled) return;
     this.#slices.begin();
     this.#answerDue();
+  }
+
+  #resumeIfReadable(resume: () => void): void {
+    if (this.#applier.readableIndex === null) return;
+    this.#onReadable = null;
+    resume();
   }
 
   /**
@@ -479,6 +506,8 @@ class Inspection {
   }
 }
 
+const NO_WORK = new Inspection(() => undefined);
+const UNCOUNTED = new Inspection(() => undefined);
 const BARRIER_TIMEOUT_MAX_MS = 60_000;
 
 const notStartedError: GiveUp = (_inLog, why, interruption) =>

@@ -3,6 +3,7 @@ import type { NodeSessions } from '../requests/sessions/node-sessions.ts';
 import type { ObservedStorage } from '../runtime/observed-storage.ts';
 import type { Replica, ReplicaParts } from '../runtime/replica.ts';
 import type { SubscriptionHub } from './subscriptions/subscription-hub.ts';
+import type { NodeWatches } from './watches/node-watches.ts';
 
 /** The parts of any node, as seen by those that serve or report it, whatever its command and query types. */
 export interface AnyNodeParts extends ReplicaParts {
@@ -11,4 +12,5 @@ export interface AnyNodeParts extends ReplicaParts {
   readonly storage: ObservedStorage;
   readonly sessions: NodeSessions<unknown, unknown>;
   readonly subscriptions: SubscriptionHub;
+  readonly watches: NodeWatches;
 }

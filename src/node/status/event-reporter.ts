@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
+import { isWorkerThread } from '../../platform/system/node-machine.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
 import { logEvents } from './logging.ts';
 import { type NamedEvent, onUnhandledEvent } from './unhandled-events.ts';
@@ -38,7 +39,9 @@ export class EventReporter {
   constructor(emitter: PublicEmitter, settings: EventReporterSettings) {
     this.#emitter = emitter;
     this.#settings = settings;
-    if (settings.logger !== undefined) logEvents(this.internal, settings.logger);
+    // The log of a simulation must not depend on the thread that runs it.
+    if (settings.logger !== undefined)
+      logEvents(this.internal, settings.logger, isWorkerThread && !settings.hasCustomPlatform);
   }
 
   /**

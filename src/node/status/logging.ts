@@ -17,7 +17,7 @@ import { adminLog } from './admin-log.ts';
  * Writes a node's events to a pino logger. Events that need an operator's attention are logged at `warn` or
  * above, and the rest at `info`.
  */
-export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): void {
+export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, isInWorker = false): void {
   node.on('role-changed', (event) =>
     logger.info(event, `${event.role} of term ${event.term}: ${event.reason}`),
   );
@@ -30,7 +30,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   node.on('log-truncated', (event) =>
     logger.info(event, `uncommitted entries from ${event.from} on were replaced by the leader's`),
   );
-  node.on('clock-anomaly', (event) => logger.warn(event, describeClockAnomaly(event)));
+  node.on('clock-anomaly', (event) => logger.warn(event, describeClockAnomaly(event, isInWorker)));
   node.on('bootstrap-waiting', (event) => {
     logger[needsAttention(event) ? 'warn' : 'info'](event, describeWaiting(event));
   });
@@ -251,10 +251,16 @@ function logTransport(event: TransportEvent, logger: Logger): void {
 }
 
 /** A timer that fires late almost always means a blocked event loop, because a monotonic clock rarely jumps. */
-function describeClockAnomaly({ anomaly, byMs }: RaftNodeEvents['clock-anomaly'][0]): string {
+function describeClockAnomaly(
+  { anomaly, byMs }: RaftNodeEvents['clock-anomaly'][0],
+  isInWorker: boolean,
+): string {
   const duration = `${Math.round(Math.abs(byMs))} ms`;
+  const advice = isInWorker
+    ? 'look for a slow handler or query, or an overloaded machine'
+    : 'move long synchronous work, or the replica, to a worker thread';
   if (anomaly === 'gap')
-    return `the event loop was blocked, or the process was paused, for at least ${duration}: this replica could not answer its peers, which can cause an election; move long synchronous work, or the replica, to a worker thread`;
+    return `the event loop was blocked, or the process was paused, for at least ${duration}: this replica could not answer its peers, which can cause an election; ${advice}`;
   const cause =
     anomaly === 'backward'
       ? 'the monotonic clock went back by'

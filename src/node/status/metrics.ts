@@ -133,6 +133,11 @@ export function metricsOf(
     raft_subscriptions_compacted_total: parts.subscriptions.compactions,
     raft_subscription_events_total: parts.subscriptions.delivered,
 
+    raft_watches: parts.watches.counts.size,
+    raft_watch_bytes: parts.watches.counts.bytes,
+    raft_watch_runs_total: parts.watches.counts.runs,
+    raft_watch_run_seconds_total: parts.watches.counts.runMs / 1000,
+
     raft_short_of_memory: bit(memory?.shortage !== undefined),
     raft_memory_used_bytes: memory?.usedBytes ?? null,
     raft_memory_capacity_bytes: memory?.capacityBytes ?? null,

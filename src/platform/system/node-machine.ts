@@ -1,5 +1,8 @@
 import { BlockList, isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
+import { isMainThread } from 'node:worker_threads';
+
+export const isWorkerThread: boolean = !isMainThread;
 
 /** Whether `host` is an IP address that no network interface of this machine has. False for a host name. */
 export function isRemoteIp(host: string): boolean {

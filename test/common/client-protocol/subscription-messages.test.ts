@@ -25,6 +25,14 @@ it.each<[StreamRequest, string]>([
     { kind: 'subscribe', stream: 's', credit: 0, after: null, keys: null },
     '980701a9737562736372696265a17300c0c0c0',
   ],
+  [
+    { kind: 'watch', call: Uint8Array.of(42), known: null, isFresh: true, hasCredit: true },
+    '960701a57761746368c0c3c32a',
+  ],
+  [
+    { kind: 'watch', call: Uint8Array.of(42), known: 'ab', isFresh: false, hasCredit: false },
+    '960701a57761746368a26162c2c22a',
+  ],
   [{ kind: 'credit', credit: 100 }, '940701a663726564697464'],
   [{ kind: 'cancel' }, '930701a663616e63656c'],
 ])('the request %j has fixed bytes', (request, bytes) => {

@@ -1,3 +1,4 @@
+import { cell, defineStateMachine } from 'kontiki';
 import { expect, it } from 'vitest';
 import { withBusyCluster } from './busy-cluster.ts';
 import { eventsOf, expectAgreement, shop } from './shop.ts';
@@ -102,3 +103,35 @@ it('one long pause delays a failover for a minute, even if shorter ones follow',
     await cluster.sleep(8000);
     expect(cluster.leader).not.toBe(leader);
   }));
+
+it.each(['commands', 'writes'])(
+  'a slow query is named, for a call and a watch, with replicated %s',
+  (replicate) => {
+    const define = (spend) =>
+      defineStateMachine({
+        replicate,
+        tables: { total: cell(0) },
+        commands: {},
+        queries: { search: (db, ms) => [spend(ms), db.total.get()] },
+      });
+    return withBusyCluster({ define }, async (cluster, bind) => {
+      const slow = eventsOf(cluster, 'handler-slow');
+      const { search } = bind(cluster.follower);
+      await search(120);
+      await search(130);
+      await search(140);
+      await cluster.sleep(1000);
+      await search.watch(150).next();
+      // One slow run among quick ones can be a pause of the process.
+      await cluster.sleep(61_000);
+      for (const ms of [1, 160, 1, 170]) await search(ms);
+      await cluster.sleep(200);
+      expect(
+        slow.map(
+          ({ message }) =>
+            /the query search blocked this replica for (\d+) ms, and read 1 rows/.exec(message)?.[1],
+        ),
+      ).toEqual(['130', '150', '170']);
+    });
+  },
+);

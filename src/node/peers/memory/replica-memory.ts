@@ -77,6 +77,11 @@ export class ReplicaMemory {
     return size;
   }
 
+  /** Counts a change in the memory of the replica's watches. Returns false if those of the thread now take too much. */
+  holdForWatches(bytes: number): boolean {
+    return this.#thread?.holdForWatches(bytes) ?? true;
+  }
+
   release(): void {
     this.#isReleased = true;
     this.#thread?.delete(this);

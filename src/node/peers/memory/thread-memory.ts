@@ -17,6 +17,8 @@ const RESERVE_SHARE_MIN = 0.1;
 const GUARANTEED_SHARE = 0.05;
 /** The drafts of all leaders divide this share equally, and a draft may also use the part that the others leave free. */
 const DRAFTS_SHARE = 0.05;
+/** All watches may take this share, which they borrow from the reserve. */
+const WATCHES_SHARE = 0.1;
 
 /** The heap that a replica takes with an empty state. That of a definition takes up to a quarter more. */
 const GROUP_BYTES = 96 * 1024;
@@ -32,6 +34,7 @@ export class ThreadMemory {
   readonly #groups = new Map<object, GroupMemory>();
   /** The sum of the sizes, with their doubled parts. */
   #heldBytes = 0;
+  #watchedBytes = 0;
   /** The group that needs the largest reserve. It is undefined if that group has shrunk, until it is next needed. */
   #largest: object | undefined;
   /** The size of the entries in each draft that has any, and their sum. */
@@ -54,6 +57,11 @@ export class ThreadMemory {
     else this.#drafts.set(group, bytes);
     const share = DRAFTS_SHARE * this.#room;
     return Math.max(share / Math.max(1, this.#groups.size), share - othersBytes);
+  }
+
+  holdForWatches(bytes: number): boolean {
+    this.#watchedBytes += bytes;
+    return this.#watchedBytes <= WATCHES_SHARE * this.#room;
   }
 
   /** @param group - Any object that stands for the group. */

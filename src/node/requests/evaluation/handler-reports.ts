@@ -15,7 +15,11 @@ interface ReportParts {
 }
 
 /** A handler can fail at the rate of its calls, so it causes one event of each kind in this time. */
-const REPEAT_MS = 1000;
+export const REPEAT_MS = 1000;
+
+export function slowHandlerMs({ electionTimeoutMinMs }: RaftOptions): number {
+  return electionTimeoutMinMs / 4;
+}
 
 /** Times the leader's handlers, and reports those that fail or are slow. */
 export class HandlerReports implements BootService {
@@ -29,7 +33,7 @@ export class HandlerReports implements BootService {
   #beganAt = 0;
 
   constructor(options: RaftOptions, clock: Clock, parts: ReportParts, actions: BootActions) {
-    this.#slowMs = options.electionTimeoutMinMs / 4;
+    this.#slowMs = slowHandlerMs(options);
     this.#clock = clock;
     this.#parts = parts;
     this.#actions = actions;

@@ -33,7 +33,7 @@ export class ClientService {
     const { longQueries, takesBarriers } = this.#node;
     // A client sends no request before the first topology update, so it has the notice by then.
     if (isExtendedVersion(channel.version))
-      channel.send(encodeNotice({ longQueries, takesPriority: true, takesBarriers }));
+      channel.send(encodeNotice({ longQueries, takesPriority: true, takesBarriers, takesWatches: true }));
     // An isolated replica sends no topology, because that would reset the client's backoff at every attempt.
     if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
     else channel.close(this.#isolation);

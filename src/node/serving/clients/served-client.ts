@@ -10,14 +10,7 @@ import {
   type StreamRequest,
 } from '../../../common/client-protocol/client-request.ts';
 import { RenewedMap } from '../../../common/collections/renewed-map.ts';
-import {
-  InvalidOptions,
-  NotLeader,
-  Overloaded,
-  ProposalDropped,
-  ReadFailed,
-  TooStale,
-} from '../../../common/errors.ts';
+import { NotLeader, Overloaded, ProposalDropped, ReadFailed } from '../../../common/errors.ts';
 import type { SignalWatcher } from '../../../common/requests/abort-signal.ts';
 import { AwaitingCaller } from '../../../common/requests/caller.ts';
 import { PRIORITY_RESERVE } from '../../../common/requests/priority.ts';
@@ -31,9 +24,11 @@ import type { ReadRecipient } from '../../requests/queued-read.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
 import { parseSessionToken } from '../../requests/sessions/session-token.ts';
 import { AnswerQueue } from './answer-queue.ts';
+import { queryFailure } from './query-failure.ts';
 import { QueryPacer } from './query-pacer.ts';
 import { type AcceptedRequest, ServedCommand } from './served-command.ts';
 import { ServedSubscriptions } from './served-subscriptions.ts';
+import { ServedWatches } from './served-watches.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** The maximum number of requests per client that are in flight, or whose answers wait to be sent. */
@@ -76,6 +71,7 @@ export class ServedClient implements ChannelOwner {
   /** The commands that arrived while answers were waiting to be sent. */
   readonly #deferred: DeferredCommand[] = [];
   #subscriptions: ServedSubscriptions | null = null;
+  #watches: ServedWatches | null = null;
   #isDisconnected = false;
   #inFlight = 0;
   #highPriorityInFlight = 0;
@@ -106,6 +102,7 @@ export class ServedClient implements ChannelOwner {
     const { head, request } = decodeClientRequest(message);
     if (
       request.kind === 'subscribe' ||
+      request.kind === 'watch' ||
       request.kind === 'credit' ||
       request.kind === 'cancel' ||
       request.kind === 'withdraw'
@@ -118,7 +115,7 @@ export class ServedClient implements ChannelOwner {
       this.#highPriorityInFlight + this.#answers.highPriorityLength < PRIORITY_REQUESTS_MAX;
     const refused = this.#overload(message.length, isHighPriority);
     if (refused !== null) {
-      this.#refuse(head.id, failed(refused));
+      this.#sendOrDisconnect(head.id, failed(refused));
       return;
     }
     this.#inFlight += 1;
@@ -175,29 +172,38 @@ export class ServedClient implements ChannelOwner {
     this.#node.channels.delete(this.#channel);
     this.#answers.close();
     this.#subscriptions?.close();
+    this.#watches?.close();
     for (const { accepted } of this.#deferred.splice(0)) this.#countRequestBytes(-accepted.bytes);
     this.#node.reads.resumeHeld();
   }
 
-  /** Subscriptions do not count as in-flight requests, because `subscriptionsMax` limits them. */
+  /** Subscriptions and watches do not count as in-flight requests, because `subscriptionsMax` limits them. */
   #onStreamRequest(id: number, request: StreamRequest): void {
     if (request.kind === 'subscribe') {
       this.#subscriptions ??= new ServedSubscriptions(
         this.#node,
         this.#channel,
         this.#answers,
-        (ended, outcome) => this.#refuse(ended, outcome),
+        (ended, outcome) => this.#sendOrDisconnect(ended, outcome),
       );
       this.#subscriptions.subscribe(id, request);
-    } else if (request.kind === 'credit') this.#subscriptions?.grant(id, request.credit);
-    else if (request.kind === 'withdraw') this.abortableReads.get(id)?.withdraw();
+    } else if (request.kind === 'watch') {
+      this.#watches ??= new ServedWatches(this.#node, this.#answers, (of, outcome) =>
+        this.#sendOrDisconnect(of, outcome),
+      );
+      this.#watches.watch(id, request);
+    } else if (request.kind === 'credit') {
+      this.#subscriptions?.grant(id, request.credit);
+      this.#watches?.grant(id);
+    } else if (request.kind === 'withdraw') this.abortableReads.get(id)?.withdraw();
     else {
       this.#subscriptions?.cancel(id);
+      this.#watches?.cancel(id);
       this.abortableReads.get(id)?.cancel();
     }
   }
 
-  #refuse(id: number, outcome: RequestOutcome): void {
+  #sendOrDisconnect(id: number, outcome: RequestOutcome): void {
     if (this.#answers.length < REQUESTS_MAX + REFUSALS_MAX) this.#sendOutcome(id, outcome);
     else this.#channel.close('the client is not reading its answers');
   }
@@ -217,6 +223,7 @@ export class ServedClient implements ChannelOwner {
     this.#countRequestBytes();
     this.pacer.reset();
     this.#node.reads.resumeHeld();
+    this.#watches?.resumeHeld();
     const now = this.#node.clock.now();
     for (const { request, accepted, deadline } of this.#deferred.splice(0)) {
       const timeoutMs = Math.ceil(deadline - now);
@@ -316,17 +323,6 @@ const tooLarge = ({ kind }: RequestOutcome, why: string): RequestOutcome =>
   kind === 'applied'
     ? { kind: 'refused', reason: 'result-dropped', why }
     : failed(new ReadFailed(why, { reason: 'too-large' }));
-
-/**
- * Converts what `query` or a codec threw. That can be the error of another node or client, which the client
- * must not take for this replica's: it would retry after `Closed`, or report `cluster-changed`.
- */
-const queryFailure = (error: unknown): RequestOutcome =>
-  failed(
-    isInstance(error, Overloaded) || isInstance(error, TooStale) || isInstance(error, InvalidOptions)
-      ? error
-      : new ReadFailed(`the query failed: ${messageOf(error)}`, { reason: 'query-failed' }),
-  );
 
 interface DeferredCommand {
   readonly request: RequestOf<'command'>;

@@ -6,6 +6,7 @@ import type { ClientChannel } from '../../../transport/client-channel.ts';
 import { hooks, type StateMachineHooks } from '../../base/state-machine.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
 import type { AnyNodeParts } from '../served-parts.ts';
+import type { WatchHub } from '../watches/watch-hub.ts';
 
 /** The public methods of `RaftNode` that serve clients. Importing the class would form a cycle. */
 interface NodeApi extends Pick<AnyNodeParts['sessions'], 'session'> {
@@ -55,6 +56,10 @@ export class ServingNode {
     this.#parts = parts;
     this.#commands = remoteCodec('codec', options.codec);
     this.#usesDefaultCodec = options.codec === undefined;
+  }
+
+  get watches(): WatchHub {
+    return this.#parts.watches.hub;
   }
 
   /** The highest log index that an answer completed by now can reflect. */

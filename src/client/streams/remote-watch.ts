@@ -1,0 +1,52 @@
+import type { StreamRequest } from '../../common/client-protocol/client-request.ts';
+import { Closed } from '../../common/errors.ts';
+import type { Feed, FeedSource } from '../../common/watches/feed.ts';
+import { ownCopy } from '../../platform/bytes/own-copy.ts';
+import type { Outcome, ReplicaLink } from '../replica-link.ts';
+import { RoutedStream, type StreamParts } from './routed-stream.ts';
+
+/** How long a watch waits for a route to the leader, if the follower that it reaches instead has no watches. */
+const FOLLOWER_WAIT_MS = 3000;
+
+/** Connects the feed of a client's equal watches to a replica. */
+export class RemoteWatch extends RoutedStream implements FeedSource {
+  readonly takesSeveralOutcomes = true;
+  protected readonly noun = 'watch';
+  readonly #feed: Feed;
+  /** The time since which the route has led only to replicas without watches. */
+  #refusedSince: number | null = null;
+
+  constructor(parts: StreamParts, feed: Feed) {
+    super(parts, feed);
+    this.#feed = feed;
+  }
+
+  renew(): void {
+    if (this.dispatcher.isClosing) this.interrupt(new Closed(null, 'client'));
+    else this.attachAgain();
+  }
+
+  override onOutcome(outcome: Outcome): void {
+    if (outcome.kind !== 'answered') super.onOutcome(outcome);
+    else if (outcome.payload.length === 0) this.onServed();
+    // The payload shares the memory of all messages that arrived with it.
+    else this.#feed.receive(ownCopy(outcome.payload));
+  }
+
+  interrupt(error: Closed): void {
+    this.#feed.fail(error);
+  }
+
+  protected requestFor({ id, notice }: ReplicaLink): StreamRequest | null {
+    const { clock, cluster } = this.dispatcher;
+    this.#refusedSince = notice.takesWatches ? null : (this.#refusedSince ?? clock.now());
+    if (this.#refusedSince === null) return { kind: 'watch', ...this.#feed.request() };
+    // During an election, the route leads to any member for a moment.
+    const mayMoveOn =
+      cluster.leader === null ||
+      (cluster.leader.id !== id && clock.now() - this.#refusedSince < FOLLOWER_WAIT_MS);
+    if (mayMoveOn) this.retry();
+    else this.fail(`${id} runs a release of kontiki without watches: upgrade it`, 'other-version');
+    return null;
+  }
+}

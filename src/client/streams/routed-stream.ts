@@ -1,0 +1,180 @@
+import { errorOf, type Failure } from '../../common/client-protocol/client-failure.ts';
+import type { StreamRequest } from '../../common/client-protocol/client-request.ts';
+import { Closed, NotLeader, ReadFailed } from '../../common/errors.ts';
+import type { ReaderTurns } from '../../common/subscriptions/reader-turns.ts';
+import type { Dispatcher } from '../dispatcher.ts';
+import type { Outcome, ReplicaLink, ResponseHandler } from '../replica-link.ts';
+
+/** The parts of a client that all its subscriptions and watches share. */
+export interface StreamParts {
+  readonly dispatcher: Dispatcher;
+  /** Paces the moves to another replica, which a leader change causes for all streams at once. */
+  readonly moves: ReaderTurns;
+  onReleased(stream: RoutedStream): void;
+}
+
+/** The reader's end of a stream. */
+interface StreamReader {
+  setServed(isServed: boolean): void;
+  fail(error: unknown): void;
+}
+
+/** Keeps one subscription or watch attached to a replica. */
+export abstract class RoutedStream implements ResponseHandler {
+  protected readonly dispatcher: Dispatcher;
+  /** Names the stream in errors. */
+  protected abstract readonly noun: string;
+  readonly #parts: StreamParts;
+  readonly #reader: StreamReader;
+  #attempt: { readonly link: ReplicaLink; readonly id: number } | null = null;
+  /** The time since which no replica has served the stream. */
+  #unservedSince: number | null;
+  #failures = 0;
+  /** Set during a backoff, and while the stream waits for its turn to move. */
+  #isRouteDue = false;
+  #isReleased = false;
+
+  constructor(parts: StreamParts, reader: StreamReader) {
+    this.dispatcher = parts.dispatcher;
+    this.#parts = parts;
+    this.#reader = reader;
+    this.#unservedSince = parts.dispatcher.clock.now();
+  }
+
+  /** Ends the stream at once, because the client is closing. */
+  abstract interrupt(error: Closed): void;
+
+  /** Moves the stream to the client's current replica, unless it is there already. */
+  route(): void {
+    if (!this.#mustMove) return;
+    const link = this.dispatcher.cluster.routeToLeader;
+    const unservedSince = this.#detach();
+    if (link !== null) {
+      this.#attach(link);
+      return;
+    }
+    const failure = this.dispatcher.failureSince(unservedSince);
+    if (failure !== null) this.fail(failure.why, failure.reason);
+  }
+
+  /** Calls `route` now or, if other streams have used up this turn's slice, in a later one. */
+  routeSoon(): void {
+    if (this.#isRouteDue || !this.#mustMove) return;
+    if (this.#parts.moves.admit()) {
+      this.route();
+      return;
+    }
+    this.#isRouteDue = true;
+    this.#parts.moves.wait(() => {
+      this.#isRouteDue = false;
+      this.route();
+    });
+  }
+
+  onSent(link: ReplicaLink, id: number): void {
+    this.#attempt = { link, id };
+  }
+
+  onOutcome(outcome: Outcome): void {
+    if (this.dispatcher.isClosing) return;
+    this.#detach();
+    if (outcome.kind === 'lost') this.retry();
+    else if (outcome.kind !== 'failed') this.#reader.fail(this.errorOf(outcome));
+    else if (mayOtherReplicaServe(outcome.failure)) this.retry();
+    else this.#reader.fail(errorOf(outcome.failure));
+  }
+
+  grant(credit = 1): void {
+    this.#attempt?.link.grant(this.#attempt.id, credit);
+  }
+
+  release(): void {
+    this.#isReleased = true;
+    this.#detach();
+    this.#parts.onReleased(this);
+  }
+
+  whyUnserved(): string {
+    return this.dispatcher.cluster.whyNoLeader;
+  }
+
+  /** Returns the request that attaches the stream to this replica, or null if the stream has failed or waits instead. */
+  protected abstract requestFor(link: ReplicaLink): StreamRequest | null;
+
+  /** Returns the error for an outcome that is no failure, but ends the stream. */
+  protected errorOf({ kind }: Outcome): Error {
+    return new Error(`unexpected answer to a ${this.noun}: ${kind}`);
+  }
+
+  /** Called for each message that shows that the replica serves the stream. */
+  protected onServed(): void {
+    if (this.#unservedSince === null) return;
+    this.#unservedSince = null;
+    this.#failures = 0;
+    this.#reader.setServed(true);
+  }
+
+  /** Sends a new request in the place of the current one. The stream counts as served meanwhile. */
+  protected attachAgain(): void {
+    const attempt = this.#attempt;
+    if (attempt === null || this.#mustMove) {
+      this.routeSoon();
+      return;
+    }
+    this.#attempt = null;
+    attempt.link.cancel(attempt.id);
+    this.#attach(attempt.link);
+  }
+
+  protected fail(why: string, reason: ReadFailed['reason']): void {
+    this.#reader.fail(new ReadFailed(`the ${this.noun} cannot be served: ${why}`, { reason }));
+  }
+
+  get #mustMove(): boolean {
+    const { cluster, isClosing } = this.dispatcher;
+    const link = cluster.routeToLeader;
+    return !this.#isReleased && !isClosing && (link === null || link !== this.#attempt?.link);
+  }
+
+  #attach(link: ReplicaLink): void {
+    // A link that has just been closed remains the route until the view has handled that.
+    if (link.topology === null || link.topology.clusterId === null) return;
+    const request = this.requestFor(link);
+    if (request === null) return;
+    this.dispatcher.cluster.isUsed = true;
+    const tooLarge = link.send(request, 1, this);
+    if (tooLarge !== null) this.fail(`the request was not sent: ${tooLarge}`, 'too-large');
+  }
+
+  /** Leaves the current replica, and returns the time since which the stream has been without one. */
+  #detach(): number {
+    this.#attempt?.link.cancel(this.#attempt.id);
+    this.#attempt = null;
+    this.#reader.setServed(false);
+    this.#unservedSince ??= this.dispatcher.clock.now();
+    return this.#unservedSince;
+  }
+
+  protected retry(): void {
+    this.#failures += 1;
+    if (this.#isRouteDue) return;
+    this.#isRouteDue = true;
+    const backOff = (): void =>
+      this.dispatcher.afterBackoff(this.#failures, () => {
+        this.#isRouteDue = false;
+        this.routeSoon();
+      });
+    // A lost connection ends all streams in one turn, and their timers would be most of its work.
+    if (this.#parts.moves.admit()) backOff();
+    else this.#parts.moves.wait(backOff);
+  }
+}
+
+const [NOT_LEADER, CLOSED, READ_FAILED] = [new NotLeader(null), new Closed(), new ReadFailed('')].map(
+  ({ code }) => code,
+);
+
+/** Creates no error, because an election can end thousands of subscriptions in one turn. */
+function mayOtherReplicaServe({ code, reason }: Failure): boolean {
+  return code === NOT_LEADER || code === CLOSED || (code === READ_FAILED && reason === 'isolated');
+}

@@ -1,0 +1,39 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { SubscribeOptions, Subscription } from '../subscriptions/subscription.ts';
+import { Feed, type FeedSource } from './feed.ts';
+import { keyOfCall, watchedCall } from './protocol.ts';
+import { Viewer, type ViewerParts } from './viewer.ts';
+import { Wakeups } from './wakeups.ts';
+
+export type WatchingOptions = SubscribeOptions & { readonly [watchedCall]: Uint8Array };
+
+export function isWatching(options: SubscribeOptions): options is WatchingOptions {
+  return watchedCall in Object(options);
+}
+
+/** The watches that a program has opened on one node or client. Equal ones share a feed. */
+export class Feeds implements ViewerParts {
+  readonly clock: Clock;
+  readonly wakeups: Wakeups;
+  readonly #sourceOf: (feed: Feed) => FeedSource;
+  readonly #feeds = new Map<string, Feed>();
+
+  constructor(clock: Clock, sourceOf: (feed: Feed) => FeedSource) {
+    this.clock = clock;
+    this.wakeups = new Wakeups(clock);
+    this.#sourceOf = sourceOf;
+  }
+
+  /** The events of the subscription are `WatchedResult`s. */
+  watch<Event>(options: WatchingOptions): Subscription<Event> {
+    return new Viewer(this, options[watchedCall], options) as Subscription<unknown> as Subscription<Event>;
+  }
+
+  feedOf(call: Uint8Array): Feed {
+    const key = keyOfCall(call);
+    const feed =
+      this.#feeds.get(key) ?? new Feed(call, this.wakeups, this.#sourceOf, () => this.#feeds.delete(key));
+    this.#feeds.set(key, feed);
+    return feed;
+  }
+}

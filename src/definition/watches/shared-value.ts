@@ -1,0 +1,45 @@
+import { types } from 'node:util';
+import { copyData } from '../data.ts';
+
+/** The type of a value of a watch. It is frozen, because equal watches share it. */
+export type Frozen<Value> = Value extends
+  | Date
+  | Uint8Array
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | undefined
+  ? Value
+  : unknown extends Value
+    ? Value
+    : { readonly [Name in keyof Value]: Frozen<Value[Name]> };
+
+/**
+ * Freezes data, and returns a function that gives one viewer its value. JavaScript cannot freeze a date or bytes, so each viewer
+ * gets a copy of those, and of the objects and lists around them. All other parts are shared.
+ */
+export function share(data: unknown): () => unknown {
+  return copierOf(data) ?? (() => data);
+}
+
+/** Returns null if the value can be shared as it is. */
+function copierOf(value: unknown): (() => unknown) | null {
+  if (typeof value !== 'object' || value === null) return null;
+  if (ArrayBuffer.isView(value) || types.isDate(value)) return () => copyData(value, 'result');
+  const copiers: (readonly [name: string, copy: () => unknown])[] = [];
+  for (const name of Object.keys(value)) {
+    const copier = copierOf(Reflect.get(value, name));
+    if (copier !== null) copiers.push([name, copier]);
+  }
+  if (copiers.length === 0) {
+    Object.freeze(value);
+    return null;
+  }
+  return () => {
+    const copy = Array.isArray(value) ? [...value] : { ...value };
+    for (const [name, copier] of copiers) Reflect.set(copy, name, copier());
+    return Object.freeze(copy);
+  };
+}

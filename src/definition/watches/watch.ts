@@ -1,0 +1,116 @@
+// The caller's side of `query.watch`. The node or client does the waiting and sharing (common/watches), and this file the encoding.
+import { msgpackCodec, untrustedMsgpackCodec } from '../../common/codec/command-codec.ts';
+import { InvalidOptions } from '../../common/errors.ts';
+import type { SubscribeOptions, Subscription } from '../../common/subscriptions/subscription.ts';
+import type { WatchingOptions } from '../../common/watches/feeds.ts';
+import { type WatchedResult, watchedCall } from '../../common/watches/protocol.ts';
+import { ownCopy } from '../../platform/bytes/own-copy.ts';
+import { type OptionTable, unchecked, validateOptions } from '../../raft/option-validation.ts';
+import { type DefinedCall, type Outcome, settle } from '../envelope.ts';
+import { share } from './shared-value.ts';
+
+/** The options of `watch`. */
+export interface WatchOptions {
+  /** Ends the loop with `ReadFailed`, whose reason is `aborted`. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Ends the loop with `ReadFailed`, whose reason is `timed-out`, once the watch has been without a replica that knows a leader
+   * for this many milliseconds. Default: it waits for as long as it takes.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+/**
+ * The results of a query, as they change. Consume it with `for await`. The first value is a linearizable read, and each later one
+ * is the result on a later state. The watch begins with the loop, and holds resources until that ends.
+ *
+ * The iteration throws what a call of the query would, or `Overloaded`; see docs/reference/definitions.md#watches.
+ */
+export interface Watch<Value> extends AsyncIterableIterator<Value>, AsyncDisposable {
+  /** Ends the watch without an error. A pending call of `next` resolves as done. */
+  return(): Promise<IteratorResult<Value>>;
+}
+
+interface WatchTarget {
+  subscribe(stream: string, options?: SubscribeOptions): Subscription<unknown>;
+}
+
+/** Returns the query as it travels, and a promise only if its schema does. */
+type Prepare = () => DefinedCall | Promise<DefinedCall>;
+
+const DONE = Object.freeze({ done: true, value: undefined });
+const watchOptions: OptionTable<WatchOptions> = { signal: unchecked, timeoutMs: unchecked };
+const calls = msgpackCodec<DefinedCall>();
+const outcomes = untrustedMsgpackCodec<Outcome>();
+/** Equal watches get the same result object, so only the first of them decodes it. */
+const values = new WeakMap<WatchedResult, () => unknown>();
+
+/** This is no generator, because the `return` of one would wait for the next value. */
+export class QueryWatch implements Watch<unknown> {
+  readonly #target: WatchTarget;
+  readonly #name: string;
+  readonly #options: WatchOptions;
+  /** The input is copied at once, but its refusal waits for the loop. */
+  readonly #call: Promise<DefinedCall>;
+  #opening: Promise<void> | null = null;
+  #results: Subscription<WatchedResult> | null = null;
+  #isEnded = false;
+
+  constructor(target: WatchTarget, name: string, prepare: Prepare, options: WatchOptions = {}) {
+    this.#target = target;
+    this.#name = name;
+    this.#options = options;
+    this.#call = new Promise((resolve) => {
+      const problems = validateOptions(options, watchOptions);
+      if (problems.length > 0) throw new InvalidOptions(problems);
+      resolve(prepare());
+    });
+    this.#call.catch(() => {});
+  }
+
+  async next(): Promise<IteratorResult<unknown>> {
+    try {
+      if (this.#results === null && !this.#isEnded) {
+        this.#opening ??= this.#open();
+        await this.#opening;
+      }
+      const next = await this.#results?.next();
+      return next === undefined || next.done === true
+        ? DONE
+        : { done: false, value: valueIn(next.value.event) };
+    } catch (error) {
+      await this.return();
+      throw error;
+    }
+  }
+
+  async return(): Promise<IteratorResult<unknown>> {
+    this.#isEnded = true;
+    this.#results?.close();
+    this.#results = null;
+    return DONE;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  async #open(): Promise<void> {
+    const call = await this.#call;
+    if (this.#isEnded) return;
+    const { signal, timeoutMs } = this.#options;
+    const options: WatchingOptions = { signal, timeoutMs, [watchedCall]: ownCopy(calls.encode(call)) };
+    this.#results = this.#target.subscribe(`${this.#name}.watch`, options) as Subscription<WatchedResult>;
+  }
+}
+
+/** @throws CommandRefused if the query has refused. */
+function valueIn(result: WatchedResult): unknown {
+  const give = values.get(result) ?? share(settle(outcomes.decode(result.outcome)));
+  values.set(result, give);
+  return give();
+}

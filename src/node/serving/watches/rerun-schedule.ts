@@ -1,0 +1,101 @@
+import { WorkSet } from '../../../common/collections/work-set.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
+
+/** Each of the two lanes gets this share of the time, and can save up `BURST_MS` of it. */
+const SHARE = 0.2;
+const BURST_MS = 50;
+/** A query whose last two runs took this long is slow. A single run may have met a garbage collection. */
+const SLOW_MS = 5;
+/** After a run, a query rests for this multiple of its duration, so that one query takes at most a tenth of the time. */
+const REST = 9;
+const WAIT_MS_MIN = 5;
+
+interface Lane<Query> {
+  readonly due: WorkSet<Query>;
+  /** The time at which the lane's share will have paid for its work so far. */
+  paidAt: number;
+}
+
+interface History<Query> {
+  lane: Lane<Query>;
+  lastRunMs: number;
+  restsUntil: number;
+  rest: Timer | null;
+}
+
+/**
+ * Decides when a stale query runs again, so that watches cannot starve commands. Quick and slow queries wait in separate lanes,
+ * each in the order of arrival. In a single lane, a quick query would wait until the share had paid for every slow one.
+ */
+export class RerunSchedule<Query> {
+  readonly #clock: Clock;
+  readonly #onDue: () => void;
+  readonly #timer: Timer;
+  readonly #quick: Lane<Query> = { due: new WorkSet(), paidAt: Number.NEGATIVE_INFINITY };
+  readonly #slow: Lane<Query> = { due: new WorkSet(), paidAt: Number.NEGATIVE_INFINITY };
+  readonly #histories = new Map<Query, History<Query>>();
+
+  /** @param onDue - Called when `next` may return a query. */
+  constructor(clock: Clock, onDue: () => void) {
+    this.#clock = clock;
+    this.#onDue = onDue;
+    this.#timer = new Timer(clock);
+  }
+
+  add(query: Query): void {
+    const history = this.#histories.get(query);
+    const restMs = history === undefined ? 0 : Math.floor(history.restsUntil - this.#clock.now());
+    if (history !== undefined && restMs > 0) {
+      history.rest ??= new Timer(this.#clock);
+      history.rest.startIfIdle(restMs, () => this.#enqueue(query));
+    } else this.#enqueue(query);
+  }
+
+  /** Removes and returns a query whose lane has time left. If queries must wait for that, `onDue` is called later. */
+  next(): Query | undefined {
+    let waitMs = Number.POSITIVE_INFINITY;
+    for (const { due, paidAt } of [this.#slow, this.#quick]) {
+      if (due.size === 0) continue;
+      waitMs = Math.min(waitMs, paidAt - this.#clock.now() - BURST_MS / SHARE);
+      if (waitMs <= 0) return due.take();
+    }
+    if (waitMs < Number.POSITIVE_INFINITY) this.#timer.start(Math.max(WAIT_MS_MIN, waitMs), this.#onDue);
+    return undefined;
+  }
+
+  /** Ends the query's wait for a run. */
+  cancel(query: Query): void {
+    const history = this.#histories.get(query);
+    history?.rest?.stop();
+    (history?.lane ?? this.#quick).due.delete(query);
+  }
+
+  /** Records a run that has just ended. The caller has cancelled the query's wait before it. */
+  onRun(query: Query, beganAt: number): void {
+    const now = this.#clock.now();
+    const lastRunMs = now - beganAt;
+    const earlier = this.#histories.get(query);
+    const usualMs = Math.min(lastRunMs, earlier?.lastRunMs ?? lastRunMs);
+    const lane = usualMs >= SLOW_MS ? this.#slow : this.#quick;
+    this.#histories.set(query, { lane, lastRunMs, restsUntil: now + REST * usualMs, rest: null });
+    this.charge(query, beganAt);
+  }
+
+  /** Counts the time since `beganAt` against the share of the query's lane. */
+  charge(query: Query, beganAt: number): void {
+    const lane = this.#histories.get(query)?.lane ?? this.#quick;
+    lane.paidAt = Math.max(lane.paidAt, beganAt) + (this.#clock.now() - beganAt) / SHARE;
+  }
+
+  forget(query: Query): void {
+    this.cancel(query);
+    this.#histories.delete(query);
+    if (this.#quick.due.size + this.#slow.due.size === 0) this.#timer.stop();
+  }
+
+  #enqueue(query: Query): void {
+    (this.#histories.get(query)?.lane ?? this.#quick).due.add(query);
+    this.#onDue();
+  }
+}
