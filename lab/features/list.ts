@@ -6,6 +6,7 @@ import type { Feature } from './contract.ts';
 import { coordinationFeature } from './coordination/feature.ts';
 import { modelFeature } from './coordination/model/feature.ts';
 import { definitionFeature } from './definition/feature.ts';
+import { watchesFeature } from './definition/watches/feature.ts';
 import { writesFeature } from './definition/writes/feature.ts';
 import { distanceFeature } from './distance/feature.ts';
 import { drillsFeature } from './drills/feature.ts';
@@ -74,4 +75,5 @@ export const features: readonly Feature[] = [
   catchUpFeature,
   sizesFeature,
   writesFeature,
+  watchesFeature,
 ];

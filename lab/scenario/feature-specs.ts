@@ -70,6 +70,7 @@ export interface DefinitionSpec {
   readonly idempotencyMs: number;
   readonly treeEntriesMax?: number | undefined;
   readonly replicate?: 'commands' | 'writes' | 'changeover' | undefined;
+  readonly watches?: boolean | undefined;
 }
 
 /** How a migration and its trial behave. */

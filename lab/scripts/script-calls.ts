@@ -11,7 +11,7 @@ import { type Call, describeCall, textOf, transmitted } from '../state-machines/
 import { isOutcomeKnown } from '../state-machines/cluster/clients.ts';
 import { type SentCommand, sentCommandCodec } from '../state-machines/cluster/sent-command.ts';
 import type { WitnessedCluster } from '../state-machines/cluster/witnessed-cluster.ts';
-import { copyQuery, printBriefly, printedAsCall } from '../state-machines/instance/print.ts';
+import { copyQuery, printedAsCall } from '../state-machines/instance/print.ts';
 import type { Subject } from '../state-machines/instance/subject.ts';
 import { describeThrown } from './failure.ts';
 import type { ReplicaId } from './faults/fault-step.ts';
@@ -20,7 +20,7 @@ import type { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, type ScriptFaults } from './faults/script-faults.ts';
 import type { ScriptThread, Wait } from './script-thread.ts';
 import type { ScriptedClient, ScriptedNode } from './scripted-cluster.ts';
-import type { SubscriptionLog } from './subscription-log.ts';
+import { type SubscriptionLog, wordsOf } from './subscription-log.ts';
 
 export type Untyped = StateMachine<unknown, unknown, unknown, unknown>;
 type Node = RaftNode<SentCommand, unknown, unknown, unknown>;
@@ -236,19 +236,20 @@ export class ScriptCalls {
     send: <Result>(call: () => Promise<Result>) => Promise<Result>,
   ): Subscription<Event> {
     const thread = this.#thread;
+    const words = wordsOf(stream, options);
     const inner = thread.call(() => {
       const subscription = target.subscribe<Event>(stream, options);
-      this.#subscriptionLog.onSubscribed(caller, stream, options);
+      this.#subscriptionLog.onSubscribed(caller, words);
       return subscription;
     }, endedSubscription<Event>());
     const wait = <Result>(kind: Wait['kind'], what: string, call: () => Promise<Result>): Promise<Result> =>
-      thread.wait(() => `${what} ${printBriefly(stream)}`, call, options?.timeoutMs, kind);
+      thread.wait(() => `${what} ${words.subject}`, call, options?.timeoutMs, kind);
     return subscriptionOf(() => inner.cursor, {
       ready: () => wait('call', 'its subscription to', () => send(() => inner.ready())),
       next: () =>
-        wait('event', 'an event of', () => {
+        wait('event', words.item === 'event' ? 'an event of' : 'a new value of', () => {
           const next = send(() => inner.next());
-          this.#subscriptionLog.onNext(caller, stream, next);
+          this.#subscriptionLog.onNext(caller, words, next);
           return next;
         }),
       close: () => thread.call(() => inner.close()),

@@ -50,7 +50,7 @@ interface ThreadOptions {
 }
 
 export interface Wait {
-  /** An `event` is that of a subscription, which may rightly never come. */
+  /** An `event` is that of a subscription or a watch, which may rightly never come. */
   readonly kind: 'call' | 'event' | 'sleep' | 'timer' | 'skip';
   readonly sinceMs: number;
   readonly what: () => string;

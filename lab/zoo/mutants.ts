@@ -28,6 +28,7 @@ import { coordinationMutants } from './mutants/services/coordination.ts';
 import { definitionMutants } from './mutants/services/definitions.ts';
 import { serviceMutants } from './mutants/services/service.ts';
 import { sqlDatabaseMutants, sqliteMutants } from './mutants/services/sqlite.ts';
+import { watchesMutants } from './mutants/services/watches.ts';
 import { writesMutants } from './mutants/services/writes.ts';
 
 /**
@@ -65,4 +66,5 @@ export const mutants: readonly Mutant[] = [
   ...storageMutants,
   ...upgradeMutants,
   ...writesMutants,
+  ...watchesMutants,
 ].sort((a, b) => (a.name < b.name ? -1 : 1));

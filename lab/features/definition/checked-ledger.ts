@@ -16,7 +16,7 @@ import {
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Checker } from '../../checkers/checker.ts';
 import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
-import { type LedgerOptions, ledgerOptions, type Transfer } from './ledger.ts';
+import { type LedgerOptions, ledgerOptions, type Transfer, VIEWS, type ViewName } from './ledger.ts';
 import { type ModelState, type Outcome, outcomeOf, PlainModel } from './plain-model.ts';
 
 /** What the replicas of one run share. */
@@ -75,6 +75,8 @@ export interface LedgerSnapshot {
  */
 export class CheckedLedger implements StateMachine<DefinedCall, unknown, DefinedCall, unknown> {
   readonly [hooks]: StateMachineHooks;
+  /** The input of the latest query. */
+  lastInput: unknown;
   protected readonly machine: StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
   protected readonly internals: MachineInternals;
   protected readonly model: PlainModel;
@@ -131,7 +133,13 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
     return this.compare(what, expected, () => this.machine.apply(command, meta));
   }
 
+  /** Returns the result that a view must have on the applied state, as JSON. */
+  viewOfModel(name: ViewName): string {
+    return JSON.stringify(VIEWS[name](this.model.db as never));
+  }
+
   query(query: DefinedCall): unknown {
+    this.lastInput = (query as unknown as Envelope)[2];
     const answer = this.machine.query(query);
     const expected = this.model.query(query as unknown as Envelope);
     this.expect(

@@ -1,7 +1,7 @@
 import { hasStep, type ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
-import { duration, integer, keyword, section } from '../../scenario/settings.ts';
+import { duration, flag, integer, keyword, section } from '../../scenario/settings.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import type { Feature } from '../contract.ts';
@@ -21,6 +21,9 @@ const definition = section({
     .describe(
       'The option `replicate`. With `changeover`, only code with a later version than the first has `writes`. Default: `commands`.',
     ),
+  watches: flag()
+    .optional()
+    .describe('Whether members and clients watch queries of the ledger. Default: false.'),
 })
   .transform(({ 'keys-last': idempotencyMs, 'tree-entries': treeEntriesMax, ...rest }) => ({
     idempotencyMs,

@@ -4,7 +4,13 @@ import { CommandRefused } from '../../../src/common/errors.ts';
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import { defineStateMachine } from '../../../src/definition/define.ts';
 import type { HandlerMeta } from '../../../src/definition/handler-meta.ts';
-import { cell, stream, type Tables, table } from '../../../src/definition/tables/declarations.ts';
+import {
+  cell,
+  type ReadonlyTables,
+  stream,
+  type Tables,
+  table,
+} from '../../../src/definition/tables/declarations.ts';
 
 interface Account {
   id: number;
@@ -30,6 +36,7 @@ const tables = {
 const events = { moved: stream<Transfer>({ historyEvents: 5 }) };
 
 type Db = Tables<typeof tables>;
+type Readable = ReadonlyTables<typeof tables>;
 type Meta = HandlerMeta<'settle', typeof events>;
 
 function add(db: Db, id: number, amount: number, request: number): Account {
@@ -83,6 +90,21 @@ const commands = {
   },
 };
 
+/** The queries that are watched. Together they read keys, a cell, and whole and limited ranges of a table and of an index. */
+export const VIEWS = {
+  account: (db: Readable) => db.accounts.get(1) ?? null,
+  chosen: (db: Readable) => db.accounts.get(db.counts.get().calls % 4)?.id ?? null,
+  lowest: (db: Readable) => db.accounts.list({ limit: 2 }),
+  highest: (db: Readable) => db.accounts.list({ reverse: true, limit: 1 }),
+  page: (db: Readable) => {
+    const { rows, cursor } = db.holds.page({ index: 'payer', limit: 2 });
+    return { rows, hasMore: cursor !== null };
+  },
+  holds: (db: Readable) => db.holds.list({ index: 'payer', prefix: [2] }),
+  count: (db: Readable) => db.holds.count({ index: 'payer', prefix: [0] }),
+};
+
+export type ViewName = keyof typeof VIEWS;
 export type CommandName = keyof typeof commands;
 export const COMMAND_NAMES = Object.keys(commands) as CommandName[];
 
@@ -131,6 +153,7 @@ export function ledgerOptions({ min, max }: VersionRange, idempotencyMs: number)
         if (account === undefined) throw new CommandRefused('no such account', { id });
         return account;
       },
+      view: (db: Readable, name: ViewName) => VIEWS[name](db),
     },
     versions: Object.fromEntries(
       Array.from({ length: max - min }, (_, at) => [min + 1 + at, step(min + 1 + at)]),

@@ -10,6 +10,8 @@ import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { besideKv, withLedger } from './beside-kv.ts';
 import { CheckedLedger, LedgerChecker } from './checked-ledger.ts';
 import { LedgerCalls } from './ledger-calls.ts';
+import { LedgerWatches } from './watches/ledger-watches.ts';
+import { WatchChecker } from './watches/watch-checker.ts';
 import { CheckedWrites } from './writes/checked-writes.ts';
 import { doubledSession } from './writes/doubled-session.ts';
 import { HandlerRuns } from './writes/handler-runs.ts';
@@ -28,7 +30,7 @@ export function hasOperator({ scenario: { workload } }: SimulatedRun): boolean {
 
 /** `workload.definition`: calls the ledger on random members, and through a client if the workload has any. */
 export class SimulatedLedger implements GroupDriver {
-  readonly checkers: readonly [LedgerChecker];
+  readonly checkers: readonly [LedgerChecker, ...WatchChecker[]];
   readonly #run: SimulatedRun;
   readonly #group: CheckedGroup;
   readonly #ended = new AbortController();
@@ -36,11 +38,14 @@ export class SimulatedLedger implements GroupDriver {
   readonly #runs: HandlerRuns | null;
   readonly #changesOver: boolean;
   readonly #ledgers = new Map<NodeId, CheckedLedger>();
+  readonly #watches: LedgerWatches | undefined;
   #pending = 0;
 
   constructor(spec: DefinitionSpec, run: SimulatedRun, group: CheckedGroup) {
     const { replicate = 'commands' } = spec;
-    this.checkers = [new LedgerChecker(spec, run.report)];
+    const watchCheckers = spec.watches === true ? [new WatchChecker(run.report)] : [];
+    this.checkers = [new LedgerChecker(spec, run.report), ...watchCheckers];
+    this.#watches = watchCheckers[0] && new LedgerWatches(watchCheckers[0], run, group);
     this.#run = run;
     this.#group = group;
     this.#runs =
@@ -54,13 +59,18 @@ export class SimulatedLedger implements GroupDriver {
     withLedger(inner, (versions) => {
       const ledger = this.#newLedger(versions);
       this.#ledgers.set(machine, ledger);
+      this.checkers[1]?.follow(ledger);
       return ledger;
     });
 
   observe(world: WorldObservation): void {
-    if (!this.#changesOver || world.kind !== 'replica' || world.observation.kind !== 'step') return;
+    if (world.kind !== 'replica') return;
+    const ledger = this.#ledgers.get(world.replica);
+    if (world.observation.kind === 'applied' && ledger !== undefined)
+      this.checkers[1]?.onApplied(world.replica, ledger, world.observation.entry.index);
+    if (!this.#changesOver || world.observation.kind !== 'step') return;
     const { role, hardState } = world.observation.state;
-    if (role === 'leader' && !(this.#ledgers.get(world.replica) instanceof CheckedWrites))
+    if (role === 'leader' && !(ledger instanceof CheckedWrites))
       this.#runs?.termsOfOldCode.add(hardState.term);
   }
 
@@ -73,6 +83,10 @@ export class SimulatedLedger implements GroupDriver {
 
   /** Holds and idempotency records both have timers, so this also shows that the records drain. */
   get whyStillWriting(): string | null {
+    return this.#whyLedgerChanges ?? this.#watches?.whyUnfinished ?? null;
+  }
+
+  get #whyLedgerChanges(): string | null {
     if (this.#pending > 0) return 'a call of the definition did not end';
     const statuses = this.#statuses;
     if (statuses.some(({ timers }) => timers?.pending !== 0)) return "the definition's timers did not end";
@@ -83,6 +97,7 @@ export class SimulatedLedger implements GroupDriver {
 
   start(): void {
     this.#track(this.#callUntilHealed());
+    void this.#watches?.watchUntil(this.#ended.signal, () => this.#whyLedgerChanges !== null);
     if (hasOperator(this.#run)) this.#track(this.#newOperator().correctUntil(this.#ended.signal));
   }
 

@@ -162,3 +162,17 @@ it('a failure lists the consistency of a read, and each subscription with its ev
     "the next event of 'left' -> did not return",
   ]);
 });
+
+it('a script that waits for a value that never comes fails, and lists its watch', async () => {
+  const run = simulate({ stateMachine: room, seed: 1, runs: 1 }, async (cluster) => {
+    const calls = room.bind(cluster.client());
+    for await (const guest of calls.guest.watch()) if (guest === 'Bob') return;
+  });
+  const { message } = await run.catch((error) => error);
+  expect(message).toContain('still waits for a new value of guest()');
+  expect(message.match(/(?<=client 1: ).*/g)).toEqual([
+    'watch(guest()) -> a watch',
+    "the next value of guest() -> ''",
+    'the next value of guest() -> did not return',
+  ]);
+});

@@ -9,6 +9,7 @@ import { placementMutants } from '../../../lab/zoo/mutants/runtime/placement.ts'
 import { progressMutants } from '../../../lab/zoo/mutants/runtime/progress.ts';
 import { serviceMutants } from '../../../lab/zoo/mutants/services/service.ts';
 import { sqlDatabaseMutants } from '../../../lab/zoo/mutants/services/sqlite.ts';
+import { watchesMutants } from '../../../lab/zoo/mutants/services/watches.ts';
 import { writesMutants } from '../../../lab/zoo/mutants/services/writes.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
@@ -321,7 +322,7 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   // progress.long.test.ts and varied-runs.long.test.ts detect all of these.
   tested.push(...progressMutants.map(({ name }) => name));
   // writes.long.test.ts detects all of these.
-  tested.push(...writesMutants.map(({ name }) => name));
+  tested.push(...[...writesMutants, ...watchesMutants].map(({ name }) => name));
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));
 });
 

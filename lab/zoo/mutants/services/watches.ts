@@ -1,0 +1,45 @@
+import type { Mutant } from '../../mutant.ts';
+
+const STORE = 'src/definition/tables/store.js';
+/** Few scenarios of a general campaign have watches. */
+const common = { source: 'docs/reference/definitions.md: watches', testOnly: true } as const;
+
+/** Each of these bugs lets a watch miss a write, or begin with a stale value. */
+export const watchesMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'watch-misses-a-clear',
+    description: 'A watched query does not run again after its table is cleared.',
+    file: STORE,
+    edits: [{ find: 'this.#readers.onReplaced();', plant: '' }],
+  },
+  {
+    ...common,
+    name: 'watch-begins-without-a-read',
+    description: 'A replica serves a watch without a linearizable read.',
+    file: 'src/node/serving/watches/watch-hub.js',
+    edits: [{ find: 'this.#parts.reads.uncountedBarrier(this.#barrier.signal)', plant: 'null' }],
+  },
+  {
+    ...common,
+    name: 'watch-misses-an-index',
+    description:
+      'A watched query does not run again after a write to the range of an index that it has read.',
+    file: 'src/definition/tables/indexes.js',
+    edits: [{ find: 'this.readers.onWrite(entry);', plant: ';' }],
+  },
+  {
+    ...common,
+    name: 'watch-misses-its-last-row',
+    description: 'The recorded range of a limited list ends before its last row.',
+    file: 'src/definition/tables/ranges.js',
+    edits: [{ find: '{last}\\0`', plant: '{last}`' }],
+  },
+  {
+    ...common,
+    name: 'watch-misses-a-key',
+    description: 'A watched query does not record the keys that it gets.',
+    file: STORE,
+    edits: [{ find: 'this.#shared.reads?.addKey(this.#readers, text);', plant: '' }],
+  },
+];
