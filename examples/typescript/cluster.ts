@@ -24,7 +24,7 @@ for (const number of [1, 2, 3]) {
 // The terminal sends Ctrl-C to the servers too, so ignore it here and wait for them to exit.
 process.on('SIGINT', () => {});
 
-console.log(`Once the servers have printed their addresses, try this in another terminal:
+console.log(`Once the servers have printed their addresses, open http://127.0.0.1:8003 in a browser, and try this in another terminal:
   curl -H 'idempotency-key: a' -d '{"room":"101","guest":"Ada","from":1,"nights":2}' http://127.0.0.1:8001/bookings
   curl -X POST http://127.0.0.1:8002/bookings/1/confirm
   curl http://127.0.0.1:8003/totals

@@ -35,7 +35,12 @@ test('no night is sold twice, and all replicas agree', async () => {
       // The ids of emails are random, so this input is read from the tables just before the call.
       markSent: fc.constant((db) => db.outbox.list({ limit: 1 })[0]?.id ?? 'unknown'),
     },
-    queries: { booking: id, totals: fc.constant(undefined), unsent: fc.constant(null) },
+    queries: {
+      booking: id,
+      latest: fc.constant(undefined),
+      totals: fc.constant(undefined),
+      unsent: fc.constant(null),
+    },
     invariant(db) {
       const nights = db.bookings
         .list()

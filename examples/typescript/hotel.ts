@@ -105,6 +105,9 @@ export const hotel = defineStateMachine({
     booking(db, id) {
       return db.bookings.get(id) ?? notFound(id);
     },
+    latest(db) {
+      return db.bookings.list({ reverse: true, limit: 20 });
+    },
     unsent(db, cursor) {
       return db.outbox.page({ limit: 20, cursor });
     },

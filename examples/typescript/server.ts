@@ -6,6 +6,7 @@ import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
 import { start } from 'kontiki/service';
 import { hotel } from './hotel.ts';
 import { deliverOutbox, type Mailer } from './outbox.ts';
+import { endEvents, page, sendEvents } from './page.ts';
 
 const { HOST = '127.0.0.1', PORT = '8001' } = process.env;
 const BODY_BYTES_MAX = 10_000;
@@ -72,6 +73,8 @@ const server = createServer(async (request, response) => {
       const { status, reason } = await cluster.readiness();
       return send(status, { reason });
     }
+    if (request.url === '/') return void response.writeHead(200, { 'content-type': 'text/html' }).end(page);
+    if (request.url === '/latest') return await sendEvents(desk.latest.watch(), response);
     const result = await answer(request);
     send(result === undefined ? 404 : 200, result ?? { error: 'no such route' });
   } catch (error) {
@@ -85,6 +88,7 @@ for (const signal of ['SIGINT', 'SIGTERM'])
   process.on(signal, () => {
     server.keepAliveTimeout = 1;
     stopping.abort();
+    endEvents();
     // `close` waits for the emails, because they are sent under a lock. Without a quorum, it soon gives up releasing that lock.
     server.close(() => cluster.close());
   });

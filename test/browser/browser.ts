@@ -8,7 +8,7 @@ const names = ['chromium', 'chromium-browser', 'google-chrome'];
 const executable = findChromium();
 let running: Promise<Browser> | null = null;
 
-/** Opens a local HTML file in the browser. Anything after `#` becomes the URL fragment. */
+/** Opens a local HTML file, or the address of a test's own server. Anything after `#` becomes the URL fragment. */
 export type Open = (file: string, options?: BrowserContextOptions) => Promise<Page>;
 
 /**
@@ -45,19 +45,21 @@ export interface OpenedPage {
 export async function openPage(file: string, options: BrowserContextOptions = {}): Promise<OpenedPage> {
   if (executable === null) throw new Error('Chromium is not installed');
   running ??= chromium.launch({ executablePath: executable });
-  const context = await (await running).newContext({ ...options, offline: true });
+  const isServed = file.startsWith('http://127.0.0.1:');
+  const context = await (await running).newContext({ ...options, offline: !isServed });
   const page = await context.newPage();
   page.setDefaultTimeout(30_000);
   const problems: string[] = [];
   const [path = '', hash = ''] = file.split('#');
-  const pageUrl = pathToFileURL(path).href;
+  const pageUrl = isServed ? path : pathToFileURL(path).href;
   page.on('console', (message) => {
     if (message.type() === 'error' || message.type() === 'warning') problems.push(message.text());
   });
   page.on('pageerror', (error) => problems.push(String(error)));
   page.on('request', (request) => {
     const [url = ''] = request.url().split('#');
-    if (url !== pageUrl && !/^(data|blob):/.test(url)) problems.push(`unexpected request for ${url}`);
+    const isOwn = isServed ? url.startsWith(pageUrl) : url === pageUrl;
+    if (!isOwn && !/^(data|blob):/.test(url)) problems.push(`unexpected request for ${url}`);
   });
   await page.goto(`${pageUrl}#${hash}`);
   return { page, problems };

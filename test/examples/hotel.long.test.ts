@@ -55,7 +55,8 @@ it('the template has no cast, compiles under `strict` with declarations, and pas
     import { start } from 'kontiki/service';
     import { hotel } from './hotel.ts';
     export const rooms = table((room: { id: string }) => room.id);
-    export const desk = hotel.bind((await start()).machine());`,
+    export const desk = hotel.bind((await start()).machine());
+    export const latest = desk.latest.watch();`,
   );
   await compile('--declaration');
   // Outside this package, a type that only an internal file exports fails the compilation (TS2742).
