@@ -29,6 +29,7 @@ import { benchStorage } from './storage.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
 import { reportingStealTime } from './support/steal-time.ts';
 import { benchSustained } from './sustained.ts';
+import { benchWatches } from './watches.ts';
 
 /**
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
@@ -48,6 +49,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   },
   definitions: (rounds = 5) => benchDefinitions(scratch, rounds),
   replicate: (rounds = 5) => benchReplicate(scratch, rounds),
+  watches: (rounds = 7) => benchWatches(flags.other, rounds),
   pages: async (rounds = 9) => benchPages(rounds),
   limits: () => benchLimits(scratch, cases),
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
@@ -80,7 +82,7 @@ const program = new Command('npm run bench --')
   .option('--short', 'run coordination, distance, peers and reads briefly, for rough figures')
   .option(
     '--other <checkout>',
-    'the built checkout with which builds, distance, reads and service compare this one',
+    'the built checkout with which builds, distance, reads, service and watches compare this one',
   )
   .option('--publish', 'write the results of peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')

@@ -13,8 +13,28 @@ interface Turn {
   readonly cpuMs: number;
 }
 
-/** Runs `work`, and prints its longest turn without garbage collection, the most collection in one turn, and the total. */
+export interface TurnFigures {
+  /** The longest turn, without garbage collection. */
+  readonly longestMs: number;
+  /** The most garbage collection in one turn. */
+  readonly longestGcMs: number;
+  readonly totalMs: number;
+}
+
+/** Runs `work`, and prints the figures of its turns. */
 export async function phase<Result>(label: string, work: () => Promise<Result>): Promise<Result> {
+  const stop = await startMeasuringTurns();
+  const result = await work();
+  const { longestMs, longestGcMs, totalMs } = await stop();
+  const [longest, ...others] = [longestMs, longestGcMs, totalMs].map(
+    (ms) => `${Math.round(ms).toLocaleString('en')} ms`,
+  );
+  row(label, `${longestMs > TARGET_MS ? '! ' : ''}${longest}`, ...others);
+  return result;
+}
+
+/** Resolves with the function that ends the measurement. */
+export async function startMeasuringTurns(): Promise<() => Promise<TurnFigures>> {
   const collections: PerformanceEntry[] = [];
   const observer = new PerformanceObserver((list) => collections.push(...list.getEntries()));
   observer.observe({ entryTypes: ['gc'] });
@@ -27,12 +47,16 @@ export async function phase<Result>(label: string, work: () => Promise<Result>):
     [from, cpuBefore] = [to, cpu];
   };
   const sampler = setInterval(endTurn, 1);
-  const result = await work();
-  // Work that the last call left for later turns counts too, and Node reports collections with a delay.
-  await sleep(50);
-  clearInterval(sampler);
-  observer.disconnect();
+  return async () => {
+    // Work that the last call left for later turns counts too, and Node reports collections with a delay.
+    await sleep(50);
+    clearInterval(sampler);
+    observer.disconnect();
+    return figuresOf(turns, collections);
+  };
+}
 
+function figuresOf(turns: readonly Turn[], collections: readonly PerformanceEntry[]): TurnFigures {
   let [longestMs, longestGcMs, totalMs] = [0, 0, 0];
   for (const turn of turns) {
     totalMs += turn.cpuMs;
@@ -41,11 +65,7 @@ export async function phase<Result>(label: string, work: () => Promise<Result>):
     longestMs = Math.max(longestMs, turn.cpuMs - gcMs);
     longestGcMs = Math.max(longestGcMs, gcMs);
   }
-  const [longest, ...others] = [longestMs, longestGcMs, totalMs].map(
-    (ms) => `${Math.round(ms).toLocaleString('en')} ms`,
-  );
-  row(label, `${longestMs > TARGET_MS ? '! ' : ''}${longest}`, ...others);
-  return result;
+  return { longestMs, longestGcMs, totalMs };
 }
 
 /** Node reports collections in wall-clock time, so they are charged their share of the turn's processor time. */
