@@ -1,6 +1,7 @@
 // Runs one server. Without settings it is a cluster of one member, for development. In production, the variables
 // KONTIKI_ENDPOINTS, KONTIKI_ID, KONTIKI_DIRECTORY and KONTIKI_CERTS place it in a cluster.
 import { createServer, type IncomingMessage } from 'node:http';
+import { extname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
 import { start } from 'kontiki/service';
@@ -11,8 +12,9 @@ import { endEvents, page, sendEvents } from './page.ts';
 const { HOST = '127.0.0.1', PORT = '8001' } = process.env;
 const BODY_BYTES_MAX = 10_000;
 
-// The replica runs in a worker thread, which loads the compiled module. This waits until the cluster can serve calls.
-const cluster = await start({ module: new URL('hotel.js', import.meta.url) });
+// The replica runs in a worker thread, which loads hotel.ts under `npm run dev`, and otherwise the compiled hotel.js. This waits
+// until the cluster can serve calls.
+const cluster = await start({ module: new URL(`hotel${extname(import.meta.url)}`, import.meta.url) });
 const desk = hotel.bind(cluster.machine());
 
 const mailer: Mailer = {

@@ -8,6 +8,7 @@ import type { Dial } from '../transport/client-channel.ts';
 import type { TlsOptions, Transport } from '../transport/index.ts';
 import type { ALSO_IPV6 } from '../transport/node-hooks.ts';
 import type { DirectoryWaiter } from './directory-wait.ts';
+import type { writeStandaloneFile } from './inputs/standalone-file.ts';
 import type { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MemberSettings } from './settings.ts';
 
@@ -30,6 +31,8 @@ export interface ServicePlatform {
   channel(): { readonly port1: Port; readonly port2: Port };
   /** Absent in a simulation, which does not own the process. */
   readonly logProcessWarnings?: typeof logProcessWarnings;
+  /** Absent in a simulation, which has no command line. */
+  readonly writeStandaloneFile?: typeof writeStandaloneFile;
   /** Connects a client instance to the members, in place of TCP. */
   readonly dial?: Dial;
   /** Connects to a query process of the member. */

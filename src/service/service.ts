@@ -24,6 +24,7 @@ import type { AddressOf } from '../sqlite/database/protocol/direct-address.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
+import { writeStandaloneFile } from './inputs/standalone-file.ts';
 import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
 import { loadModule } from './module.ts';
@@ -130,6 +131,7 @@ export class Service<Value = unknown, Module = unknown>
   #machine: AnyClient | null = null;
   #opened: Opened | null = null;
   #deleteDirectory: (() => void) | null = null;
+  #deleteStandaloneFile: (() => void) | undefined;
   #backups: InstanceBackups | null = null;
   #areClientsClosed = false;
   #isStarted = false;
@@ -159,6 +161,8 @@ export class Service<Value = unknown, Module = unknown>
     try {
       await service.#open(settings);
       if (options.waitUntilReady !== false) await service.#waitUntilReady();
+      const announced = service.#announce();
+      if (options.waitUntilReady !== false) await announced;
       if (service.#closing !== null) throw new Closed();
       service.#isStarted = true;
       service.#monitor.start(options.waitUntilReady !== false);
@@ -232,9 +236,12 @@ export class Service<Value = unknown, Module = unknown>
     Query = MachineTypes<Module>['query'],
     Answer = MachineTypes<Module>['answer'],
   >(): Client<Command, Result, Query, Answer> {
-    if (this.#machine === null)
-      throw new InvalidOptions(['module: the service has no module that exports `machine`']);
-    return this.#machine as never;
+    if (this.#machine !== null) return this.#machine as never;
+    throw new InvalidOptions([
+      this.#settings.role === 'client'
+        ? "module: this client instance needs one that exports `machine`; pass the members' module to start() here too"
+        : 'module: the service has no module that exports `machine`',
+    ]);
   }
 
   /**
@@ -375,6 +382,23 @@ export class Service<Value = unknown, Module = unknown>
     }
   }
 
+  /** Lets the command line find a standalone member in development. The member works without that, so this never rejects. */
+  async #announce(): Promise<void> {
+    const { members, allowStandalone, isTemporary, directory } = this.#settings;
+    const write = this.#platform.writeStandaloneFile;
+    if (write === undefined || members !== null || allowStandalone || isTemporary) return;
+    const client = this.#clients.get('default') as AnyClient;
+    try {
+      await client.waitForLeader();
+      if (this.#areClientsClosed || client.clusterId === null) return;
+      const connection = { endpoints: `${this.id}=${this.address}`, clusterId: client.clusterId };
+      this.#deleteStandaloneFile = write(directory, connection);
+    } catch (error) {
+      if (this.#closing === null)
+        this.#logger.warn(`the command line will need --endpoints for this member: ${messageOf(error)}`);
+    }
+  }
+
   async #observe(): Promise<Observed> {
     const [{ ok, reason }, answer] = await Promise.all([this.readiness(), this.#ask('metrics')]);
     const running = new Map(answer);
@@ -466,6 +490,8 @@ export class Service<Value = unknown, Module = unknown>
 
   async #closeMember(): Promise<void> {
     this.#areClientsClosed = true;
+    // This precedes the release of the directory, after which the file may be that of the next member.
+    this.#deleteStandaloneFile?.();
     this.#backups?.close();
     this.#sql?.close();
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
@@ -482,6 +508,7 @@ const nodePlatform = (clock: Clock): ServicePlatform => ({
   variables: { ...process.env },
   processName: processName(),
   logProcessWarnings,
+  writeStandaloneFile,
   channel: () => new MessageChannel(),
   dialChild,
 });

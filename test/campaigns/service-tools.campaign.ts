@@ -103,3 +103,42 @@ it('`next dev` keeps its member through a hot reload', async () => {
   await expect.poll(visit, PATIENTLY).toMatchObject({ edition: 2 });
   expect(await visit()).toMatchObject({ visits: expect.toSatisfy((visits) => visits >= 3) });
 });
+
+it("the template's `npm run dev` restarts on a save, and the command line finds its member", async () => {
+  const project = join(cwd, 'hotel');
+  await node('node_modules/kontiki/dist/cli/main.js', 'init', 'hotel', '--template', 'typescript');
+  await run('npm', ['install', '--ignore-scripts', '--no-audit'], { cwd: project });
+  const [port] = await freePorts(1);
+  const variables = { PATH: process.env.PATH, PORT: String(port) };
+  const child = spawn('npm', ['run', 'dev'], {
+    cwd: project,
+    env: variables,
+    stdio: ['ignore', 2, 2],
+    detached: true,
+  });
+  const exited = once(child, 'exit');
+  // A terminal sends Ctrl-C to the whole process group.
+  const interrupt = () =>
+    child.exitCode === null && child.signalCode === null && process.kill(-child.pid, 'SIGINT');
+  onTestFinished(() => void interrupt());
+  let rooms = 0;
+  const priceOfBooking = async () => {
+    const body = JSON.stringify({ room: String(rooms++), guest: 'Ada', from: 1, nights: 1 });
+    return (await (await fetch(`http://127.0.0.1:${port}/bookings`, { method: 'POST', body })).json()).price;
+  };
+  const kontiki = async (...args: string[]) =>
+    (await run('npx', ['--no', 'kontiki', ...args], { cwd: project, env: variables })).stdout;
+
+  await expect.poll(priceOfBooking, PATIENTLY).toBe(80);
+  write(
+    'hotel/hotel.ts',
+    readFileSync(join(project, 'hotel.ts'), 'utf8').replace('NIGHT = 80', 'NIGHT = 90'),
+  );
+  await expect.poll(priceOfBooking, PATIENTLY).toBe(90);
+  expect(await kontiki('rows', 'bookings')).toMatch(/"price":80.*"price":90/s);
+  expect(await kontiki('status')).toContain('is healthy');
+  expect(existsSync(join(project, 'dist'))).toBe(false);
+  interrupt();
+  await exited;
+  await expect.poll(() => existsSync(join(project, 'kontiki-data/connection.json')), PATIENTLY).toBe(false);
+});

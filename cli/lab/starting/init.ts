@@ -48,10 +48,11 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
       packages: { zod: '^4.0.0' },
       compiled: {
         scripts: {
+          dev: 'tsx watch --clear-screen=false server.ts',
           start: 'tsc && node dist/cluster.js',
           test: 'tsc && node --test dist/hotel.test.js dist/outbox.test.js',
         },
-        devDependencies: { '@types/node': '^20.19.0', typescript: '^5.9.0' },
+        devDependencies: { '@types/node': '^20.19.0', tsx: '^4.20.0', typescript: '^5.9.0' },
       },
     },
   ],
@@ -176,7 +177,7 @@ function canImport(folder: string, name: string): boolean {
 function formatNextSteps(written: readonly string[], folder: string, template: Template): string {
   const { tests, packages, chaos, compiled } = template;
   const here = relative('', folder);
-  const needed = Object.keys({ kontiki: '', ...packages, ...(compiled && { typescript: '' }) });
+  const needed = Object.keys({ kontiki: '', ...packages, ...(compiled && { typescript: '', tsx: '' }) });
   const absent = needed.filter((name) => !canImport(folder, name));
   const hasManifest = written.includes('package.json');
   const [test, start] = compiled ? ['npm test', 'npm start'] : ['node --test', 'node cluster.mjs'];
@@ -185,6 +186,7 @@ function formatNextSteps(written: readonly string[], folder: string, template: T
     ...(hasManifest && absent.length > 0 ? ['npm install --ignore-scripts'] : []),
     `${test.padEnd(20)} # ${tests}`,
     `${start.padEnd(20)} # start three servers on this machine`,
+    ...(compiled ? ['npm run dev          # start one server, and restart it whenever you save a file'] : []),
     ...(chaos && hasManifest
       ? [`npm run chaos        # inject the faults of ${chaos} into three real servers`]
       : []),

@@ -1,5 +1,5 @@
 import type { CommandDefinition } from '../../command.ts';
-import { connectionHelp, connectionParameters } from './connection.ts';
+import { connectionHelp, connectionParameters, standaloneHelp } from './connection.ts';
 
 /** The end of the help of a command that asks the cluster to do something. */
 const operationHelp = `${connectionHelp}
@@ -35,7 +35,7 @@ except for a shortage of memory.
 
   kontiki status --service
   kontiki status --endpoints n1=10.0.0.1:7001
-${connectionHelp}
+${connectionHelp}${standaloneHelp}
 
 Exit codes:
   0    healthy

@@ -5,14 +5,17 @@ import {
   encryptedKeyProblem,
   findCertificateFile,
 } from '../../../src/service/inputs/certificate-files.ts';
+import { dataDirectory } from '../../../src/service/inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from '../../../src/service/inputs/endpoints.ts';
 import { existingPath, expandPath } from '../../../src/service/inputs/paths.ts';
 import { type Found, SettingsReader } from '../../../src/service/inputs/reader.ts';
+import { readStandaloneFile, standaloneFileIn } from '../../../src/service/inputs/standalone-file.ts';
 import { normalisePastedText } from '../../../src/tooling/pasted-text.ts';
 import { tcpAddressMistake } from '../../../src/transport/tcp/address-mistake.ts';
 import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
 import { durationOption } from '../../option-values.ts';
 import { holdsPem } from '../../secrets.ts';
+import { printable } from './output.ts';
 
 /** The options that every command for a running cluster takes. Spread them into its `parameters`. */
 export const connectionParameters = {
@@ -26,6 +29,11 @@ export const connectionParameters = {
   '--timeout <duration>': 'how long to wait for the cluster, such as 30s or 5m',
   '--json': 'print the result or the error as JSON',
 } as const;
+
+/** The paragraph of `--help` for the commands that find a standalone member. */
+export const standaloneHelp = `
+Without endpoints or a config file, it uses the standalone member of start() that
+runs in this folder.`;
 
 /** The paragraph of `--help` that explains `connectionParameters`. */
 export const connectionHelp = `
@@ -75,7 +83,8 @@ export interface ResolvedConnection extends ConnectionOptions {
 
 /**
  * Resolves each connection setting from its flag, its `KONTIKI_*` variable or the config file, in that order.
- * There is no default endpoint, so that a command never changes a cluster that the user did not name.
+ * There is no default endpoint, so that a command never changes a cluster that the user did not name. The exception is
+ * `findsStandalone`, for the member that runs in the user's own folder.
  *
  * Appends a message to `problems` for each invalid setting. The result is usable only if there is none.
  */
@@ -83,6 +92,7 @@ export async function resolveConnection(
   args: ConnectionArguments,
   env: CliEnvironment,
   problems: string[],
+  findsStandalone = false,
 ): Promise<ResolvedConnection> {
   const reader = new SettingsReader<Setting | 'certs'>(args, env.variables, '--');
   const given = (name: Setting | 'certs'): Found | undefined => {
@@ -103,8 +113,9 @@ export async function resolveConnection(
       ? {}
       : await readConfig(configFile, env, problems);
   if (problems.length > problemsBefore) return { members: [] };
+  const standalone = findsStandalone ? standaloneSettings(args, env) : {};
   const [endpoints, group, ca, cert, key, clusterId] = FILE_SETTINGS.map(
-    (name) => given(name) ?? config[name],
+    (name) => given(name) ?? config[name] ?? standalone[name],
   );
   const members = membersOf(endpoints);
   checkEndpoints(endpoints, env, problems);
@@ -134,6 +145,20 @@ export async function resolveConnection(
     requestTimeoutMs: timeoutMs && Math.ceil(timeoutMs),
     platform: env.clientPlatform,
   };
+}
+
+/** Returns nothing if any setting was meant to name a cluster, even one that is empty or misspelled. */
+function standaloneSettings(args: ConnectionArguments, env: CliEnvironment): Partial<Record<Setting, Found>> {
+  const { variables } = env;
+  const reader = new SettingsReader<Setting | 'directory'>(args, variables);
+  const named = args.endpoints ?? args.config ?? variables.KONTIKI_ENDPOINTS ?? variables.KONTIKI_CONFIG;
+  if (named !== undefined || reader.misspellings.length > 0) return {};
+  const { path } = dataDirectory(reader.read('directory'), variables);
+  const connection = readStandaloneFile(path);
+  if (connection === null) return {};
+  env.printError(`Using the standalone member with its data in ${printable(path)}.\n`);
+  const found = (value: string): Found => ({ value, source: standaloneFileIn(path), literal: value });
+  return { endpoints: found(connection.endpoints), clusterId: found(connection.clusterId) };
 }
 
 const membersOf = (endpoints: Found | undefined): string[] =>

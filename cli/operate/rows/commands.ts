@@ -1,5 +1,5 @@
 import type { CommandDefinition } from '../../command.ts';
-import { connectionHelp, connectionParameters } from '../cluster/connection.ts';
+import { connectionHelp, connectionParameters, standaloneHelp } from '../cluster/connection.ts';
 
 export const rows = {
   name: 'rows',
@@ -36,7 +36,7 @@ no handler or schema either, and changes no counter: set those first with put.
   kontiki rows users 42 > row.json
   kontiki rows put users --file row.json
   kontiki rows delete users 42
-${connectionHelp}
+${connectionHelp}${standaloneHelp}
 
 Exit codes:
   0    done
