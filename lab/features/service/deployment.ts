@@ -113,7 +113,10 @@ export class Deployment {
       network: cluster.network,
       wiring: () => cluster.wiring,
       sqlFiles: new SqlFiles(),
-      observe: (group, observation) => hooks.observe(id, group, observation),
+      observe(group, observation) {
+        hooks.observe(id, group, observation);
+        hardware.checkStorage(observation);
+      },
     };
     const load = async (_: ServiceRelease, boot: Boot): Promise<LoadedApplication> => {
       const { failedOperations } = hardware.device;

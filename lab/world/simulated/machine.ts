@@ -151,6 +151,12 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     return this.hasRotted || this.device.failedOperations > this.#failedBeforeStart || ownFailures > 0;
   }
 
+  /** Fails the simulation if a storage on this machine fails without a fault. Its replica would reopen it, and so hide a bug. */
+  checkStorage(observation: Observation): void {
+    if (observation.kind !== 'write-failed' || this.hadStorageFault(firstGroup)) return;
+    this.#options.simulation.fail(observation.error, `the storage of ${this.name}, which no fault had hit`);
+  }
+
   /** The number of calls that the process has yet to settle, even if their callers have given up. */
   get unansweredCalls(): number {
     return this.#calls.size;
@@ -460,6 +466,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
           if (observation.kind === 'write') this.hasWritten = true;
           if (ENDS_BOOT.has(observation.kind)) this.#intactIncarnations.delete(group.name);
           group.observe(this.name, observation);
+          // `GroupsIsolated` checks the other groups.
+          if (group === first) this.checkStorage(observation);
         });
         const options = (): GroupOptions<Command, Result, Query, Answer> => ({
           stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name, process), process),
