@@ -1,11 +1,10 @@
 import type { Violation } from '../checkers/checker.ts';
 import type { Feature } from '../features/contract.ts';
-import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { bucketOf } from './bucket.ts';
-import { type Candidate, readDocument } from './candidate.ts';
-import { generateScenario } from './generate-scenario.ts';
-import type { CandidateOutcome, CandidateRequest } from './run-candidate.ts';
-import { pairsIn, situationsOf } from './situations.ts';
+import type { Candidate } from './candidate.ts';
+import type { CandidateOutcome } from './run-candidate.ts';
+import { RunSchedule } from './run-schedule.ts';
+import { focusable, pairsIn, situationsOf } from './situations.ts';
 import type { WorkerPool } from './worker-pool.ts';
 
 export interface CampaignOptions {
@@ -35,6 +34,8 @@ export interface Progress {
   readonly missed: number;
   /** The number of runs that reached each situation. They are counted only if the pool has the probes. */
   readonly situations: ReadonlyMap<string, number>;
+  /** The features that a campaign can focus on, and that no run has had yet. Empty if this one has a focus. */
+  readonly featuresWithoutRun: ReadonlySet<string>;
   /**
    * The violations found, one per distinct kind. The key comes from `bucketOf`: the checker's name and the
    * message with names and numbers masked.
@@ -60,7 +61,8 @@ const RUNS_PER_ROUND = 16;
  */
 export async function runCampaign(options: CampaignOptions): Promise<Progress> {
   const { pool, focus, runsMax = Number.POSITIVE_INFINITY, shouldStop, onRound } = options;
-  const random = SimulatedRandom.fromSeed(options.seed).stream('campaign');
+  const schedule = new RunSchedule(options.seed, focus);
+  const featuresWithoutRun = new Set((focus === undefined ? focusable : []).map(({ name }) => name));
   const injected = new Map<string, number>();
   const findings = new Map<string, Finding>();
   const situations = new Map(situationsOf(focus).map((name) => [name, 0]));
@@ -72,23 +74,25 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
     planned: 0,
     missed: 0,
     situations,
+    featuresWithoutRun,
     findings,
   };
   const endsCampaign = ({ violation }: CandidateOutcome): boolean =>
     options.failFast === true && violation !== null;
   let hasFailed = false;
   while (progress.runs < runsMax && !hasFailed && !shouldStop(progress)) {
-    const round = Array.from({ length: Math.min(RUNS_PER_ROUND, runsMax - progress.runs) }, (_, at) =>
-      generateRun(random.stream(`run ${progress.runs + at}`), focus),
+    const round = Array.from({ length: Math.min(RUNS_PER_ROUND, runsMax - progress.runs) }, () =>
+      schedule.next(),
     );
     const outcomes = await pool.runAll(
       round.map(({ request }) => request),
       (outcome) => endsCampaign(outcome) || shouldStop(progress),
     );
     for (const [at, outcome] of outcomes.entries()) {
-      const { candidate, request } = round[at] ?? {};
+      const { candidate, request, features = [] } = round[at] ?? {};
       if (candidate === undefined || request === undefined) continue;
       progress.runs += 1;
+      for (const { name } of features) featuresWithoutRun.delete(name);
       if (outcome.isInconclusive === true) progress.inconclusive += 1;
       progress.virtualMs += outcome.virtualMs;
       for (const kind of outcome.injected) injected.set(kind, (injected.get(kind) ?? 0) + 1);
@@ -107,20 +111,6 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
     onRound?.(progress);
   }
   return progress;
-}
-
-interface GeneratedRun {
-  readonly candidate: Candidate;
-  readonly request: CandidateRequest;
-}
-
-/** Returns a random scenario and its seed. Retries until the scenario is valid. */
-function generateRun(random: SimulatedRandom, focus: Feature | undefined): GeneratedRun {
-  while (true) {
-    const candidate = { document: generateScenario(random, focus), seed: random.integer(1, 2 ** 31) };
-    const scenario = readDocument(candidate.document);
-    if (scenario !== null) return { candidate, request: { scenario, seed: candidate.seed } };
-  }
 }
 
 function recordFinding(

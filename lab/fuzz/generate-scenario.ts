@@ -28,6 +28,11 @@ const ATTEMPTS_MAX = 1_000;
  * @param focus - The feature of a small, short scenario. Default: most scenarios have no focus.
  */
 export function generateScenario(random: SimulatedRandom, focus = drawFocus(random)): ScenarioDocument {
+  return generateFocused(random, focus);
+}
+
+/** Like `generateScenario`, but draws no focus. */
+export function generateFocused(random: SimulatedRandom, focus: Feature | undefined): ScenarioDocument {
   if (focus === undefined)
     return generateWith(random, {
       wanted: random.chance(COMBINED_PER_MILLE) ? drawCombination(random) : [],
@@ -49,7 +54,7 @@ interface Plan {
   readonly isSmall: boolean;
 }
 
-function drawFocus(random: SimulatedRandom): Feature | undefined {
+export function drawFocus(random: SimulatedRandom): Feature | undefined {
   let ticket = random.integer(0, 1_000);
   for (const feature of features) {
     ticket -= feature.focusPerMille ?? 0;

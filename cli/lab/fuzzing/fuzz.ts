@@ -45,7 +45,13 @@ export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Pro
     const context = { pool: workerPool(request.jobs, signal, probes), env, signal };
     try {
       const beganAt = env.now();
-      const { injected, situations, findings, ...counts } = await fuzz(request, context);
+      const {
+        injected,
+        situations,
+        findings,
+        featuresWithoutRun: _,
+        ...counts
+      } = await fuzz(request, context);
       const ending = { wallMs: Math.round(env.now() - beganAt), interrupted: signal.aborted };
       const leftOut = printLeftOut(request, env);
       const shrinkMs = Math.max(SHRINK_MIN_MS, (request.timeMs * SHRINK_SHARE) / findings.size);
@@ -115,6 +121,8 @@ async function fuzz(
   env.print(`${formatProgress(progress)}\n`);
   if (progress.runs === 0) return progress;
   env.print(formatReach(progress, listsSituations));
+  const unrun = [...progress.featuresWithoutRun].join(', ');
+  if (unrun !== '') env.print(`no run had these features, which any 100 runs include: ${unrun}\n`);
   env.print(
     `to repeat on any number of cores: kontiki fuzz ${repeatOptions} --time 1440m (this run used --jobs ${jobs})\n`,
   );

@@ -5,7 +5,9 @@ import { readDocument, toYaml } from '../../../lab/fuzz/candidate.ts';
 import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
 import type { CandidateOutcome, CandidateRequest } from '../../../lab/fuzz/run-candidate.ts';
+import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
 import { shrink } from '../../../lab/fuzz/shrink.ts';
+import { focusable } from '../../../lab/fuzz/situations.ts';
 import { inlinePool, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
 import type { ScenarioDocument, Settings, StepDocument } from '../../../lab/generators/document.ts';
 import { restrictToFaultModel } from '../../../lab/generators/fault-model.ts';
@@ -224,6 +226,27 @@ describe('randomly generated scenarios', () => {
     expect(new Set(requests.map(({ seed }) => seed)).size).toBe(40);
     expect(await requestsOf(5, true)).toEqual(requests);
     expect(await requestsOf(6, false)).not.toEqual(requests);
+  });
+
+  it.each([1, 2])('have every feature, and 15 with replicated writes, in any 100 runs of seed %i', (seed) => {
+    const schedule = new RunSchedule(seed, undefined);
+    const runs = Array.from({ length: 260 }, () => schedule.next());
+    for (let from = 0; from + 100 <= runs.length; from += 1) {
+      const window = runs.slice(from, from + 100);
+      const had = new Set(window.flatMap(({ features }) => features));
+      const withWrites = window.filter(({ candidate }) => candidate.document.workload.definition?.replicate);
+      expect(focusable.filter((one) => !had.has(one))).toEqual([]);
+      expect(withWrites.length).toBeGreaterThanOrEqual(15);
+    }
+  });
+
+  it('are summarized with the features that none of them had', async () => {
+    const unrun = async (runsMax: number) =>
+      (await runCampaign({ pool: fakePool(() => false), seed: 1, runsMax, shouldStop: () => false }))
+        .featuresWithoutRun;
+    expect(await unrun(2)).toContain('service');
+    expect(await unrun(2)).not.toContain('writes');
+    expect((await unrun(100)).size).toBe(0);
   });
 });
 

@@ -13,7 +13,7 @@ export const writesFeature: Feature = {
   vary,
   isUsed: ({ workload }) => 'replicate' in Object(workload.definition),
   isVariant: true,
-  companions: ['sessions', 'clients', 'membership', 'hosts', 'consistency'],
+  companions: ['sessions', 'clients', 'membership', 'hosts', 'consistency', 'watches'],
   situations: {
     'src/node/requests/evaluation/evaluator.js': {
       'a draft is copied in several slices': 'this.#isCopying = true;',

@@ -1,0 +1,67 @@
+import type { Feature } from '../features/contract.ts';
+import { writesFeature } from '../features/definition/writes/feature.ts';
+import { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import { type Candidate, readDocument } from './candidate.ts';
+import { drawFocus, generateFocused } from './generate-scenario.ts';
+import type { CandidateRequest } from './run-candidate.ts';
+import { focusable } from './situations.ts';
+
+export interface GeneratedRun {
+  readonly candidate: Candidate;
+  readonly request: CandidateRequest;
+  /** The features that the scenario has, among those that a campaign can focus on. */
+  readonly features: readonly Feature[];
+}
+
+const CYCLE = 50;
+/** The guide teaches replicated writes, so these runs of each cycle focus on them. */
+const WRITES_SLOTS: readonly number[] = [1, 7, 13, 20, 26, 32, 38, 45];
+const otherSlots = Array.from({ length: CYCLE }, (_, slot) => slot).filter(
+  (slot) => !WRITES_SLOTS.includes(slot),
+);
+const owners = new Map(focusable.map((feature, at) => [otherSlots[at], feature]));
+
+/**
+ * Generates the runs of a campaign, in order. A run depends only on the seed and its number, and never on results.
+ *
+ * Without a focus, any two cycles of consecutive runs include every feature. Each feature owns one slot of the cycle, and that
+ * run focuses on it if none of the previous cycle had it. So at most `2 * CYCLE - 1` runs lie between two that have the feature.
+ * Most features come up by chance, and leave their slot to an ordinary run.
+ */
+export class RunSchedule {
+  readonly #random: SimulatedRandom;
+  readonly #focus: Feature | undefined;
+  /** The number of the latest run that had each feature. */
+  readonly #latest = new Map<Feature, number>();
+  #number = 0;
+
+  constructor(seed: number, focus: Feature | undefined) {
+    this.#random = SimulatedRandom.fromSeed(seed).stream('campaign');
+    this.#focus = focus;
+  }
+
+  next(): GeneratedRun {
+    const run = generateRun(this.#random.stream(`run ${this.#number}`), this.#focus ?? this.#dueFeature());
+    for (const feature of run.features) this.#latest.set(feature, this.#number);
+    this.#number += 1;
+    return run;
+  }
+
+  #dueFeature(): Feature | undefined {
+    const slot = this.#number % CYCLE;
+    if (WRITES_SLOTS.includes(slot)) return writesFeature;
+    const owner = owners.get(slot);
+    return owner !== undefined && this.#number - (this.#latest.get(owner) ?? -1) > CYCLE ? owner : undefined;
+  }
+}
+
+/** Retries until the scenario is valid. */
+function generateRun(random: SimulatedRandom, required: Feature | undefined): GeneratedRun {
+  while (true) {
+    const focus = required ?? drawFocus(random);
+    const candidate = { document: generateFocused(random, focus), seed: random.integer(1, 2 ** 31) };
+    const scenario = readDocument(candidate.document);
+    const features = focusable.filter((one) => one === focus || one.isUsed?.(candidate.document));
+    if (scenario !== null) return { candidate, request: { scenario, seed: candidate.seed }, features };
+  }
+}
