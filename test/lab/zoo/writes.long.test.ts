@@ -39,6 +39,11 @@ timeline: [{at: 1s, for: 1s, clock: {on: all, offset: 2s}}, {at: 4s, transfer-le
 duration: 6s
 cluster: {${CLUSTER}}
 workload: {${WORKLOAD}, outside: all, definition: {replicate: writes}}`,
+  // The operator begins while the cluster still replicates commands.
+  'early imports': `
+duration: 2s
+cluster: {${CLUSTER}}
+workload: {${WORKLOAD}, outside: all, definition: {replicate: changeover}}`,
   expiry: `
 duration: 4s
 cluster: {${CLUSTER}, sessions: {timeout: 1s}, options: {node: {sessionTimeStepMaxMs: 20}}}

@@ -124,8 +124,10 @@ export class RowOperator {
       const result = await resultOf(this.#call('correctState', change, data));
       this.#checker.onAnswered(change.request, { result });
     } catch (error) {
-      if (!(error instanceof CommandRefused)) throw error;
-      this.#checker.onAnswered(change.request, { refusal: Object(error.details).reason });
+      const { reason } = Object(Object(error).details);
+      // Before a changeover, the leader refuses an import without an entry.
+      if (!(error instanceof CommandRefused) || reason === 'not-active') throw error;
+      this.#checker.onAnswered(change.request, { refusal: reason });
     }
   }
 
