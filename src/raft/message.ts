@@ -484,7 +484,7 @@ export interface ProposalsRefused {
 export type ProposeRefusal =
   /** The responder is no longer the leader in the term for which the proposals were forwarded. */
   | 'not-leader'
-  /** A leadership transfer is in progress. If it fails, the same leader soon accepts proposals again. */
+  /** The leader takes no proposals for now, as during a leadership transfer. The sender offers them again. */
   | 'transferring-leadership'
   | ProposalBound
   /**

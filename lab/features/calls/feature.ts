@@ -28,7 +28,7 @@ export const callsFeature: Feature = {
         'const noLeader = error',
         'new Set(proposals.map((one) => one.waitsForLeader)).size > 1',
       ],
-      'a proposal is held during a leadership transfer': "if (result.reason === 'transferring-leadership')",
+      'a proposal is held during a leadership transfer': 'if (result.reason === OFFER_AGAIN.reason)',
     },
     'src/node/requests/forwarding/forwarder.js': {
       'the leader changes under a forwarded proposal': 'const hasHandedOver =',

@@ -14,14 +14,11 @@ import { SharedBoots } from '../peers/shared-boots.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
 import { DefinitionWarnings } from '../requests/evaluation/definition-warnings.ts';
-import { startEvaluation } from '../requests/evaluation/start-evaluation.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
-import { LeaderStages } from '../requests/proposals/leader-stages.ts';
-import { LogReserves } from '../requests/proposals/log-reserves.ts';
+import type { LeaderStages } from '../requests/proposals/leader-stages.ts';
 import { ProposalGate } from '../requests/proposals/proposal-gate.ts';
 import type { ProposalQueue } from '../requests/proposals/proposal-queue.ts';
 import { StampKeeper } from '../requests/proposals/stamp-keeper.ts';
-import { TimeKeeper } from '../requests/proposals/time-keeper.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
 import type { TimedState } from '../state/time/timed-state.ts';
@@ -29,8 +26,8 @@ import { LogRepair } from '../storage/log-repair.ts';
 import { QuarantineList } from '../storage/quarantine-list.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
+import { buildLeaderPath } from './leader-path.ts';
 import type { RunningPlugin } from './plugin.ts';
-import { ReceivedEntries } from './received-entries.ts';
 import { Services } from './services.ts';
 
 /**
@@ -59,7 +56,6 @@ export class RunningBoot {
   readonly admission: VersionAdmission;
   readonly plugin: RunningPlugin | undefined;
   readonly memory: MemoryGuard | null;
-  readonly time: TimeKeeper;
   readonly stages: LeaderStages;
   readonly gate: ProposalGate;
   readonly boots: SharedBoots;
@@ -104,29 +100,17 @@ export class RunningBoot {
     });
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
     const { defined } = parts.versions;
-    const hooks = defined?.evaluation;
-    const { core } = boot;
-    const evaluation =
-      hooks &&
-      startEvaluation(hooks, parts, {
-        core,
-        clock,
-        actions,
-        negotiation,
-        agreement,
-        memory: this.memory,
-        replayed: stampKeeper ?? core,
-      });
-    this.time = new TimeKeeper(state, clock, timed, agreement, actions, evaluation?.turns ?? stampKeeper);
-    const reserves = new LogReserves(this.time);
-    this.stages = new LeaderStages({
+    const path = buildLeaderPath(parts, {
+      core: boot.core,
+      clock,
+      actions,
+      negotiation,
       agreement,
-      admission: evaluation?.turns ?? this.plugin?.admission,
-      stamps,
-      reserves,
-      received: new ReceivedEntries(),
-      instruments,
+      memory: this.memory,
+      stampKeeper,
+      pluginAdmission: this.plugin?.admission,
     });
+    this.stages = path.stages;
     const forwardingParts = { negotiation, gate: this.gate, stages: this.stages };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
@@ -156,9 +140,9 @@ export class RunningBoot {
       agreement,
       this.memory,
       this.plugin?.services,
-      evaluation?.services,
+      path.evaluationServices,
       defined && new DefinitionWarnings(defined, clock, parts.applier, actions.emit),
-      timed.isDeclared ? this.time : null,
+      timed.isDeclared ? path.time : null,
       parts.disk,
       this.quarantines,
       state.options.checkQuorum ? null : parts.leaderTasks,

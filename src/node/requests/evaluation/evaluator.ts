@@ -15,7 +15,7 @@ import type { AppliedVersions } from '../../state/applied-versions.ts';
 import type { Applier } from '../../state/applier.ts';
 import { newStamp, type StampSource } from '../../state/time/stamp-table.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
-import type { Appender } from '../proposals/appender.ts';
+import { type Appender, OFFER_AGAIN } from '../proposals/appender.ts';
 import { type DraftSource, DraftState } from './draft-state.ts';
 import type { HandlerReports } from './handler-reports.ts';
 
@@ -113,8 +113,7 @@ export class Evaluator implements Appender {
 
   readonly propose: Appender['propose'] = (now, proposals, forwardedBy, isReserved) => {
     const { core, replayed, reports, memory } = this.#boot;
-    // After this refusal, every caller keeps its proposals, and offers them again.
-    if (!this.catchUp()) return { accepted: false, reason: 'transferring-leadership' };
+    if (!this.catchUp()) return OFFER_AGAIN;
     const draft = this.#draft;
     const elapsedMs = elapsedIn(proposals[0]);
     // The core decides before any handler runs, because it must not refuse entries that the draft already has.
@@ -136,8 +135,7 @@ export class Evaluator implements Appender {
     // The caller times only the proposals. The entries of the timers follow the time record.
     if (fired > 0) this.#parts.instruments.appended(fired, { from: result.from + 1, term: result.term });
     // A timer has torn the draft before the first command could run. `TimeKeeper` finds the record in the log.
-    if (proposals.length > 1 && entries.length === fired + 1 && elapsedMs !== null)
-      return { accepted: false, reason: 'transferring-leadership' };
+    if (proposals.length > 1 && entries.length === fired + 1 && elapsedMs !== null) return OFFER_AGAIN;
     // The time record and its timers count as one proposal, at the index of the last of them.
     return { ...result, from: result.from + fired, left: proposals.length + fired - entries.length };
   };

@@ -5,7 +5,7 @@ import type { RaftState } from '../../../raft/state.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { AdmissionStage, Proposed, WaitingBatch } from '../proposals/admission-stage.ts';
-import type { Appender, Extension } from '../proposals/appender.ts';
+import { type Appender, type Extension, OFFER_AGAIN } from '../proposals/appender.ts';
 import type { ProposalQueue } from '../proposals/proposal-queue.ts';
 import type { Evaluator } from './evaluator.ts';
 
@@ -74,8 +74,7 @@ export class MemberTurns implements BootService, AdmissionStage, Appender {
 
   readonly propose: Appender['propose'] = (now, proposals, forwardedBy, isReserved) => {
     // A time record waits, because it would end the follower's turn.
-    if (this.#isFollowersTurn && !this.isExtending)
-      return { accepted: false, reason: 'transferring-leadership' };
+    if (this.#isFollowersTurn && !this.isExtending) return OFFER_AGAIN;
     const result = this.#parts.evaluator.propose(now, proposals, forwardedBy, isReserved);
     if (result.left && !forwardedBy) {
       this.#isOwnSliceOver = true;

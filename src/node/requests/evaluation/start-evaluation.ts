@@ -9,12 +9,12 @@ import { HandlerReports } from './handler-reports.ts';
 import { MemberTurns } from './member-turns.ts';
 import { SlowHandlerNotices } from './slow-handler-notices.ts';
 
-interface EvaluationParts extends EvaluatorParts {
+export interface EvaluationParts extends EvaluatorParts {
   readonly instruments: Instruments;
   readonly queue: ProposalQueue<unknown, unknown>;
 }
 
-interface EvaluationBoot extends Omit<EvaluatorBoot, 'reports'> {
+export interface EvaluationBoot extends Omit<EvaluatorBoot, 'reports'> {
   readonly agreement: VersionAgreement;
   readonly negotiation: Negotiation;
 }

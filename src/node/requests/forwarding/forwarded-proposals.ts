@@ -6,7 +6,7 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { ProposalsRefused, ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { keyOf, type MemberKey } from '../../peers/consistency/disputes.ts';
-import type { Appended } from '../proposals/appender.ts';
+import { type Appended, OFFER_AGAIN } from '../proposals/appender.ts';
 import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
 import type { PartialAnswer } from './partial-answer.ts';
@@ -97,8 +97,7 @@ export class ForwardedProposals {
     const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
     if (offered.length === 0) return { ...refused, reason: 'not-received' };
-    // After this refusal, a sender of any release keeps the proposals in its queue, and offers them again.
-    const deferred = { ...refused, reason: 'transferring-leadership' } as const;
+    const deferred = { ...refused, ...OFFER_AGAIN };
     const isDivisible = (): boolean => this.#actions.takesPartialAnswers(from);
     const count =
       isHighPriority || request.isReleased ? offered.length : this.#admit(from, request, isDivisible);

@@ -8,6 +8,7 @@ import type { Message, ProposalsRefused, ProposeAnswer, RepairAnswer } from '../
 import type { RaftState } from '../../../raft/state.ts';
 import { leaderOf } from '../../base/leader.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
+import { OFFER_AGAIN } from '../proposals/appender.ts';
 import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
 import { overloadedAt } from '../proposals/proposal-refusal.ts';
 import type { QueuedProposal } from '../proposals/queued-proposal.ts';
@@ -266,7 +267,7 @@ export class Forwarder {
     if (reason === 'not-leader') {
       if (isCurrent) this.#leader = { ...this.#leader, isDeposed: true };
       this.#outgoing.waiting.addFirst(proposals);
-    } else if (reason === 'transferring-leadership') {
+    } else if (reason === OFFER_AGAIN.reason) {
       this.#outgoing.waiting.addFirst(proposals);
       if (!isCurrent) return;
       this.#isNormalRefused = proposals[0]?.isHighPriority === false;

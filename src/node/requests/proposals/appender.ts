@@ -3,6 +3,12 @@ import type { ProposeResult, Raft } from '../../../raft/raft.ts';
 /** `left` is present if the leader runs handlers. It counts the last proposals, which did not fit into the slice. */
 export type Appended = ProposeResult & { readonly left?: number };
 
+/**
+ * The refusal after which a member keeps its proposals in its queue, and offers them again. Its reason is that of the core during a
+ * leadership transfer, because a follower of any release reacts to that in the same way.
+ */
+export const OFFER_AGAIN = Object.freeze({ accepted: false, reason: 'transferring-leadership' } as const);
+
 /** The Raft core, or a component that stands before it when the leader appends a batch. */
 export interface Appender {
   propose(...parameters: Parameters<Raft['propose']>): Appended;

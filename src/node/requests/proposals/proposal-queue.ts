@@ -11,7 +11,7 @@ import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import { channels, type ProposeMessage } from '../../base/channels.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
-import type { Appended } from './appender.ts';
+import { type Appended, OFFER_AGAIN } from './appender.ts';
 import { Batcher } from './batcher.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import { ProposalList } from './proposal-list.ts';
@@ -308,7 +308,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
         throw error;
       }
       if (!result.accepted) {
-        if (result.reason === 'transferring-leadership') this.queued.addFirst(proposals);
+        if (result.reason === OFFER_AGAIN.reason) this.queued.addFirst(proposals);
         else this.#refuse(proposals, refusal(result));
         return [];
       }
