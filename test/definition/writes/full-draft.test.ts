@@ -9,18 +9,15 @@ it('a full draft is not reset while some of its entries are not applied', async 
   await cluster.play(async () => {
     await cluster.startAll();
     const desk = counter.bind(cluster.leader);
-    let release = () => {};
-    const answers = new Promise((resolve) => (release = resolve));
-    cluster.fate = ({ kind }) => (kind === 'AppendEntriesResponse' ? answers : 1);
+    cluster.fate = ({ kind }) => (kind === 'AppendEntries' ? 0 : 1);
     // These calls write more than the 8 MiB of a draft.
     const calls = [];
     for (let at = 0; at < 24; at += 1) {
       calls.push(desk.count('x'.repeat(400_000)));
       await cluster.sleep(10);
     }
-    const { lastIndex, appliedIndex } = cluster.leader.status();
-    expect(lastIndex - appliedIndex).toBeLessThan(24);
-    release();
+    expect(await desk.total(undefined, { consistency: 'local' })).toBe(0);
+    cluster.fate = () => 1;
     expect(await Promise.all(calls)).toEqual(calls.map((_, at) => at + 1));
     await expectAgreement(cluster);
     await cluster.close();
