@@ -25,7 +25,7 @@ export const callsFeature: Feature = {
     },
     'src/node/requests/proposals/proposal-queue.js': {
       'proposals that wait and that fail are refused together': [
-        'const noLeader = error',
+        'const noLeader = leader',
         'new Set(proposals.map((one) => one.waitsForLeader)).size > 1',
       ],
       'a proposal is held during a leadership transfer': 'if (result.reason === OFFER_AGAIN.reason)',

@@ -24,7 +24,7 @@ import type { ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { LeadershipRequests } from '../requests/leadership-requests.ts';
 import type { MembershipRequests } from '../requests/membership-requests.ts';
 import type { WaitingBatch } from '../requests/proposals/admission-stage.ts';
-import { mayBeProposed, proposalRefusal } from '../requests/proposals/proposal-refusal.ts';
+import { mayBeProposed } from '../requests/proposals/proposal-refusal.ts';
 import type { ReadQueue } from '../requests/read-queue.ts';
 import { whyNotAnswered } from '../requests/why-no-leader.ts';
 import type { DiskSpace } from '../storage/disk-space.ts';
@@ -330,7 +330,7 @@ export class Replica implements ReplicaHandle {
     if (this.stopped !== undefined) return;
     const running = this.#running;
     if (running === null) {
-      this.#parts.queue.refuseQueued(new NotLeader(null));
+      this.#parts.queue.refuseQueued();
       this.#parts.reads.flush();
       return;
     }
@@ -455,7 +455,7 @@ export class Replica implements ReplicaHandle {
       return;
     this.#parts.queue.flush(
       (proposals, isHighPriority) => stages.append(this.#now(core), core, proposals, isHighPriority),
-      (refused) => proposalRefusal(refused, core.state),
+      () => leaderOf(core.state),
     );
     if (role !== 'leader') services.schedule(forwarding);
   }
@@ -472,7 +472,7 @@ export class Replica implements ReplicaHandle {
         queue.flushTaken(
           proposals.length,
           () => stages.append(this.#now(core), core, proposals, false),
-          (refused) => proposalRefusal(refused, core.state),
+          () => leaderOf(core.state),
         );
       },
     };

@@ -53,8 +53,7 @@ function setUp(pendingMax = 10, limits: Partial<ProposalLimits> = {}) {
         next += batch.length;
         return { accepted: true, term: 1, from };
       },
-      (refused) =>
-        refused.reason === 'overloaded' ? new Overloaded(refused.bound, 'full') : new NotLeader(leader.known),
+      () => leader.known,
     );
   const apply = (index: number, result?: string): void =>
     pending.onApplied({ kind: 'noop', index, term: 1 }, result);
@@ -112,7 +111,7 @@ describe('the proposals of one event-loop turn', () => {
     const patient = queue.propose(bytes(2), { whenNoLeader: 'wait' });
     flush('not-leader');
     await expect(hasty).rejects.toBeInstanceOf(NotLeader);
-    queue.refuseQueued(new NotLeader(null));
+    queue.refuseQueued();
     expect(queue.queued.length).toBeGreaterThan(0);
     flush();
     expect(batches).toMatchObject([[{ payload: bytes(2) }]]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CommandRefused, NotLeader } from '../../../src/common/errors.ts';
+import { CommandRefused } from '../../../src/common/errors.ts';
 import { PRIORITY_RESERVE } from '../../../src/common/requests/priority.ts';
 import { checkProposalInvariants } from '../../../src/node/requests/proposals/invariants.ts';
 import type { OutgoingProposals } from '../../../src/node/requests/proposals/outgoing-proposals.ts';
@@ -27,7 +27,10 @@ function closeGate(queue: Queue): void {
 }
 
 function forwardAll(queue: Queue): OutgoingProposals {
-  queue.refuseQueued(new NotLeader({ id: 'n2', address: 'n2' }));
+  queue.flush(
+    () => ({ accepted: false, reason: 'not-leader' }),
+    () => ({ id: 'n2', address: 'n2' }),
+  );
   return queue.outgoing;
 }
 

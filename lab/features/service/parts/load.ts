@@ -70,7 +70,7 @@ export const loadPart: ServicePart = {
     },
     'src/node/requests/proposals/proposal-queue.js': {
       'a write is appended after its caller has left': [
-        'this.#proposeAll(admitted, false, propose, refusal);',
+        'this.#proposeAll(admitted, false, propose, leader);',
         'admitted.some((one) => one.request.settled)',
       ],
     },

@@ -1,5 +1,11 @@
 import type { CommandCodec } from '../../../common/codec/command-codec.ts';
-import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../../common/errors.ts';
+import {
+  type LeaderAddress,
+  NotLeader,
+  OutcomeUnknown,
+  Overloaded,
+  ProposalDropped,
+} from '../../../common/errors.ts';
 import { AwaitingCaller, type Caller, settleFromPromise } from '../../../common/requests/caller.ts';
 import { PRIORITY_RESERVE, validatePriority } from '../../../common/requests/priority.ts';
 import { giveUpProposal, type ProposeOptions, Request, refusalOf } from '../../../common/requests/request.ts';
@@ -8,13 +14,13 @@ import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts
 import type { Clock } from '../../../platform/clock.ts';
 import type { Index, Term } from '../../../raft/log/entry.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
-import type { ProposeResult } from '../../../raft/raft.ts';
 import { channels, type ProposeMessage } from '../../base/channels.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
 import { type Appended, OFFER_AGAIN } from './appender.ts';
 import { Batcher } from './batcher.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import { ProposalList } from './proposal-list.ts';
+import { overloadedAt } from './proposal-refusal.ts';
 import { CountedProposal, type ProposalTally, type TallyParts } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 import { SignalDeadlines } from './signal-deadlines.ts';
@@ -38,7 +44,7 @@ export interface ProposalLimits {
   readonly forward?: boolean | undefined;
 }
 
-type Refused = Extract<ProposeResult, { readonly accepted: false }>;
+type Refused = Extract<Appended, { readonly accepted: false }>;
 type Propose = (proposals: readonly CommandProposal[], isHighPriority: boolean) => Appended;
 type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 
@@ -235,9 +241,9 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
    * all, the first batches are still accepted. High-priority proposals go first. During a leadership transfer
    * the proposals stay queued instead of failing, because a transfer takes no longer than an election.
    *
-   * @param refusal - Creates the error for proposals that the core refused.
+   * @param leader - Returns the leader that this replica knows.
    */
-  flush(propose: Propose, refusal: (refused: Refused) => Error): void {
+  flush(propose: Propose, leader: () => LeaderAddress | null): void {
     // A leader that has just stepped down must forward its proposals in call order.
     this.putBack();
     let left: readonly QueuedProposal[] = [];
@@ -245,9 +251,9 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
       const queued = this.queued.takeAll();
       const high = queued.filter(({ isHighPriority }) => isHighPriority);
       this.queued.addFirst(queued.filter(({ isHighPriority }) => !isHighPriority));
-      left = this.#proposeAll(high, true, propose, refusal);
+      left = this.#proposeAll(high, true, propose, leader);
     }
-    left = left.concat(this.#proposeAll(this.queued.takeAll(), false, propose, refusal));
+    left = left.concat(this.#proposeAll(this.queued.takeAll(), false, propose, leader));
     if (left.length > 0) this.queued.addFirst(left);
   }
 
@@ -262,13 +268,13 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
   }
 
   /** Like `flush`, for the first `count` proposals of the batch that is aside. The others return to the queue. */
-  flushTaken(count: number, propose: Propose, refusal: (refused: Refused) => Error): void {
+  flushTaken(count: number, propose: Propose, leader: () => LeaderAddress | null): void {
     this.batcher.onAdmitted(count, this.#taken.length);
     const admitted = this.#taken.slice(0, count);
     this.#taken = this.#taken.slice(count);
     for (const { request } of admitted) request.inLog = false;
     this.putBack();
-    this.#proposeAll(admitted, false, propose, refusal);
+    this.#proposeAll(admitted, false, propose, leader);
   }
 
   /** Undoes `takeBatch`. */
@@ -283,7 +289,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     queued: readonly QueuedProposal[],
     isHighPriority: boolean,
     propose: Propose,
-    refusal: (refused: Refused) => Error,
+    leader: () => LeaderAddress | null,
   ): readonly QueuedProposal[] {
     let proposals = queued;
     while (proposals.length > 0) {
@@ -308,8 +314,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
         throw error;
       }
       if (!result.accepted) {
-        if (result.reason === OFFER_AGAIN.reason) this.queued.addFirst(proposals);
-        else this.#refuse(proposals, refusal(result));
+        this.#onRefused(proposals, result, leader);
         return [];
       }
       const count = batch.length - (result.left ?? 0);
@@ -318,6 +323,18 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
       if (result.left) break;
     }
     return proposals;
+  }
+
+  #onRefused(
+    proposals: readonly QueuedProposal[],
+    result: Refused,
+    leader: () => LeaderAddress | null,
+  ): void {
+    if (result.reason === OFFER_AGAIN.reason) this.queued.addFirst(proposals);
+    else if (result.reason === 'overloaded') {
+      const error = overloadedAt(null, result.bound);
+      for (const { request } of proposals) request.fail(error);
+    } else this.#redirect(proposals, leader());
   }
 
   #register(
@@ -347,17 +364,22 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
   }
 
   /** Rejects the queued proposals while no core is running. Proposals that wait for a leader stay queued. */
-  refuseQueued(error: NotLeader): void {
-    this.#refuse(this.queued.takeAll(), error);
+  refuseQueued(): void {
+    this.#redirect(this.queued.takeAll(), null);
   }
 
-  #refuse(proposals: readonly QueuedProposal[], error: Error): void {
-    const noLeader = error instanceof NotLeader && error.leader === null;
-    const hasOtherLeader = error instanceof NotLeader && error.leader !== null;
+  /** Forwards, keeps or refuses proposals that this replica cannot append, because it does not lead. */
+  #redirect(proposals: readonly QueuedProposal[], leader: LeaderAddress | null): void {
+    const noLeader = leader === null;
+    // Every forwarded batch passes here, so the error and its stack are created only for a caller that gets them.
+    let error: NotLeader | undefined;
     if (noLeader) this.queued.addFirst(proposals.filter(({ waitsForLeader }) => waitsForLeader));
     for (const proposal of proposals) {
-      if (hasOtherLeader && proposal.forwards) this.outgoing.waiting.add(proposal);
-      else if (!(noLeader && proposal.waitsForLeader)) proposal.request.fail(error);
+      if (!noLeader && proposal.forwards) this.outgoing.waiting.add(proposal);
+      else if (!(noLeader && proposal.waitsForLeader)) {
+        error ??= new NotLeader(leader);
+        proposal.request.fail(error);
+      }
     }
   }
 

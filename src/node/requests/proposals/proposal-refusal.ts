@@ -1,16 +1,8 @@
-import { NotLeader, Overloaded } from '../../../common/errors.ts';
+import { Overloaded } from '../../../common/errors.ts';
 import type { NodeId } from '../../../raft/identity.ts';
-import type { ProposalBound, ProposeResult } from '../../../raft/log/proposal.ts';
+import type { ProposalBound } from '../../../raft/log/proposal.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { leaderOf } from '../../base/leader.ts';
-
-/** Creates the error for proposals that the Raft core refused. */
-export function proposalRefusal(
-  refused: Extract<ProposeResult, { readonly accepted: false }>,
-  state: RaftState,
-): Overloaded | NotLeader {
-  return refused.reason === 'overloaded' ? overloadedAt(null, refused.bound) : new NotLeader(leaderOf(state));
-}
 
 /**
  * Creates the `Overloaded` error for a limit of the Raft core.
