@@ -28,12 +28,13 @@ import { ALSO_IPV6 } from '../transport/node-hooks.ts';
 import { acceptBackups, acceptOwnBackups, BACKUP_CHANNEL } from './backup/backup-channel.ts';
 import { waitForDirectory } from './directory-wait.ts';
 import { packErrors } from './errors.ts';
-import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
+import type { Answers, FromMember, Opened, ToMember } from './messages.ts';
 import { groupsOf, tlsOf, withMachineFunction } from './module.ts';
 import { checkHooks, checkNames } from './module-exports.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
+import { PortChannel } from './port-channel.ts';
 import type { MemberSettings } from './settings.ts';
 import { StoppedGroups } from './stopped-groups.ts';
 

@@ -16,6 +16,12 @@ export function simulatedChannel(
   return { port1, port2 };
 }
 
+/** A real port copies its messages. `PortChannel` posts bytes in both of these forms. */
+function copyOfBytes(message: unknown): unknown {
+  if (message instanceof Uint8Array) return new Uint8Array(message);
+  return message instanceof ArrayBuffer ? message.slice(0) : message;
+}
+
 class SimulatedPort extends EventEmitter implements Port {
   /** Null once either end has been closed. */
   peer: SimulatedPort | null = null;
@@ -31,8 +37,7 @@ class SimulatedPort extends EventEmitter implements Port {
   }
 
   postMessage(message: unknown): void {
-    if (this.peer !== null)
-      this.peer.#enqueue(message instanceof Uint8Array ? new Uint8Array(message) : message);
+    if (this.peer !== null) this.peer.#enqueue(copyOfBytes(message));
   }
 
   close(): void {
