@@ -2,6 +2,7 @@ import { Buffer } from 'node:buffer';
 import { Unpackr } from 'msgpackr';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { checkPacked, isArrayTag, PREFIX_EXTENSIONS, SELF_CONTAINED_EXTENSIONS } from './packed-check.ts';
+import { fieldName, NAME_LENGTH_MAX, shortText } from './short-texts.ts';
 import { losesMark } from './value-packer.ts';
 
 /**
@@ -125,32 +126,15 @@ class ValueUnpacker {
     return object;
   }
 
-  /**
-   * Keys recur, so the recent short ones are kept in a table. That also spares V8 the search for a property's
-   * name.
-   */
   #key(depth: number): unknown {
-    const bytes = this.#bytes;
-    const length = (bytes[this.#at] as number) - 0xa0;
-    if (!(length > 0 && length < 0x20)) return this.#value(depth);
-    const start = this.#skip(1 + length) + 1;
-    let slot = length;
-    for (let at = start; at < this.#at; at += 1)
-      slot = (slot * 31 + (bytes[at] as number)) & (RECENT_KEYS - 1);
-    const recent = recentKeys[slot] as string;
-    let same = 0;
-    if (recent.length === length)
-      while (same < length && recent.charCodeAt(same) === bytes[start + same]) same += 1;
-    if (same === length) return recent;
-    const key = bytes.toString(undefined, start, this.#at);
-    // Only in ASCII is each character equal to its byte.
-    if (Buffer.byteLength(key) === key.length) recentKeys[slot] = key;
-    return key;
+    const length = (this.#bytes[this.#at] as number) - 0xa0;
+    const isShortString = length > 0 && length <= NAME_LENGTH_MAX;
+    return isShortString ? fieldName(this.#bytes, this.#skip(1 + length) + 1, length) : this.#value(depth);
   }
 
   #text(length: number): string {
     const start = this.#skip(length);
-    const short = length <= SHORT_LENGTH_MAX ? shortText(this.#bytes, start, length) : null;
+    const short = shortText(this.#bytes, start, length);
     if (short !== null) return short;
     const text = this.#bytes.toString(undefined, start, this.#at);
     if (this.#bytes[start] === 0xef && losesMark(text)) throw UNUSUAL;
@@ -192,25 +176,6 @@ class ValueUnpacker {
     return start;
   }
 }
-
-/** Returns null if the string is not ASCII. */
-function shortText(bytes: Buffer, start: number, length: number): string | null {
-  const codes = CODES[length] as number[];
-  let all = 0;
-  for (let at = 0; at < length; at += 1) {
-    const code = bytes[start + at] as number;
-    codes[at] = code;
-    all |= code;
-  }
-  return all < 0x80 ? String.fromCharCode.apply(null, codes) : null;
-}
-
-/** Beyond this length, a call into Node decodes a string faster. */
-const SHORT_LENGTH_MAX = 20;
-/** A reusable array of character codes for each length. */
-const CODES = Array.from({ length: SHORT_LENGTH_MAX + 1 }, (_, length) => new Array<number>(length).fill(0));
-const RECENT_KEYS = 1024;
-const recentKeys = new Array<string>(RECENT_KEYS).fill('');
 
 /** Deeper values are left to msgpackr, which needs less stack for them. */
 const USUAL_DEPTH_MAX = 100;

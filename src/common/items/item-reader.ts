@@ -1,3 +1,4 @@
+import { fieldName, NAME_LENGTH_MAX, shortText } from '../codec/short-texts.ts';
 import { BINARY_TYPES, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
 
 /**
@@ -42,12 +43,9 @@ export class ItemReader {
       case Tag.double:
         return this.#bytes.readDoubleBE(this.#skip(8));
       case Tag.string:
+        return this.#text();
       case Tag.utf16:
-        return this.#bytes.toString(
-          tag === Tag.string ? 'utf8' : 'utf16le',
-          this.#skip(this.#size()),
-          this.#at,
-        );
+        return this.#bytes.toString('utf16le', this.#skip(this.#size()), this.#at);
       case Tag.array:
         return this.#values(this.#size(), depth);
       case Tag.set:
@@ -62,6 +60,17 @@ export class ItemReader {
       default:
         return construct(tag, this.#values(tag === Tag.bigint || tag === Tag.date ? 1 : this.#size(), depth));
     }
+  }
+
+  #text(): string {
+    const start = this.#skip(this.#size());
+    return shortText(this.#bytes, start, this.#at - start) ?? this.#bytes.toString('utf8', start, this.#at);
+  }
+
+  #name(depth: number): unknown {
+    const length = this.#bytes[this.#at + 1] as number;
+    const isShortString = this.#bytes[this.#at] === Tag.string && length <= NAME_LENGTH_MAX;
+    return isShortString ? fieldName(this.#bytes, this.#skip(2 + length) + 2, length) : this.#value(depth);
   }
 
   #values(count: number, depth: number): unknown[] {
@@ -79,7 +88,8 @@ export class ItemReader {
 
   #object(object: Record<string, unknown>, depth: number): object {
     for (let left = this.#size(); left > 0; left -= 1) {
-      const [key, value] = [this.#value(depth + 1), this.#value(depth + 1)];
+      const key = this.#name(depth + 1);
+      const value = this.#value(depth + 1);
       if (typeof key !== 'string') throw malformed();
       // An assignment to this key would set the prototype.
       if (key === '__proto__')

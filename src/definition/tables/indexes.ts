@@ -1,6 +1,7 @@
 import { messageOf } from '../../platform/thrown-value.ts';
 import { duplicateKey } from '../refusals.ts';
 import { uniqueFunctionOf } from './declarations.ts';
+import type { SortedEntry } from './entry-sorter.ts';
 import { Readers, type ReadLog } from './readers.ts';
 import type { Encoded } from './row-writer.ts';
 import { PREFIX_END, sortKey } from './sort-key.ts';
@@ -91,6 +92,17 @@ export class TableIndex {
     if (to === null) return;
     if (this.#isUnique && to !== from && isTaken(content.entries, to, key)) countDuplicates(content, 1, undo);
     swap(content.entries, to, encoded, undo);
+  }
+
+  /** Returns the entry of a row from a snapshot, or null if it has none. */
+  restoredEntryOf(row: unknown, key: string): string | null {
+    return this.#entryOf(row, key, this.#context.trustsLog);
+  }
+
+  addRestored(content: IndexContent, { entry, row, keyLength }: SortedEntry): void {
+    if (this.#isUnique && isTaken(content.entries, entry, entry.slice(-keyLength)))
+      countDuplicates(content, 1, null);
+    content.entries.swap(entry, row);
   }
 
   noteUse(reads: ReadLog): void {

@@ -12,9 +12,10 @@
 import { FRAME_BYTES, forEachItem, ItemChunks, itemsHeader } from '../../common/items/items.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Database } from './database.ts';
+import { decodeRow } from './row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from './row-writer.ts';
 import { PREFIX_END } from './sort-key.ts';
-import type { Content, Store } from './store.ts';
+import type { Content, Store, TableLoader } from './store.ts';
 
 const NAME = 'kontiki.tables';
 const FORMAT = 1;
@@ -74,7 +75,7 @@ export async function restore(database: Database, chunks: AsyncIterable<Uint8Arr
     else if (table === null || table.isComplete) table = new RestoredTable(database, item);
     else table.add(item);
     isEmpty = false;
-    return database.pause();
+    return table?.isComplete ? table.fillIndexes() : database.pause();
   });
   if (isEmpty) checkFormat(null);
   table?.checkComplete();
@@ -91,7 +92,9 @@ export function checkFormat(item: unknown): number {
 }
 
 class RestoredTable {
+  readonly #database: Database;
   readonly #store: Store;
+  readonly #loader: TableLoader;
   readonly #hash: number;
   readonly #isKeyed: boolean;
   /** The sort key of the next row, if it has been read. */
@@ -106,7 +109,9 @@ class RestoredTable {
       throw new Error(
         `the snapshot has rows of the table ${name}, which this code lacks. Declare the table until a version has cleared it`,
       );
+    this.#database = database;
     this.#store = store;
+    this.#loader = store.loader();
     this.#left = size;
     this.#hash = hash;
   }
@@ -127,9 +132,17 @@ class RestoredTable {
     else this.#addUnder(this.#key, item);
   }
 
+  async fillIndexes(): Promise<void> {
+    for (const _ of this.#loader.fillIndexes()) {
+      const pause = this.#database.pause();
+      if (pause !== undefined) await pause;
+    }
+    await this.#database.pause();
+  }
+
   #addUnder(key: string, row: unknown): void {
     const store = this.#store;
-    store.write(key, encodeRow(row) as Encoded, null);
+    this.#loader.add(key, encodeRow(row) as Encoded, row);
     store.keyCheck.check(key, row);
     this.#key = null;
     this.#left -= 1;
@@ -140,7 +153,13 @@ class RestoredTable {
   #addComputingKey(row: unknown): void {
     const store = this.#store;
     try {
-      store.put(row, null);
+      const encoded = store.encode(row);
+      // The key function may change its row, as by sorting a list.
+      this.#loader.add(
+        store.keyOf(row),
+        encoded,
+        store.content.indexes.length > 0 ? decodeRow(encoded) : row,
+      );
     } catch (cause) {
       throw new Error(`the table ${store.name} cannot take one of its stored rows: ${messageOf(cause)}`, {
         cause,

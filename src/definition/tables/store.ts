@@ -1,4 +1,6 @@
+import type { Steps } from '../../platform/steps.ts';
 import { invalidValue } from '../refusals.ts';
+import { EntrySorter } from './entry-sorter.ts';
 import { finish, hashKey, mix } from './hash.ts';
 import { hasUnindexedRow, type IndexContent, type IndexContext, TableIndex, type Undo } from './indexes.ts';
 import { KeyCheck } from './key-check.ts';
@@ -32,6 +34,13 @@ export interface Write {
   readonly store: Store;
   readonly key: string;
   readonly row: Encoded | undefined;
+}
+
+export interface TableLoader {
+  /** @param row - A decoded copy, which the functions of the indexes get. */
+  add(key: string, encoded: Encoded, row: unknown): void;
+  /** Call it after the last row. */
+  fillIndexes(): Steps;
 }
 
 /** The state that the tables of one database share. */
@@ -156,16 +165,49 @@ export class Store {
    * @throws CommandRefused if the row or its key is too large, its key is invalid, or a unique index has its key.
    */
   put(row: unknown, undo: Undo | null): void {
-    const encoded = encodeRow(row);
-    if (encoded === null)
-      throw invalidValue(this.name, `cannot store more than ${ROW_BYTES_MAX} bytes in one row`);
-    const key = this.sortKeyOf(this.#keys.key(row as never));
-    if (key.length > KEY_BYTES_MAX)
-      throw invalidValue(`${this.name}.key`, `has more than ${KEY_BYTES_MAX} bytes`);
+    const encoded = this.encode(row);
+    const key = this.keyOf(row);
     // Only the leader checks, because a replica's code must not decide whether it takes a row.
     if (this.#shared.journal !== null)
       for (const [at, index] of this.#indexes.entries()) index.checkUnique(this.#indexAt(at), row, key);
     this.write(key, encoded, undo);
+  }
+
+  /** @throws CommandRefused if the row is too large. */
+  encode(row: unknown): Encoded {
+    const encoded = encodeRow(row);
+    if (encoded !== null) return encoded;
+    throw invalidValue(this.name, `cannot store more than ${ROW_BYTES_MAX} bytes in one row`);
+  }
+
+  /** Returns the sort key of a row. @throws CommandRefused if that is invalid or too large. */
+  keyOf(row: unknown): string {
+    const key = this.sortKeyOf(this.#keys.key(row as never));
+    if (key.length <= KEY_BYTES_MAX) return key;
+    throw invalidValue(`${this.name}.key`, `has more than ${KEY_BYTES_MAX} bytes`);
+  }
+
+  /** Returns the functions that fill this table, which must be empty, from a snapshot. No query may run until they have finished. */
+  loader(): TableLoader {
+    const { content } = this;
+    const indexes = this.#indexes.map((index, at) => ({ index, at, sorter: new EntrySorter() }));
+    return {
+      add(key, encoded, row) {
+        content.rows.swap(key, encoded);
+        content.hash = (content.hash + hashRow(hashKey(key), encoded)) | 0;
+        for (const { index, sorter } of indexes) {
+          const entry = index.restoredEntryOf(row, key);
+          if (entry !== null) sorter.add({ entry, row: encoded, keyLength: key.length });
+        }
+      },
+      *fillIndexes() {
+        for (const { index, at, sorter } of indexes)
+          for (let entry = sorter.take(); entry !== undefined; entry = sorter.take()) {
+            index.addRestored(content.indexes[at] as IndexContent, entry);
+            yield;
+          }
+      },
+    };
   }
 
   delete(key: unknown, undo: Undo | null): boolean {
