@@ -1,7 +1,8 @@
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import timers, { setImmediate } from 'node:timers';
+import timers from 'node:timers';
+import { namedImports } from '../../named-imports.ts';
 import { captureImage, type DirectoryImage, isSameImage } from './directory-image.ts';
 
 /**
@@ -98,5 +99,5 @@ function markAndApply(write: () => unknown, self: unknown, given: unknown[]): un
 
 /** Node updates all built-in modules at once, which would hand a test runner's fake timers to the simulation. */
 function updateNamedImports(): void {
-  if (timers.setImmediate === setImmediate) syncBuiltinESMExports();
+  if (timers.setImmediate === namedImports.timers.setImmediate) syncBuiltinESMExports();
 }

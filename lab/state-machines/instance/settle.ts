@@ -1,6 +1,8 @@
-import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { namedImports } from '../../named-imports.ts';
 import { fail, failWaiting } from '../fault.ts';
+
+const { timers } = namedImports;
 
 export const PENDING: unique symbol = Symbol('pending');
 
@@ -35,7 +37,7 @@ export async function settled<T>(value: T | PromiseLike<T>, call: string, doesIo
 export function settledWithoutIo<T>(value: T | PromiseLike<T>): Promise<T | typeof PENDING> {
   if (!isPromiseLike(value)) return Promise.resolve(value);
   const later = new Promise<typeof PENDING>((resolve) => {
-    setImmediate(() => setImmediate(() => resolve(PENDING)));
+    timers.setImmediate(() => timers.setImmediate(() => resolve(PENDING)));
   });
   return Promise.race([value, later]);
 }
@@ -43,9 +45,9 @@ export function settledWithoutIo<T>(value: T | PromiseLike<T>): Promise<T | type
 export function settledWithin<T>(value: T | PromiseLike<T>, ms: number): Promise<T | typeof PENDING> {
   return new Promise((resolve, reject) => {
     // After a stall of the process, completed I/O is delivered only after the timers.
-    const timer = setTimeout(() => setImmediate(() => resolve(PENDING)), ms);
+    const timer = timers.setTimeout(() => timers.setImmediate(() => resolve(PENDING)), ms);
     void Promise.resolve(value)
       .then(resolve, reject)
-      .finally(() => clearTimeout(timer));
+      .finally(() => timers.clearTimeout(timer));
   });
 }

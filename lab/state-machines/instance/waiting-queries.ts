@@ -1,6 +1,6 @@
-import { nextTick } from 'node:process';
 import fc from 'fast-check';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
+import { namedImports } from '../../named-imports.ts';
 import { FaultFound } from '../fault.ts';
 import { Instance } from './instance.ts';
 import { PENDING, settledWithoutIo } from './settle.ts';
@@ -39,7 +39,7 @@ export async function doQueriesWaitForCommands(
       if ((await settledWithoutIo(answer)) === PENDING) subject.ignoreChangedFields(before, instance.machine);
       const answeredBefore = answered;
       await instance.attempt(subject.codec.encode(command));
-      await new Promise((resolve) => nextTick(resolve));
+      await new Promise((resolve) => namedImports.process.nextTick(resolve));
       if (answered > answeredBefore) return true;
     }
   } catch (error) {

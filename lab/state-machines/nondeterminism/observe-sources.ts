@@ -1,11 +1,5 @@
-import * as crypto from 'node:crypto';
-import * as fs from 'node:fs';
-import * as fsPromises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
-import * as os from 'node:os';
-import * as processModule from 'node:process';
-import * as timers from 'node:timers';
-import * as timersPromises from 'node:timers/promises';
+import { namedImports } from '../../named-imports.ts';
 import type { Callee } from './call-site.ts';
 import { observedSources, type Source } from './sources.ts';
 import type { Use } from './uses.ts';
@@ -128,7 +122,7 @@ export function replace(owner: object, name: string, descriptor: PropertyDescrip
  * would otherwise stay in the imports after their test.
  */
 function importSyncer(): () => void {
-  const mocked = [crypto, fs, fsPromises, os, processModule, timers, timersPromises].flatMap((imports) => {
+  const mocked = Object.values(namedImports).flatMap((imports) => {
     const owner: object = Reflect.get(imports, 'default') ?? imports;
     return Object.entries(imports)
       .filter(([name, value]) => typeof value === 'function' && Reflect.get(owner, name) !== value)
