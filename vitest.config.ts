@@ -38,7 +38,7 @@ export default defineConfig({
     alias: [
       { find: /^kontiki$/, replacement: at('./src/index.ts') },
       {
-        find: /^kontiki\/(client|coordination|service|storage|transport)$/,
+        find: /^kontiki\/(client|coordination|level|service|storage|transport)$/,
         replacement: at('./src/$1/index.ts'),
       },
       { find: /^kontiki\/storage\/conformance$/, replacement: at('./src/storage/conformance.ts') },
@@ -46,6 +46,7 @@ export default defineConfig({
       { find: /^kontiki\/sqlite$/, replacement: at('./src/sqlite/index.ts') },
       { find: /^kontiki\/raft$/, replacement: at('./src/raft-api/index.ts') },
       { find: /^kontiki\/lab$/, replacement: at('./lab/index.ts') },
+      { find: /^kontiki\/toxiproxy$/, replacement: at('./lab/toxiproxy/index.ts') },
     ],
   },
   test: {

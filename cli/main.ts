@@ -1,33 +1,18 @@
 #!/usr/bin/env node
-import { exitCode } from './exit-code.ts';
-import { nodeEnvironment } from './node-environment.ts';
-import { runProgram } from './program.ts';
+// Runs the command line in the form that a user's module gets from `kontiki`, so that the two share their classes.
 
-// Exit with this code when the process that reads our output closes the pipe, as in `kontiki ... | head`.
-const BROKEN_PIPE_EXIT_CODE = 141;
-for (const output of [process.stdout, process.stderr]) {
-  output.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(BROKEN_PIPE_EXIT_CODE);
-    if (output === process.stdout)
-      console.error(`error: the output is incomplete, because it could not be written: ${error.message}`);
-    process.exit(exitCode.labFailed);
-  });
+import { programUrl } from '../src/platform/system/node-bundle.ts';
+
+/**
+ * Mutants and the probes of the scenario fuzzer match the separate files, so their commands use only those. None of
+ * them loads a user's module.
+ */
+function needsSeparateModules([command, ...options]: readonly string[]): boolean {
+  if (command === 'fuzz') return !options.some((option) => /^--machine(=|$)/.test(option));
+  return command === 'zoo' || command === 'explore';
 }
 
-// The lab is imported only on demand, so that the operators' commands load none of it.
-try {
-  process.exitCode = await runProgram(
-    process.argv.slice(2),
-    nodeEnvironment(),
-    async () => (await import('../lab/runner/run-scenario.ts')).runScenario,
-    async () => (await import('../lab/short-runs.ts')).tuneV8ForShortRuns(),
-  );
-} catch (error) {
-  // Catch and print any unexpected error. If it went uncaught, Node would exit with code 1, which `kontiki`
-  // reserves for a failed check.
-  console.error(error);
-  process.exitCode = exitCode.labFailed;
-}
-// After Ctrl-C, exit explicitly: the interrupted run may still have work on the event loop, which would keep
-// the process alive.
-if (process.exitCode === exitCode.interrupted) process.exit();
+const separate = new URL('./run-in-process.js', import.meta.url);
+const url = needsSeparateModules(process.argv.slice(2)) ? separate : programUrl(separate);
+const { runInProcess }: typeof import('./run-in-process.ts') = await import(url.href);
+await runInProcess();

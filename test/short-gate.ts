@@ -9,6 +9,7 @@ export const shortGate: readonly string[] = [
   'test/node/',
   'test/transport/',
   'test/promises/',
+  'test/package/',
   // These test definitions.
   'test/definition/',
   'test/lab/state-machines/definitions.long.test.ts',

@@ -1,5 +1,11 @@
-// A process can hold several copies of Kontiki: the ES module and CommonJS builds, a loader's own, or two installed
+// A process can hold several copies of Kontiki: the bundle and the separate modules, a loader's own, or two installed
 // versions. A state machine may then come from one copy, and the node that runs it from another.
+
+/** The build defines it in the bundle only. */
+declare const IS_BUNDLE: true | undefined;
+
+// A service's worker reads this list, to run its replicas in the form that the application's module has imported.
+sharedByCopies<string[]>('loadedForms', []).push(typeof IS_BUNDLE === 'undefined' ? 'separate' : 'bundle');
 
 /** Returns the value that the first copy has stored under this name. Its shape is a promise to other releases. */
 export function sharedByCopies<Value>(name: string, initial: Value): Value {

@@ -1,7 +1,3 @@
-import { existsSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname, join, sep } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type MessagePort, Worker } from 'node:worker_threads';
 import { clientSettings } from '../client/options.ts';
 import { Closed } from '../common/errors.ts';
@@ -19,6 +15,7 @@ import { PortChannel } from './port-channel.ts';
 import type { AnyClientSettings, Role } from './role.ts';
 import { serveMember } from './serve-member.ts';
 import type { MemberSettings } from './settings.ts';
+import { installedEntries, MODULE_FAILED, WORKER_SCRIPT } from './worker-script.ts';
 
 export interface MemberOwner {
   onReport(report: Extract<FromMember, { kind: 'log' | 'event' }>): void;
@@ -32,23 +29,6 @@ export interface MemberOwner {
 const CLOSE_WITHIN_MS = 25_000;
 /** Under load, V8 would grow it to as much as 192 MiB, which is more than the rest of a member takes. */
 const YOUNG_GENERATION_MB = 24;
-const MODULE_FAILED = 'module-failed';
-
-/**
- * The first code of the worker. It must work as a script and as a module, because a worker inherits `--input-type`. If the
- * application's module is a bundle, its copy of Kontiki runs the replicas, because a minifier can remove the names by which
- * two copies recognize each other's errors.
- */
-const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: { port, settings, entry, script, loaders } }) => {
-  const refuse = (why) => { throw Object.assign(new Error(why), { code: '${MODULE_FAILED}' }); };
-  for (const loader of loaders) (await import(loader)).register();
-  const loaded = settings.module && await import(settings.module).catch((error) => refuse(error?.stack ?? String(error)));
-  const module = { ...loaded?.default, ...loaded };
-  let library = module.serveMember ? module : entry && await import(entry);
-  if (!library && loaded) refuse("in a bundled application, it must have the line: export { serveMember } from 'kontiki/service'");
-  if (!library) new Function('require', 'exports', script)((await import('node:module')).createRequire(process.cwd() + '/'), (library = {}));
-  library.serveMember(port, settings, module);
-}).catch((error) => process.nextTick(() => { throw error; }));`;
 
 /** The application's end of a member, which runs in a worker or, if asked, on the same thread. */
 export class MemberThread implements Role {
@@ -86,11 +66,11 @@ export class MemberThread implements Role {
       if (this.#isClosed) throw new Closed();
       serveMember(port as MessagePort, settings, module);
     } else {
-      const entry = installedEntry(settings);
-      const script = entry === null ? (await import('./embedded.ts')).memberScript : null;
+      const entries = installedEntries(settings);
+      const script = entries === null ? (await import('./embedded.ts')).memberScript : null;
       if (this.#isClosed) throw new Closed();
       this.#startWorker(
-        { port, settings, entry, script, loaders: loadersFor(settings) },
+        { port, settings, entries, script, loaders: loadersFor(settings) },
         options.resourceLimits,
       );
     }
@@ -224,22 +204,3 @@ const unavailable = (cause: unknown): MemberFailed =>
       "instead, where a blocked event loop delays the cluster, set `thread: 'main'`",
     { reason: 'worker-unavailable', cause },
   );
-
-/**
- * Returns the URL of the built `member.ts`, or null if this code has been bundled into an application. Its CommonJS
- * bundle loads much faster, but an application's module must share the separate files, which it may import too.
- */
-function installedEntry({ module }: MemberSettings): string | null {
-  try {
-    const root = dirname(createRequire(import.meta.url).resolve('kontiki/package.json'));
-    const own = fileURLToPath(import.meta.url);
-    const isInstalled = ['dist/src', 'dist/cjs', 'src'].some((folder) =>
-      own.startsWith(join(root, folder) + sep),
-    );
-    const bundle = join(root, 'dist/cjs/member.cjs');
-    const entry = module === null && existsSync(bundle) ? bundle : join(root, 'dist/src/service/member.js');
-    return isInstalled ? pathToFileURL(entry).href : null;
-  } catch {
-    return null;
-  }
-}

@@ -1,27 +1,16 @@
-import { execSync } from 'node:child_process';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
 import { expect } from 'vitest';
 import { blocksOf } from '../support/doc-programs.ts';
 import { temporaryFolder } from '../support/folders.ts';
+import { packedPackage } from '../support/packed-package.ts';
 import { itInBrowser } from './browser.ts';
 
 const root = join(import.meta.dirname, '../..');
 
-/** Packs and unpacks the built package, and returns its folder. None of its dependencies is installed there. */
-function packedPackage(): string {
-  const cwd = temporaryFolder();
-  // Pack a copy without scripts: npm 10 runs `prepare` even with --ignore-scripts, and other tests use the build.
-  const { scripts: _, ...manifest } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  writeFileSync(join(cwd, 'package.json'), JSON.stringify(manifest));
-  cpSync(join(root, 'dist/src'), join(cwd, 'dist/src'), { recursive: true });
-  execSync(`npm pack --silent && tar -xzf kontiki-${manifest.version}.tgz`, { cwd });
-  return join(cwd, 'package');
-}
-
 itInBrowser("the guide's three cores commit, from the packed package", async (open) => {
-  const folder = packedPackage();
+  const folder = packedPackage(temporaryFolder(), ['dist/src']);
   const [program] = blocksOf(readFileSync(join(root, 'docs/guide/raft-core.md'), 'utf8'));
   const input = join(folder, 'main.js');
   writeFileSync(

@@ -1,23 +1,16 @@
-import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../support/folders.ts';
+import { modulesIn, runRecordingLoads } from '../support/loaded-files.ts';
 
 const dist = new URL('../../dist/', import.meta.url);
 const pathOf = (file: string): string => fileURLToPath(new URL(file, dist));
 
-/** Runs Node.js, and returns its output and the built modules that it loaded, as V8's coverage lists them. */
+/** Runs Node.js, and returns its output and the modules that it loaded in either form. */
 function record(...args: string[]): { output: string; loaded: string[] } {
-  const folder = temporaryFolder();
-  const env = { ...process.env, NODE_V8_COVERAGE: folder, KONTIKI_ENDPOINTS: undefined };
-  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, env, encoding: 'utf8' });
-  const loaded = readdirSync(folder)
-    .flatMap((name): { url: string }[] => JSON.parse(readFileSync(join(folder, name), 'utf8')).result)
-    .filter(({ url }) => url.startsWith(dist.href))
-    .map(({ url }) => url.slice(dist.href.length));
-  return { output: stdout + stderr, loaded };
+  const { output, files } = runRecordingLoads(args, temporaryFolder(), pathOf('.'));
+  return { output, loaded: files.flatMap((file) => modulesIn(pathOf('.'), file)) };
 }
 
 /** The definitions of the lab's commands are plain data for `--help`, and import nothing. */

@@ -1,4 +1,5 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
@@ -71,7 +72,10 @@ describe('generated mutants', () => {
     const built = (root: string): string => join(root, 'dist/src/raft/log/log.js');
     mkdirSync(join(built(repository), '..'), { recursive: true });
     writeFileSync(built(repository), threeCode);
+    const exports = { 'node-addons': './bundle.cjs', default: './dist/src/raft/log/log.js' };
+    writeFileSync(join(repository, 'package.json'), JSON.stringify({ name: 'kontiki', exports }));
     const { folder } = new Workspace(repository, [second]);
+    expect(createRequire(join(folder, 'test.js')).resolve('kontiki')).toBe(realpathSync(built(folder)));
     expect(readFileSync(built(repository), 'utf8')).toBe(threeCode);
     expect(readFileSync(built(folder), 'utf8')).toBe(withSwitches(threeCode, [second]));
   });

@@ -20,6 +20,7 @@ export class Workspace {
         if (name === 'node_modules' || name === '.git') symlinkSync(from, to, 'junction');
         else if (name !== '.kontiki') cpSync(from, to, { recursive: true });
       }
+      withoutBundle(join(this.folder, 'package.json'));
       for (const path of new Set(mutants.map((mutant) => mutant.path))) {
         const file = join(this.folder, 'dist', path.replace(/\.ts$/, '.js'));
         const own = mutants.filter((mutant) => mutant.path === path);
@@ -34,4 +35,10 @@ export class Workspace {
   remove(): void {
     rmSync(this.folder, { recursive: true, force: true });
   }
+}
+
+/** Makes `kontiki` resolve to the separate modules in the programs that tests start, because the bundle has no mutants. */
+function withoutBundle(manifest: string): void {
+  const reviver = (key: string, value: unknown): unknown => (key === 'node-addons' ? undefined : value);
+  writeFileSync(manifest, JSON.stringify(JSON.parse(readFileSync(manifest, 'utf8'), reviver)));
 }

@@ -7,6 +7,7 @@ import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { WorkerThreads } from '../../../lab/worker-threads.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
+import { programUrl } from '../../../src/platform/system/node-bundle.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { SandboxUnavailable } from '../../../src/tooling/sandbox-unavailable.ts';
 import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';
@@ -20,7 +21,7 @@ import { type FinishedRun, runsInOrder } from './runs-in-order.ts';
 import { reportViolations } from './violation-reports.ts';
 import { type ChosenWorld, chooseWorld, type Runner } from './world.ts';
 
-const THREAD_SCRIPT = new URL('./run-thread.js', import.meta.url);
+const THREAD_SCRIPT = programUrl(new URL('./run-thread.js', import.meta.url));
 
 /**
  * `kontiki run`: runs every scenario with every seed, prints whether each scenario passed, and returns the

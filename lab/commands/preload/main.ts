@@ -4,6 +4,7 @@
 
 import { isMainThread } from 'node:worker_threads';
 import { LAB_HOOKS, LAB_VARIABLE, type LabHooks } from '../../../src/platform/lab-hooks.ts';
+import { programUrl } from '../../../src/platform/system/node-bundle.ts';
 import type { MemberSettings } from '../../../src/service/settings.ts';
 import type { MemberSetup, PreloadSetup } from '../protocol.ts';
 import type { Agent } from './agent.ts';
@@ -17,7 +18,9 @@ function install(setup: PreloadSetup): void {
   let agent: Agent | undefined;
   let connected: Promise<void> | undefined;
   const connect = async (own: MemberSetup, isService: boolean): Promise<void> => {
-    agent = new (await import('./agent.ts')).Agent(own, isService);
+    const url = programUrl(new URL('./agent.js', import.meta.url));
+    const loaded: { Agent: typeof Agent } = await import(url.href);
+    agent = new loaded.Agent(own, isService);
     await agent.started;
   };
   const hooks: LabHooks = {

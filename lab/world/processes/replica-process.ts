@@ -3,6 +3,7 @@ import { closeSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';
+import { programUrl } from '../../../src/platform/system/node-bundle.ts';
 import { Holds } from '../holds.ts';
 import type { Guardian } from './guardian.ts';
 import type {
@@ -46,7 +47,7 @@ export class ReplicaProcess {
     this.#name = setup.id;
     const outputFile = openSync(`${setup.paths.log}.out`, 'a');
     this.#process = fork(
-      fileURLToPath(new URL('./replica-program.js', import.meta.url)),
+      fileURLToPath(programUrl(new URL('./replica-program.js', import.meta.url))),
       [JSON.stringify(modules)],
       {
         serialization: 'advanced',

@@ -2,6 +2,7 @@ import pino from 'pino';
 import type * as kontiki from '../../../src/index.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import { nodeOpenDatabase } from '../../../src/platform/files/node-database.ts';
+import { programUrl } from '../../../src/platform/system/node-bundle.ts';
 import { nodeWork } from '../../../src/platform/system/node-work.ts';
 import type * as storage from '../../../src/storage/index.ts';
 import type * as transport from '../../../src/transport/index.ts';
@@ -172,8 +173,16 @@ class ReplicaProgram {
 }
 
 async function libraryIn(folder: string): Promise<Library> {
-  const load = (file: string): Promise<unknown> => import(file);
-  const [kontiki, storage, transport] = await Promise.all(libraryFiles(folder).map(load));
+  // The own build is loaded in this program's form, which is usually the bundle.
+  const [kontiki, storage, transport]: unknown[] = await Promise.all(
+    folder === ownBuild
+      ? [
+          import('../../../src/index.ts'),
+          import('../../../src/storage/index.ts'),
+          import('../../../src/transport/index.ts'),
+        ]
+      : libraryFiles(folder).map((file) => import(file)),
+  );
   return { kontiki, storage, transport } as Library;
 }
 
@@ -181,22 +190,27 @@ function send(report: ReplicaMessage): void {
   if (process.connected) process.send?.(report);
 }
 
-// Node.js holds the runner's messages back until there is a listener for them.
-const modules = new Map<string, ReplicaModule>();
-for (const [feature, url] of Object.entries<string>(JSON.parse(process.argv[2] ?? '{}')))
-  modules.set(feature, await import(url));
+async function serveRunner(): Promise<void> {
+  // Node.js holds the runner's messages back until there is a listener for them.
+  const modules = new Map<string, ReplicaModule>();
+  for (const [feature, url] of Object.entries<string>(JSON.parse(process.argv[2] ?? '{}')))
+    modules.set(feature, await import(programUrl(new URL(url)).href));
 
-let program: ReplicaProgram | null = null;
-process.on('message', (message: RunnerMessage) => {
-  if (message.kind !== 'begin') {
-    program?.handle(message);
-    return;
-  }
-  const { user, system } = process.cpuUsage();
-  send({ kind: 'begun', cpuMs: (user + system) / 1000 });
-  program = new ReplicaProgram(message.setup, modules);
-  for (const fault of message.faults) program.handle({ kind: 'inject', ...fault });
-  program.open().catch((error: unknown) => send({ kind: 'refused', error: serializeError(error) }));
-});
-// Exit when the IPC channel closes, which means that the test runner (the parent process) has exited.
-process.once('disconnect', () => process.exit(1));
+  let program: ReplicaProgram | null = null;
+  process.on('message', (message: RunnerMessage) => {
+    if (message.kind !== 'begin') {
+      program?.handle(message);
+      return;
+    }
+    const { user, system } = process.cpuUsage();
+    send({ kind: 'begun', cpuMs: (user + system) / 1000 });
+    program = new ReplicaProgram(message.setup, modules);
+    for (const fault of message.faults) program.handle({ kind: 'inject', ...fault });
+    program.open().catch((error: unknown) => send({ kind: 'refused', error: serializeError(error) }));
+  });
+  // Exit when the IPC channel closes, which means that the test runner (the parent process) has exited.
+  process.once('disconnect', () => process.exit(1));
+}
+
+// The bundle is CommonJS, which has no top-level await.
+void serveRunner();

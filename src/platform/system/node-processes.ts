@@ -1,10 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { encodeMessage, MessageReader } from '../message-stream.ts';
 import type { Child, ChildExit, ChildOwner, Program, Spawn } from '../processes.ts';
 import { messageOf } from '../thrown-value.ts';
+import { packageRoot, programUrl } from './node-bundle.ts';
 import { LIFELINE_MARKS, PIPES, TEMPORARY_DIRECTORY } from './node-parent.ts';
 
 /** The scripts of the modules that can be forked. It exists only in the copy of Kontiki that `src/service` embeds. */
@@ -73,8 +75,7 @@ function startProcess(
   const send = (message: readonly unknown[]): void => void pipe(PIPES.toChild)?.write(encodeMessage(message));
   try {
     const script = embedded?.[module];
-    const program =
-      script === undefined ? [join(packageRoot(), module)] : ['--input-type=commonjs', '-', module];
+    const program = script === undefined ? [fileOf(module)] : ['--input-type=commonjs', '-', module];
     const input = script === undefined ? 'ignore' : 'pipe';
     child = spawn(process.execPath, [...CHILD_FLAGS, ...program], {
       stdio: [input, 'ignore', 'inherit', 'overlapped', 'overlapped', 'overlapped'],
@@ -99,6 +100,6 @@ function startProcess(
   return { send, kill: () => void (child?.pid !== undefined && child.kill('SIGKILL')) };
 }
 
-function packageRoot(): string {
-  return dirname(createRequire(import.meta.url).resolve('kontiki/package.json'));
+function fileOf(module: string): string {
+  return fileURLToPath(programUrl(pathToFileURL(join(packageRoot(), module))));
 }

@@ -1,47 +1,9 @@
 // The second half of `npm run build`. It calls the bundler's API, whose command line would list every file.
-import { readFileSync } from 'node:fs';
-import { posix } from 'node:path';
 import { build, type Plugin, rolldown } from 'rolldown';
-
-interface EntryPoint {
-  readonly default: string;
-  readonly require: { readonly 'node-addons': string };
-}
-
-const manifest: { exports: Record<string, EntryPoint | string> } = JSON.parse(
-  readFileSync('package.json', 'utf8'),
-);
-const entryPoints = Object.values(manifest.exports).filter((entry) => typeof entry !== 'string');
-
-const PACKAGES = /^(node:|@|[\w-]+(\/|$))/;
+import { packageBundle } from './package-bundle.ts';
 
 await build([
-  // The CommonJS build is for Jest, which cannot `require` an ES module. All other loaders must get the ES
-  // modules, or a program could have two copies of each class. In the package's `exports`, `module-sync` and
-  // `bun` match the runtimes first, and bundlers do not set `node-addons`, the condition that selects this build.
-  {
-    input: Object.fromEntries([
-      // The worker loads this too, because Node.js spends more time on linking hundreds of modules than on running them.
-      ['member', './src/service/member.ts'],
-      ...entryPoints.map((entry) => [
-        posix.basename(entry.require['node-addons'], '.cjs'),
-        entry.default.replace('dist/', '').replace(/\.js$/, '.ts'),
-      ]),
-    ]),
-    platform: 'node',
-    external: PACKAGES,
-    transform: { target: 'es2023' },
-    output: {
-      dir: 'dist/cjs',
-      format: 'cjs',
-      entryFileNames: '[name].cjs',
-      chunkFileNames: 'shared/[name].cjs',
-      keepNames: true,
-      comments: false,
-      // Jest refuses `import()` unless it runs with an experimental flag.
-      dynamicImportInCjs: false,
-    },
-  },
+  packageBundle,
   // A bundled application has none of Kontiki's files, so the code of its worker and query processes travels as text.
   {
     input: 'src/service/embedded.ts',
@@ -55,17 +17,16 @@ await build([
       },
     ],
   },
-  // Node.js 22.0 to 22.11 cannot `--require` an ES module. The agent stays one, because it is imported later.
+  // Node.js 22.0 to 22.11 cannot `--require` an ES module.
   {
     input: 'lab/commands/preload/main.ts',
     platform: 'node',
-    external: [/^node:/, /agent\.ts$/],
+    external: /^node:/,
     transform: { target: 'es2023' },
     output: {
       file: 'dist/lab/commands/preload/main.cjs',
       format: 'cjs',
       comments: false,
-      paths: (id) => (id.endsWith('agent.ts') ? './agent.js' : id),
     },
   },
   // The scripts of the report viewer and the playground are each one file that is inlined into its HTML page,
