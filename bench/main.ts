@@ -25,6 +25,7 @@ import { benchService } from './service.ts';
 import { benchSilentLeader } from './silent-leader.ts';
 import { benchSimulator } from './simulator.ts';
 import { benchSql } from './sql.ts';
+import { benchStart } from './start.ts';
 import { benchStorage } from './storage.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
 import { reportingStealTime } from './support/steal-time.ts';
@@ -37,6 +38,7 @@ import { benchWatches } from './watches.ts';
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
   service: (rounds = 3) => benchService(scratch, flags.other, rounds),
+  start: (rounds = 9) => benchStart(scratch, flags.other, rounds),
   jobs: (count = 1000) => benchJobs(scratch, flags.other, count),
   memory: () => benchMemory(),
   storage: () => benchStorage(scratch),
@@ -82,7 +84,7 @@ const program = new Command('npm run bench --')
   .option('--short', 'run coordination, distance, peers and reads briefly, for rough figures')
   .option(
     '--other <checkout>',
-    'the built checkout with which builds, distance, reads, service and watches compare this one',
+    'the built checkout with which builds, distance, reads, service, start and watches compare this one',
   )
   .option('--publish', 'write the results of peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')
