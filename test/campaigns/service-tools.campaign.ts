@@ -1,7 +1,7 @@
-// Installs the packed package beside tsx and Next.js, and follows docs/guide/development.md.
+// Installs the packed package beside tsx, Next.js, Bun and Deno, and follows docs/guide/development.md.
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { blocksOf } from '../support/doc-programs.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const NEXT = 'node_modules/next/dist/bin/next';
@@ -20,7 +21,8 @@ const NO_REMOTE_FETCH = `const { fetch } = globalThis;
     if (String(target.url ?? target).startsWith('https:')) throw new Error('this test is offline');
     return fetch(target, ...rest);
   };`;
-const env = { PATH: process.env.PATH, NEXT_TELEMETRY_DISABLED: '1', NODE_OPTIONS: '--require ./offline.cjs' };
+const NODE_OPTIONS = `--require ${JSON.stringify(join(cwd, 'offline.cjs'))}`;
+const env = { PATH: process.env.PATH, NEXT_TELEMETRY_DISABLED: '1', NODE_OPTIONS };
 const run = promisify(execFile);
 const node = async (...args: string[]) => (await run(process.execPath, args, { cwd, env })).stdout;
 
@@ -29,12 +31,15 @@ function write(name: string, text: string): void {
   writeFileSync(join(cwd, name), text);
 }
 
-async function serve(command: string, variables: object = {}) {
+function serve(command: string, variables: object = {}) {
+  return serveWith([NEXT, command, '--hostname', '127.0.0.1'], variables);
+}
+
+async function serveWith(args: readonly string[], variables: object) {
   const [port] = await freePorts(1);
-  const args = [NEXT, command, '--hostname', '127.0.0.1', '--port', String(port)];
   const child = spawn(process.execPath, args, {
     cwd,
-    env: { ...env, ...variables },
+    env: { ...env, ...variables, PORT: String(port) },
     stdio: ['ignore', 2, 2],
   });
   const exited = once(child, 'exit');
@@ -49,7 +54,7 @@ beforeAll(async () => {
   write('package.json', '{}');
   write('offline.cjs', NO_REMOTE_FETCH);
   const { stdout } = await run('npm', ['pack', '--silent', '--ignore-scripts', ROOT], { cwd });
-  const packages = [`./${stdout.trim()}`, 'tsx@4', 'next@16', 'react@19', 'react-dom@19'];
+  const packages = [`./${stdout.trim()}`, 'tsx@4', 'next@16', 'react@19', 'react-dom@19', '@vercel/nft@1'];
   await run('npm', ['install', '--ignore-scripts', '--no-audit', ...packages], { cwd });
   for (const { name, code } of blocksOf(readFileSync(join(ROOT, 'docs/guide/development.md'), 'utf8')))
     if (name !== undefined) write(name, code);
@@ -91,6 +96,66 @@ it('`next build` starts no member, and its output runs as a member and as a clie
   const client = await serve('start', { KONTIKI_ENDPOINTS, KONTIKI_ROLE: 'client' });
   await expect.poll(client, PATIENTLY).toEqual({ visits: 1 });
   expect(await member()).toEqual({ visits: 2 });
+});
+
+it.each(['--turbopack', '--webpack'])(
+  'the standalone output of `next build %s` runs a member',
+  async (flag) => {
+    const config = readFileSync(join(cwd, 'next.config.mjs'), 'utf8');
+    onTestFinished(() => write('next.config.mjs', config));
+    write('next.config.mjs', config.replace('{', "{ output: 'standalone',"));
+    await node(NEXT, 'build', flag);
+    // Outside the project, the server can find no file that the trace has missed.
+    const deployed = temporaryFolder();
+    cpSync(join(cwd, '.next/standalone'), deployed, { recursive: true, verbatimSymlinks: true });
+    const KONTIKI_ENDPOINTS = `a=127.0.0.1:${await freePorts(1)}`;
+    const variables = {
+      HOSTNAME: '127.0.0.1',
+      KONTIKI_ENDPOINTS,
+      KONTIKI_ID: 'a',
+      KONTIKI_DIRECTORY: 'data',
+    };
+    const visit = await serveWith([join(deployed, 'server.js')], variables);
+    await expect.poll(visit, PATIENTLY).toEqual({ visits: 1 });
+  },
+);
+
+/** Writes a program that prints `true` if its worker opens replicas through the `RaftNode` of its module. */
+function writeOneCopyProgram(): void {
+  write(
+    'watching.mjs',
+    `import { RaftNode } from 'kontiki';
+    let isShared = false;
+    const { open } = RaftNode;
+    RaftNode.open = (...given) => ((isShared = true), open.apply(RaftNode, given));
+    export const machine = () => ({ stateMachine: { apply: () => isShared, query() {} } });`,
+  );
+  write(
+    'one-copy.mjs',
+    `import { start } from 'kontiki/service';
+    const cluster = await start({ temporary: true, module: 'watching.mjs' });
+    console.log(String(await cluster.machine().propose(0)));
+    await cluster.close();`,
+  );
+}
+
+it('a service runs from the files that @vercel/nft has traced', async () => {
+  writeOneCopyProgram();
+  const trace = `require('@vercel/nft').nodeFileTrace(['one-copy.mjs', 'watching.mjs'])
+    .then(({ fileList }) => console.log(JSON.stringify([...fileList])))`;
+  const deployed = temporaryFolder();
+  for (const file of JSON.parse(await node('--eval', trace)))
+    cpSync(join(cwd, file), join(deployed, file), { recursive: true });
+  expect((await run(process.execPath, ['one-copy.mjs'], { cwd: deployed })).stdout).toBe('true\n');
+});
+
+it.each([
+  ['bun@1', []],
+  ['deno@2', ['run', '--allow-all']],
+])('a service and its module share one copy of Kontiki in %s', async (runtime, args) => {
+  writeOneCopyProgram();
+  const { stdout } = await run('npx', ['--yes', runtime, ...args, 'one-copy.mjs'], { cwd });
+  expect(stdout).toBe('true\n');
 });
 
 it('`next dev` keeps its member through a hot reload', async () => {
