@@ -115,7 +115,9 @@ describe('library tables in a snapshot', () => {
     const shuffled = new Map([...tables].reverse().map(([number, rows]) => [number, [...rows].reverse()]));
     const written = withSnapshotHead({ ...noSessions, versions, tables: shuffled.set(4, []) }, []);
     expect(hex(await bytesOf(written))).toBe(golden.snapshotHead);
-    expect(await read(Buffer.from(golden.snapshotHead, 'hex'))).toEqual({ ...noSessions, versions, tables });
+    const head = await read(Buffer.from(golden.snapshotHead, 'hex'));
+    const rowsRead = new Map([...(head.tables ?? [])].map(([number, rows]) => [number, [...rows]]));
+    expect({ ...head, tables: rowsRead }).toEqual({ ...noSessions, versions, tables });
   });
 
   it.each([
