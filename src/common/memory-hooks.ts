@@ -32,7 +32,7 @@ export interface MemoryHooks {
 
 /** The memory that a member needs with an empty state. */
 export const BASE_BYTES = 24 * 2 ** 20;
-/** A member holds two states while it restores a snapshot or migrates, and the garbage collector needs room as well. */
+/** A member holds two states while it migrates, or changes a state that a snapshot is reading, and the garbage collector needs room as well. */
 const STATE_SHARE = 0.4;
 /** V8 collects before garbage takes more than half of the free heap, so beyond this share most of the heap is in use. */
 const FULL_SHARE = 0.92;

@@ -114,7 +114,7 @@ describe('keys', () => {
     expect([-41, -40, 1].map((by) => m.keys(revision + by) !== undefined)).toEqual([false, true, false]);
   });
 
-  it('a snapshot has small chunks and no later writes, and a truncated one leaves the state unchanged', async () => {
+  it('a snapshot has small chunks and no later writes, and a truncated one is refused', async () => {
     const m = new Machine();
     for (let at = 0; at < 500; at += 1) m.put(`k${at}`, 'x'.repeat(1000));
     const { digest } = m;
@@ -127,7 +127,20 @@ describe('keys', () => {
       yield Buffer.concat(chunks).subarray(0, -1);
     })();
     await expect(m.machine.restore(truncated)).rejects.toThrow('not a complete');
-    expect(m.keys()).toHaveLength(500);
+  });
+
+  it('a restore drops the old keys before it loads the new ones', async () => {
+    const m = new Machine();
+    m.put('key');
+    const chunks = [...m.machine.snapshot()];
+    let held: string[] | undefined;
+    await m.machine.restore(
+      (async function* () {
+        held = m.keys();
+        yield* chunks;
+      })(),
+    );
+    expect([held, m.keys()]).toEqual([[], ['key']]);
   });
 
   it('the digest depends on values of equal size', () => {

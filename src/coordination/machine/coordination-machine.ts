@@ -213,10 +213,10 @@ export class CoordinationMachine
     return this.#state.snapshot();
   }
 
+  /** Drops the old state first, so that the heap never holds both. A node reads nothing until the restore has completed. */
   async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
-    const state = new State(this.#history);
-    await state.load(chunks);
-    this.#state = state;
+    this.#state = new State(this.#history);
+    await this.#state.load(chunks);
     this.#version = meta?.version ?? 1;
   }
 
