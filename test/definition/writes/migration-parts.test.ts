@@ -2,6 +2,7 @@ import { hooks } from 'kontiki';
 import { expect, it } from 'vitest';
 import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
 import { parseContentRecord } from '../../../src/storage/library-format.ts';
+import { stillHeld } from '../../support/garbage.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { deploy } from '../cluster.ts';
 import { LoneReplica } from '../lone-replica.ts';
@@ -97,6 +98,22 @@ it('a member that has lost its quorum between two parts can still take a snapsho
     cluster.fate = () => undefined;
     heal();
     await expectAgreement(cluster);
+  }));
+
+it('an idle leader does not keep the parts of a dry run', () =>
+  withRows({}, async (cluster) => {
+    const { evaluation } = definedHooksOf(cluster.machines.get(cluster.leader.id)[hooks]);
+    const { takeMigration } = evaluation;
+    const taken = new Map<string, WeakRef<object>>();
+    evaluation.takeMigration = () => {
+      const parts = takeMigration();
+      taken.set('parts', new WeakRef(parts));
+      return parts;
+    };
+    await cluster.leader.activateVersion(2, { dryRun: true });
+    await cluster.sleep(1000);
+    expect(taken.size).toBe(1);
+    expect(await stillHeld(taken, 0)).toEqual([]);
   }));
 
 it('the parts of migrations that write every row several times hold each row once', async () => {

@@ -270,9 +270,10 @@ export class VersionAgreement implements BootService {
 
   afterDrain(): boolean {
     this.#advance();
-    // The trial of a dry run holds all writes of its migration, and is of no use once the log has grown.
-    if (this.#passed?.lastIndex !== this.#state.log.lastIndex) this.#passed = null;
     const { versions } = this.#parts;
+    // A definition's trial holds all writes of its migration, so an idle group must not keep that of a dry run.
+    const isUnwanted = this.#poll === null && versions.defined?.evaluation !== undefined;
+    if (isUnwanted || this.#passed?.lastIndex !== this.#state.log.lastIndex) this.#passed = null;
     const before = versions.takeChange();
     if (before !== null) this.#actions.emit('version-activated', { before, active: versions.active });
     return this.#hasWork();
