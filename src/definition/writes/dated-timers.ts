@@ -39,6 +39,10 @@ export class DatedTimers implements PendingDates {
     return this.#first()?.[0];
   }
 
+  has(name: string): boolean {
+    return this.#rows.content.rows.get(this.#rows.sortKeyOf(name)) !== undefined;
+  }
+
   set(name: string, dateMs: number): void {
     const row: DateRow = [name, dateMs];
     // `put` would refuse the longest names of timers as keys.

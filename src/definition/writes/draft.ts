@@ -122,7 +122,10 @@ export class TableDraft implements Draft {
       }
       const failure = asError(thrown);
       const isShort = this.#context.shortage()?.isSevere === true;
-      this.#meta.timers.set(name, this.#retries.onFailed(name, failure, isShort));
+      const delayMs = this.#retries.onFailed(name, failure, isShort);
+      // A timer with a delay would take more memory, because the leader holds it twice.
+      if (isShort && this.dates.has(name)) this.#meta.setDate(name, this.#meta.stamp.time + delayMs);
+      else this.#meta.timers.set(name, delayMs);
       return { ...this.#end(head, this.#encode(head, DONE)), failure };
     }
   }

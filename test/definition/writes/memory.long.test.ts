@@ -1,6 +1,6 @@
-import { table } from 'kontiki';
+import { hooks, table } from 'kontiki';
 import { describe, expect, it } from 'vitest';
-
+import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
 import { withCluster } from '../cluster.ts';
 import { eventsOf, failure, shop } from './shop.ts';
 import { nearlyFill, restartWithHeaps, text } from './small-heaps.ts';
@@ -52,6 +52,31 @@ describe('a timer', () => {
       expect(await api.size()).toBe(0);
       expect(cluster.leader.metrics().raft_handler_failures_total).toEqual([]);
     }));
+
+  it('with a date takes no more memory when it fails in a severe shortage, and is retried', () => {
+    const dated = shop({
+      commands: {
+        plan(_db, [from, dateMs], meta) {
+          for (let id = from; id < from + 500; id += 1) meta.timers.set('mail', `${id}`, new Date(dateMs));
+        },
+      },
+      timers: { ...timers, mail: (db, id) => void db.items.put({ id, text: text.slice(0, 500) }) },
+      queries: { size: (db) => db.items.size },
+    });
+    return withCluster(dated, async (cluster) => {
+      const { api } = await nearlyFill(cluster, dated);
+      for (const from of [0, 500, 1000]) await api.plan([from, cluster.clock.wall() + 5000]);
+      await api.later(['grow', '70', 0]);
+      await cluster.sleep(10_000);
+      const { dates } = definedHooksOf(cluster.machines.get(cluster.leader.id)[hooks]).evaluation;
+      expect(cluster.leader.status().definition.failingTimers.count).toBe(1000);
+      expect(dates.size).toBe(1500);
+
+      for (let id = 0; id < 6; id += 1) await api.remove(id);
+      await cluster.sleep(301_000);
+      expect(await api.size()).toBe(30 + 1500);
+    });
+  });
 
   it('that multiplies stops, and the records of its failures stay few', () =>
     withCluster(definition, async (cluster) => {
