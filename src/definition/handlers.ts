@@ -30,6 +30,7 @@ export class Handlers {
     this.plan = plan;
     this.slips = slips;
     this.database = new Database(plan.tables, plan.treeEntriesMax);
+    this.database.onLateLoop = (table) => slips.onLateLoop(table);
     this.idempotent = new IdempotentCalls(this.database);
     this.#meta = handlerMeta(
       () => this.#current ?? outsideHandler(),

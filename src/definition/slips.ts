@@ -5,7 +5,7 @@ const TIMESTAMP_MS = { from: 1e12, to: 1e13 };
 const ROUND_MS = [365 * DAY_MS, 365.25 * DAY_MS, 1e11, 2 ** 32];
 
 /**
- * Collects the warnings about handlers that have succeeded, but have hardly done what was meant. They are not replicated, and
+ * Collects the warnings about handlers and migrations that have succeeded, but have hardly done what was meant. They are not replicated, and
  * last until the replica restarts, as it does for the deploy of a fix.
  */
 export class Slips implements Iterable<string> {
@@ -23,11 +23,20 @@ export class Slips implements Iterable<string> {
       ? 'To wait for that moment, pass `new Date(timestamp)`'
       : "Subtract `stamp.time`, or pass `new Date(timestamp)` once `replicate: 'writes'` is active";
     const warning = `the timer ${timer} got a number that looks like a timestamp. A number is a delay, so it waits for decades. ${remedy}`;
-    this.#warnings.set(timer, warning);
-    this.#onAdded(warning);
+    this.#add(timer, warning);
+  }
+
+  onLateLoop(table: string): void {
+    const warning = `a loop over the table ${table} began after its migration had ended, and did not run. Await every async function that \`migrate\` calls`;
+    if (!this.#warnings.has(warning)) this.#add(warning, warning);
   }
 
   [Symbol.iterator](): Iterator<string> {
     return this.#warnings.values();
+  }
+
+  #add(subject: string, warning: string): void {
+    this.#warnings.set(subject, warning);
+    this.#onAdded(warning);
   }
 }

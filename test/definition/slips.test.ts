@@ -81,6 +81,28 @@ describe.each(['writes', 'commands'])('with replicate: %s', (replicate) => {
     expect(await outcomeOf(migrate)).toEqual([null, ROWS, copies]);
   });
 
+  it.each([
+    ['after the activation', 0],
+    ['during the activation', 500],
+  ])('a loop that begins %s never runs, and is reported', async (_, durationMs) => {
+    const ends: unknown[] = [];
+    let leader: object;
+    const migrate = async (db, cluster) => {
+      leader = cluster.leader;
+      const end = (outcome) => ends.push(outcome);
+      void cluster
+        .sleep(durationMs + 200)
+        .then(() => copy(db))
+        .then(end, end);
+      await cluster.sleep(durationMs);
+    };
+    expect(await outcomeOf(migrate)).toEqual([null, ROWS, 0]);
+    expect(ends).toEqual([]);
+    expect(leader.status().definition.warnings).toEqual([
+      expect.stringContaining('a loop over the table items began after its migration had ended'),
+    ]);
+  });
+
   it('a write that follows `migrate` is logged, or else fails the trial', async () => {
     const migrate = async (db) =>
       void db.items.list().map(async (item) => {

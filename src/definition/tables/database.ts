@@ -8,7 +8,7 @@ import { Readers, ReadLog, ReadSet } from './readers.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
 import { type Keys, type Shared, Store } from './store.ts';
-import { TrialLoops } from './trial-loops.ts';
+import { parkedLoop, TrialLoops } from './trial-loops.ts';
 
 export type Declaration =
   | TableDeclaration<never, unknown, Record<string, unknown>>
@@ -34,6 +34,8 @@ export class Database {
   waits = WITHOUT_NODE;
   /** The lab sets this, because it activates versions without a trial. */
   watchesEveryMigration = false;
+  /** Called when a loop over a table begins after its migration has ended. */
+  onLateLoop = (_table: string): void => {};
   readonly shared: Shared;
   readonly #stores = new Map<string, Store>();
   /** All watched queries. A restore or an activation can change any result. */
@@ -42,6 +44,8 @@ export class Database {
   #mode: 'reading' | 'command' | 'migration' | 'trial' = 'reading';
   /** Present while a trial runs one `migrate`. */
   #loops: TrialLoops | null = null;
+  /** Stands for the latest call of `Database.migrate`. */
+  #run = { isOver: true };
   #undo: Undo | null = null;
 
   constructor(declared: ReadonlyMap<string, Declaration>, treeEntriesMax?: number) {
@@ -161,13 +165,16 @@ export class Database {
    */
   async migrate(work: () => Promise<void>, { isTrial }: { readonly isTrial: boolean }): Promise<void> {
     const copies = [...this.#stores.values()].map((store) => [store, store.freeze()] as const);
+    const run = { isOver: false };
     let isKept = false;
+    this.#run = run;
     this.#mode = isTrial ? 'trial' : 'migration';
     try {
       await work().finally(() => this.throwIfWriteFailed());
       isKept = !isTrial;
     } finally {
       this.#mode = 'reading';
+      run.isOver = true;
       if (!isKept) for (const [store, content] of copies) store.content = content;
       this.shared.isTorn = false;
     }
@@ -180,7 +187,25 @@ export class Database {
   runMigration(migrate: Migrate): unknown {
     return this.#mode === 'trial' || this.watchesEveryMigration
       ? this.#watchingLoops(migrate)
-      : migrate(this.tables);
+      : migrate(this.#tablesOfMigration(null));
+  }
+
+  /**
+   * Returns tables whose loops belong to one call of `migrate`. A function that was not awaited may begin its loop at any later
+   * time. That loop must neither end the process with an error, nor write to the next migration on this replica alone.
+   */
+  #tablesOfMigration(loops: TrialLoops | null): object {
+    const run = this.#run;
+    const loopOver = (store: Store): AsyncIterator<unknown> => {
+      if (run.isOver) this.onLateLoop(store.name);
+      if (loops !== null) return loops.watch(store.name, this.#rowsOf(store));
+      return run.isOver ? parkedLoop() : this.#rowsOf(store);
+    };
+    const handles = Object.entries(this.tables).map(([name, handle]) => [
+      name,
+      Symbol.asyncIterator in handle ? this.#table(this.#stores.get(name) as Store, loopOver) : handle,
+    ]);
+    return Object.freeze(Object.fromEntries(handles));
   }
 
   async #watchingLoops(migrate: Migrate): Promise<void> {
@@ -188,7 +213,7 @@ export class Database {
     let unfinished: string | undefined;
     this.#loops = loops;
     try {
-      await migrate(this.tables);
+      await migrate(this.#tablesOfMigration(loops));
     } finally {
       unfinished = await loops.end(this.waits);
       this.#loops = null;
@@ -217,7 +242,10 @@ export class Database {
     throw new TypeError(`only a running command, timer or migration may change ${store.name}`);
   }
 
-  #table(store: Store): Table<unknown, unknown, never> & AsyncIterable<unknown> {
+  #table(
+    store: Store,
+    loopOver: (store: Store) => AsyncIterator<unknown> = () => this.#rowsOf(store),
+  ): Table<unknown, unknown, never> & AsyncIterable<unknown> {
     return Object.freeze({
       get size() {
         store.noteRange(undefined, '', PREFIX_END);
@@ -244,8 +272,7 @@ export class Database {
       },
       delete: (key: unknown) => store.delete(key, this.#undoFor(store)),
       clear: () => store.clear(this.#undoFor(store)),
-      [Symbol.asyncIterator]: () =>
-        this.#loops?.watch(store.name, this.#rowsOf(store)) ?? this.#rowsOf(store),
+      [Symbol.asyncIterator]: () => loopOver(store),
     });
   }
 

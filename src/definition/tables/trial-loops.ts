@@ -55,3 +55,12 @@ export class TrialLoops {
     return new Promise(() => {});
   }
 }
+
+/** Returns a loop that is parked from its first step on. */
+export function parkedLoop(): AsyncIterableIterator<unknown> {
+  const loop: AsyncIterableIterator<unknown> = {
+    next: () => new Promise(() => {}),
+    [Symbol.asyncIterator]: () => loop,
+  };
+  return loop;
+}
