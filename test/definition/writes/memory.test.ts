@@ -27,6 +27,28 @@ it('while a member is short of memory, only what enlarges the state fails', () =
     expect(await api.put({ id: 7 }, { idempotencyKey: 'new' })).toEqual({ id: 7 });
   }));
 
+it('a member that is down keeps its capacity until it is removed, and the refusal says so', () =>
+  withCluster(shop(), async (cluster) => {
+    await (await nearlyFill(cluster, shop())).api.put({ id: 6, text });
+    const refusal = async () => {
+      await cluster.sleep(1000);
+      return shop()
+        .bind(cluster.leader)
+        .put({ id: 7 })
+        .then(
+          () => null,
+          ({ message }) => message,
+        );
+    };
+    for (let left = 4; left > 0; left -= 1) expect(await refusal()).toMatch(/max-old-space-size\)$/);
+    await cluster.stop('n3');
+    await cluster.settle();
+    for (let left = 3; left > 0; left -= 1) await refusal();
+    expect(await refusal()).toContain('n3 does not answer');
+    await cluster.leader.changeMembership({ remove: ['n3'] });
+    expect(await refusal()).toBeNull();
+  }));
+
 it.each([
   ['timers', (api, at) => api.later(['bump', `${at}`.padEnd(1000), 1e9])],
   ['idempotency records', (api, at) => api.add(1, { idempotencyKey: `${at}`.padEnd(255) })],

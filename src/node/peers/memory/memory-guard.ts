@@ -21,6 +21,8 @@ const MIB = 2 ** 20;
 /** A smaller state cannot fill a heap by itself, so its replica asks for capacities only after it has received one. */
 const SIZE_MIN = 4 * MIB;
 const RENEW_EVERY_MS = 500;
+/** A member that has left this many queries unanswered is described as silent. */
+const SILENT_QUERIES = 3;
 /**
  * A shortage is severe once the state exceeds the capacity by this share. The excess uses the reserve for a second copy, so
  * the part of the state that is doubled anyway gets only the smaller margin.
@@ -34,11 +36,14 @@ const MIGRATION_CAPACITIES = 2.25;
  * Refuses commands that grow the state while it is larger than some member can hold. That member would run out of memory,
  * and again at every start. Memory differs between replicas, so it may decide what is proposed, but never what is applied.
  *
- * Members exchange capacities and not verdicts. A member that is down therefore stays protected, and deletions end the
- * shortage without it. A member of release 0.3.0 neither reports nor refuses.
+ * Members exchange capacities and not verdicts. A member that is down therefore stays protected, and deletions in this
+ * group end the shortage without it. A member of release 0.3.0 neither reports nor refuses.
  *
  * A capacity also depends on the other groups of the member's thread (`ThreadMemory`), which the leader cannot see. So a
  * member reports unasked when its own shortage begins and ends.
+ *
+ * Deletions in those other groups do not raise the capacity of a member that is down. It still has their old states on its
+ * disk, and its groups catch up in any order, so it could get this group's growth before their deletions.
  */
 export class MemoryGuard implements BootService {
   readonly watches = Change.log | Change.cluster;
@@ -47,8 +52,8 @@ export class MemoryGuard implements BootService {
   readonly #negotiation: Negotiation;
   readonly #memory: ReplicaMemory;
   readonly #emit: Emit;
-  /** The capacities of the other members. */
-  readonly #capacities = new Map<NodeId, number>();
+  /** The capacities of the other members, and the number of queries since each was reported. */
+  readonly #capacities = new Map<NodeId, { readonly capacity: number; queries: number }>();
   /** Runs during this member's own shortage, which another group can end while this one is idle. */
   readonly #timer: Timer;
   #size = 0;
@@ -70,7 +75,7 @@ export class MemoryGuard implements BootService {
       this.#report([from]);
     });
     negotiation.handle(REPORT, ({ id }, body) => {
-      if (body.length >= 8) this.#capacities.set(id, bufferOf(body).readDoubleBE());
+      if (body.length >= 8) this.#capacities.set(id, { capacity: bufferOf(body).readDoubleBE(), queries: 0 });
     });
   }
 
@@ -148,8 +153,10 @@ export class MemoryGuard implements BootService {
     this.#renewedAt = this.#clock.now();
     this.#capacityAlone = this.#memory.hooks.capacity();
     const peers = this.#peers();
-    for (const member of this.#capacities.keys())
-      if (!peers.some(({ id }) => id === member)) this.#capacities.delete(member);
+    for (const [member, report] of this.#capacities) {
+      if (peers.some(({ id }) => id === member)) report.queries += 1;
+      else this.#capacities.delete(member);
+    }
     // A report can be lost, and a member that has restarted has none.
     if (this.#isOwnShortage) this.#report(peers);
     if (this.#size >= SIZE_MIN || this.#capacities.size > 0)
@@ -175,7 +182,7 @@ export class MemoryGuard implements BootService {
 
   #smallest(): { readonly id: NodeId; readonly capacity: number } {
     let smallest = { id: this.#state.self.id, capacity: this.#ownCapacity };
-    for (const [id, capacity] of this.#capacities)
+    for (const [id, { capacity }] of this.#capacities)
       if (capacity < smallest.capacity) smallest = { id, capacity };
     return smallest;
   }
@@ -187,9 +194,13 @@ export class MemoryGuard implements BootService {
     const beside = isShared
       ? `, because all groups of its thread take ${mibOf(this.#memory.threadBytes)}`
       : '';
+    const silence =
+      (this.#capacities.get(id)?.queries ?? 0) < SILENT_QUERIES
+        ? ''
+        : `. ${id} does not answer, so deletions in its other groups count only once you start it. If it is gone, remove it`;
     return (
       `member ${id} is short of memory: the store takes about ${mibOf(this.#size)}, and there is room for ` +
-      `${Math.floor(capacity / MIB)} MiB${beside}. ${remedy}, or restart ${id} with a larger heap (--max-old-space-size)`
+      `${Math.floor(capacity / MIB)} MiB${beside}. ${remedy}, or restart ${id} with a larger heap (--max-old-space-size)${silence}`
     );
   }
 }
