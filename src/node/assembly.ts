@@ -7,6 +7,7 @@ import { nodeRandom } from '../platform/system/node-random.ts';
 import { selfIsSoleVoter } from '../raft/membership/membership.ts';
 import { platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
+import type { DefinedHooks } from './base/defined-hooks.ts';
 import type { Emit } from './base/events.ts';
 import { Instruments } from './base/instruments.ts';
 import { Change } from './base/service.ts';
@@ -152,6 +153,8 @@ export class NodeParts<Command, Result, Query, Answer> {
         observer?.({ kind: 'applied', entry: applied, result: result ?? null });
         if (applied.kind === 'session') this.replica.running?.services.notify(Change.records);
         this.consistency.monitor.onApplied(applied, isRefused);
+        // A snapshot that the next line begins holds no old rows, and must not prolong the turn.
+        this.memory?.turn?.leave();
         this.taker.onApplied(applied);
         this.reads.answerReady();
       },
@@ -191,6 +194,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       this.taker.migrationPause = new MigrationPause(clock, 10 * raft.electionTimeoutMaxMs, (written) =>
         this.applier.holdUntil(written),
       );
+    if (defined !== undefined) this.#migrateInTurns(defined);
     const queried =
       defined === undefined
         ? stateMachine
@@ -215,6 +219,18 @@ export class NodeParts<Command, Result, Query, Answer> {
       upcoming: () => this.applier.upcoming(),
       announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
     });
+  }
+
+  #migrateInTurns({ evaluation }: DefinedHooks): void {
+    this.memory?.takeTurns({
+      clock: this.clock,
+      electionTimeoutMs: this.settings.raft.electionTimeoutMaxMs,
+      // A migration with `replicate: 'commands'` reports no progress.
+      migrationBytes: () => evaluation?.migrationProgress()?.bytes ?? (this.applier.midCommand ? 0 : null),
+      snapshotInProgress: () => this.taker.inProgress,
+      leads: () => this.replica.running?.state.role === 'leader',
+    });
+    this.applier.turn = this.memory?.turn ?? null;
   }
 
   #snapshotToStore(stateMachine: StateMachine<Command, Result, Query, Answer>): AsyncIterable<Uint8Array> {

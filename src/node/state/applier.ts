@@ -11,7 +11,7 @@ import { isInstance } from '../../platform/thrown-value.ts';
 import { sleep } from '../../platform/timer.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
-import { isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
+import { CONTENT_TABLE, isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
 import { remedyOf } from '../base/defined-hooks.ts';
 import type { StateMachine } from '../base/state-machine.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
@@ -53,6 +53,8 @@ export class Applier<Command, Result> {
   readonly library: LibraryState;
   /** Set before the first entry is applied, if the state machine keeps its state on disk. */
   persistent: PersistentState | null = null;
+  /** Set before the first entry is applied, if migrations take turns with those of other groups. See `MigrationTurn`. */
+  turn: { take(): Promise<void> | undefined; onStep(): void } | null = null;
   readonly #stateMachine: ApplyingStateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
   readonly #pending: PendingRequests;
@@ -93,7 +95,10 @@ export class Applier<Command, Result> {
     this.#timed = timed;
     this.#records = recordHandlers(versions, timed, () => this.#pauseInEntry());
     versions.defined?.attach({
-      pause: () => this.#pauseInEntry(),
+      pause: () => {
+        this.turn?.onStep();
+        return this.#pauseInEntry();
+      },
       sleep: (delayMs, signal) => sleep(clock, delayMs, signal),
     });
     this.#stateMachine = stateMachine;
@@ -310,7 +315,8 @@ export class Applier<Command, Result> {
     for (let position = start; position < entries.length; position += 1) {
       const entry = entries[position];
       if (entry === undefined || this.#stopped) break;
-      if (this.#held !== null) return this.#afterHold(this.#held, entries, position);
+      const held = this.#holdBefore(entry);
+      if (held !== undefined) return this.#afterHold(held, entries, position);
       if (entry.index !== this.#appliedIndex + 1) {
         throw new Error(
           `entry ${entry.index} is out of order: the last applied entry is ${this.#appliedIndex}`,
@@ -325,6 +331,14 @@ export class Applier<Command, Result> {
       this.#finishEntry(entry, outcome);
       if (!isLast && this.#mustYield()) return this.#applyInNextSlice(entries, position + 1);
     }
+  }
+
+  /** Returns a promise if the entry must wait, because applying is paused or other groups are migrating. */
+  #holdBefore(entry: Entry): Promise<void> | undefined {
+    if (this.#held !== null) return this.#held;
+    if (this.turn === null || entry.kind !== 'session' || !isLibraryRecord(entry)) return undefined;
+    const table = entry.payload[1];
+    return table === CONTENT_TABLE || table === VERSIONS_TABLE ? this.turn.take() : undefined;
   }
 
   /** The applier yields only after a commit, so that a persistent state can be read in the meantime. */

@@ -10,6 +10,7 @@ import { type DefinedHooks, definedHooksOf } from '../../base/defined-hooks.ts';
 import type { StateMachineHooks } from '../../base/state-machine.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
 import { definitionRemedy } from './definition-remedy.ts';
+import { type MigratingReplica, MigrationTurn } from './migration-turn.ts';
 import { type ThreadMemory, threadMemory } from './thread-memory.ts';
 
 type Platform = { readonly clock?: unknown } | undefined;
@@ -22,6 +23,7 @@ export class ReplicaMemory {
   readonly hooks: MemoryHooks;
   readonly #thread: ThreadMemory | null;
   readonly #recentHeap: (() => Heap) | undefined;
+  #turn: MigrationTurn | null = null;
   #isReleased = false;
 
   /** Returns null unless the state machine estimates its memory. */
@@ -65,6 +67,16 @@ export class ReplicaMemory {
     return this.#thread?.heldBytes ?? 0;
   }
 
+  /** Null in a simulation, and unless the state machine is a definition. */
+  get turn(): MigrationTurn | null {
+    return this.#turn;
+  }
+
+  takeTurns(replica: Omit<MigratingReplica, 'measure'>): void {
+    if (this.#thread !== null)
+      this.#turn = new MigrationTurn(this.#thread.turns, { ...replica, measure: () => this.measure() });
+  }
+
   /** See `ThreadMemory.limitDraft`. */
   limitDraft(bytes: number): number {
     return this.#thread?.limitDraft(this, this.#isReleased ? 0 : bytes) ?? Number.POSITIVE_INFINITY;
@@ -73,7 +85,8 @@ export class ReplicaMemory {
   /** Returns the size of the state, and enters it in the sum of the thread. */
   measure(): number {
     const size = this.hooks.size();
-    if (!this.#isReleased) this.#thread?.set(this, { size, doubled: this.hooks.doubledSize?.() ?? 0 });
+    const doubled = (this.hooks.doubledSize?.() ?? 0) + (this.#turn?.stalledBytes ?? 0);
+    if (!this.#isReleased) this.#thread?.set(this, { size, doubled });
     return size;
   }
 
@@ -85,6 +98,7 @@ export class ReplicaMemory {
   release(): void {
     this.#isReleased = true;
     this.#thread?.delete(this);
+    this.#turn?.close();
   }
 }
 

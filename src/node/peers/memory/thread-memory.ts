@@ -1,10 +1,11 @@
 import { BASE_BYTES } from '../../../common/memory-hooks.ts';
 import { recentHeapLimit } from '../../../platform/system/node-heap.ts';
+import { TurnQueue } from './turn-queue.ts';
 
 /** The memory of one group's state, in bytes. */
 export interface GroupMemory {
   readonly size: number;
-  /** See `MemoryHooks.doubledSize`. */
+  /** See `MemoryHooks.doubledSize`. It includes the writes of a stalled migration. */
   readonly doubled: number;
 }
 
@@ -27,9 +28,10 @@ const EMPTY: GroupMemory = { size: 0, doubled: 0 };
 
 /**
  * Adds up the states of the groups that share one heap. It reserves a second copy only for the largest, because a member
- * needs that copy only while it migrates or restores a group.
+ * needs that copy only while it migrates a group, and large groups take turns at that.
  */
 export class ThreadMemory {
+  readonly turns: TurnQueue = new TurnQueue(this);
   readonly #heapBytes: () => number;
   readonly #groups = new Map<object, GroupMemory>();
   /** The sum of the sizes, with their doubled parts. */
@@ -49,19 +51,23 @@ export class ThreadMemory {
     return this.#heldBytes;
   }
 
+  get roomBytes(): number {
+    return Math.max(0, this.#heapBytes() - BASE_BYTES);
+  }
+
   /** Notes the size of the entries that a group's draft holds, and returns the size that it may hold. */
   limitDraft(group: object, bytes: number): number {
     const othersBytes = this.#draftBytes - (this.#drafts.get(group) ?? 0);
     this.#draftBytes = othersBytes + bytes;
     if (bytes === 0) this.#drafts.delete(group);
     else this.#drafts.set(group, bytes);
-    const share = DRAFTS_SHARE * this.#room;
+    const share = DRAFTS_SHARE * this.roomBytes;
     return Math.max(share / Math.max(1, this.#groups.size), share - othersBytes);
   }
 
   holdForWatches(bytes: number): boolean {
     this.#watchedBytes += bytes;
-    return this.#watchedBytes <= WATCHES_SHARE * this.#room;
+    return this.#watchedBytes <= WATCHES_SHARE * this.roomBytes;
   }
 
   /** @param group - Any object that stands for the group. */
@@ -86,7 +92,7 @@ export class ThreadMemory {
     if (this.#groups.size <= 1) return Number.POSITIVE_INFINITY;
     const own = this.#groups.get(group) ?? EMPTY;
     const othersBytes = this.#heldBytes - heldBytesOf(own) + GROUP_BYTES * (this.#groups.size - 1);
-    const room = this.#room;
+    const room = this.roomBytes;
     const free = STATES_SHARE * room - othersBytes;
     this.#largest ??= this.#findLargest();
     // The largest group reserves its own copy, which `asLargest` covers.
@@ -97,10 +103,6 @@ export class ThreadMemory {
     const besideLargest = free - reserve - own.doubled;
     const asLargest = free / 2;
     return Math.max(Math.min(besideLargest, asLargest), (GUARANTEED_SHARE * room) / this.#groups.size);
-  }
-
-  get #room(): number {
-    return Math.max(0, this.#heapBytes() - BASE_BYTES);
   }
 
   #reserveOf(group: object | undefined): number {
@@ -122,7 +124,7 @@ function heldBytesOf({ size, doubled }: GroupMemory): number {
 
 /** Returns the memory that completes a second copy of the state. */
 function reserveOf({ size, doubled }: GroupMemory): number {
-  return size - doubled;
+  return Math.max(0, size - doubled);
 }
 
 /** The real replicas of this thread. A simulated one is not among them, because its runs must not affect each other. */

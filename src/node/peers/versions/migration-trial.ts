@@ -7,12 +7,14 @@ import type { Stamp } from '../../../storage/library-format.ts';
 import type { MigrationPlan } from '../../base/migrations.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
 import type { Applier } from '../../state/applier.ts';
+import type { ReplicaMemory } from '../memory/replica-memory.ts';
 import type { TrialNotices } from './trial-notices.ts';
 
 export interface TrialParts {
   readonly versions: AppliedVersions;
   readonly applier: Pick<Applier<unknown, unknown>, 'isIdle' | 'exclusively'>;
   readonly reads: { answerReady(): void };
+  readonly memory: Pick<ReplicaMemory, 'turn'> | null;
 }
 
 export interface TrialSettings {
@@ -57,6 +59,7 @@ export class MigrationTrial {
   #notified: readonly NodeId[] = [];
   readonly #noticeTimer: Timer;
   readonly #startTimer: Timer;
+  #awaitsTurn = false;
   #hasEnded = false;
 
   constructor(
@@ -85,9 +88,9 @@ export class MigrationTrial {
 
   /** The trial starts from a timer, so that the messages of this turn leave before it blocks the event loop. */
   startIfReady(): void {
-    if (this.#startTimer.isRunning || !this.#isReady()) return;
+    if (this.#startTimer.isRunning || this.#awaitsTurn || !this.#isReady()) return;
     this.#startTimer.start(1, () => {
-      if (this.#isReady()) this.#run();
+      if (this.#isReady()) this.#runInTurn();
     });
   }
 
@@ -96,6 +99,7 @@ export class MigrationTrial {
     this.#hasEnded = true;
     this.#noticeTimer.stop();
     this.#startTimer.stop();
+    if (!this.isRunning) this.#parts.memory?.turn?.leave();
     this.#notices.send(this.#settings.members(), this.#settings.id, 0);
   }
 
@@ -115,12 +119,25 @@ export class MigrationTrial {
     this.startIfReady();
   }
 
+  #runInTurn(): void {
+    const waiting = this.#parts.memory?.turn?.take();
+    this.#awaitsTurn = waiting !== undefined;
+    if (!this.#awaitsTurn) this.#run();
+    void waiting?.then(() => {
+      this.#awaitsTurn = false;
+      this.startIfReady();
+    });
+  }
+
   #run(): void {
-    const { versions, applier, reads } = this.#parts;
+    const { versions, applier, reads, memory } = this.#parts;
     const { log, hardState } = this.#state;
+    const { lastIndex } = log;
     const beganAt = this.#clock.now();
     const finish = (failure: TrialOutcome['failure'], content?: TrialOutcome['content']): void => {
       if (!this.#hasEnded) this.#settings.onEnded({ failure, content, tookMs: this.#clock.now() - beganAt });
+      // An activation that was appended keeps the turn until it is applied.
+      if (log.lastIndex === lastIndex) memory?.turn?.leave();
       reads.answerReady();
     };
     this.isRunning = true;
@@ -130,7 +147,7 @@ export class MigrationTrial {
       .exclusively(() =>
         versions.tryMigration(
           this.version,
-          { index: log.lastIndex + 1, term: hardState.term },
+          { index: lastIndex + 1, term: hardState.term },
           this.#settings.stamp,
           this.#settings.plan,
         ),

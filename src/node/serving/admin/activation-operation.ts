@@ -1,4 +1,8 @@
-import type { MigrationWatch, TrialReport } from '../../../common/admin/migration-progress.ts';
+import type {
+  MigrationProgress,
+  MigrationWatch,
+  TrialReport,
+} from '../../../common/admin/migration-progress.ts';
 import { ActivationRefused } from '../../../common/errors.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { PROGRESS_MARK } from '../../peers/versions/activation-request.ts';
@@ -6,6 +10,7 @@ import type { AdminCall } from './admin-call.ts';
 import type { AdminTarget } from './admin-target.ts';
 
 const REPORT_EVERY_MS = 500;
+const NOT_BEGUN: MigrationProgress = { phase: 'trial', bytes: 0, rowsRead: 0, rowsWritten: 0 };
 
 /** The latest call on each node that had a trial. */
 const latestTrials = new WeakMap<object, { readonly id: string; outcome(): Promise<void> }>();
@@ -15,23 +20,25 @@ export async function activateVersion(
   target: AdminTarget,
   call: AdminCall,
 ): Promise<TrialReport | undefined> {
-  const { versions, clock } = target.parts;
+  const { versions, clock, memory } = target.parts;
   const evaluation = versions.defined?.evaluation;
   const { version, dryRun, watch } = call.arguments;
   if (watch === undefined || evaluation === undefined) return void (await activate(target, call, {}));
 
   const timer = new Timer(clock);
   const report = (): void => {
-    const progress = evaluation.migrationProgress();
+    const progress = memory?.turn?.isWaiting ? NOT_BEGUN : evaluation.migrationProgress();
     if (progress !== null) call.progress(progress);
     timer.start(REPORT_EVERY_MS, report);
   };
-  const mark = (): string | undefined => JSON.stringify(evaluation.migrationProgress() ?? undefined);
+  // A leader waits for its turn only while the migration of another group makes progress.
+  const mark = (): string | undefined =>
+    JSON.stringify(memory?.turn?.isWaiting ? clock.now() : (evaluation.migrationProgress() ?? undefined));
   report();
   await activate(target, call, {
     mark: (Object(watch) as MigrationWatch).waits ? mark : undefined,
     // A synchronous migration blocks all later reports.
-    onTrial: () => call.progress({ phase: 'trial', bytes: 0, rowsRead: 0, rowsWritten: 0 }),
+    onTrial: () => call.progress(NOT_BEGUN),
   }).finally(() => timer.stop());
 
   const { passedTrial, active } = versions;

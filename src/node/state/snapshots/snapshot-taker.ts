@@ -124,6 +124,11 @@ export class SnapshotTaker {
     return this.#writing !== null;
   }
 
+  /** Resolves when the snapshot that is being written has ended. Undefined if there is none. */
+  get inProgress(): Promise<void> | undefined {
+    return this.isWriting ? this.#written : undefined;
+  }
+
   /** Returns the index of the first entry that the log keeps after a snapshot at `index`. */
   keepFrom(index: Index): Index {
     const lowest = Math.min(index, this.#obsoleteIndex()) + 1;

@@ -1,7 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
+import { ReplicaMemory } from '../../../../src/node/peers/memory/replica-memory.ts';
 import { deploy } from '../../../definition/cluster.ts';
 import { shop } from '../../../definition/writes/shop.ts';
+import { restartWithHeaps } from '../../../definition/writes/small-heaps.ts';
 import { Operator, served } from './operator.ts';
 
 const ROWS = 10;
@@ -64,6 +66,21 @@ it('the command waits while the writes are slowly replicated', () =>
       expect(cluster.clock.now() - beganAt).toBeGreaterThan(20_000);
     },
     { text: 'x'.repeat(34_000), options: { raft: slowLinks, commandBytesMax: 70_000 } },
+  ));
+
+it('the command waits while another group of the leader has its turn', () =>
+  withMigration(
+    () => 0,
+    async (upgrade, cluster) => {
+      await restartWithHeaps(cluster, shop({ versions: { 2: { migrate() {} } } }));
+      // Simulated replicas take no turns.
+      const granted = cluster.sleep(200_000).then(() => void Object.assign(turn, { isWaiting: false }));
+      const turn = { isWaiting: true, take: () => (turn.isWaiting ? granted : undefined), leave() {} };
+      const spy = vi.spyOn(ReplicaMemory.prototype, 'turn', 'get').mockReturnValue(turn as never);
+      onTestFinished(() => spy.mockRestore());
+      expect(await upgrade()).toMatchObject({ code: 0, out: 'Version 2 is active.\n' });
+      expect(turn.isWaiting).toBe(false);
+    },
   ));
 
 it('an explicit timeout ends the wait although the migration makes progress', () =>
