@@ -4,10 +4,11 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
 import { kontiki } from './distance/kontiki.ts';
-import { findPostgres, Postgres } from './distance/postgres.ts';
+import { Postgres } from './distance/postgres.ts';
 import { CALLERS, type Operation, type Rate, type System } from './distance/workload.ts';
 import { callChild, killChild } from './support/ipc.ts';
 import { median } from './support/percentile.ts';
+import { findPostgres } from './support/postgres-servers.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
 import { row } from './support/table.ts';
 

@@ -30,6 +30,7 @@ import { benchStorage } from './storage.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
 import { reportingStealTime } from './support/steal-time.ts';
 import { benchSustained } from './sustained.ts';
+import { benchTables, TABLE_LOADS } from './tables.ts';
 import { benchWatches } from './watches.ts';
 
 /**
@@ -51,6 +52,9 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   },
   definitions: (rounds = 5) => benchDefinitions(scratch, rounds),
   replicate: (rounds = 5) => benchReplicate(scratch, rounds),
+  tables: () => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, flags.other),
+  'tables-apart': (roundTripMs = 2) =>
+    benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other),
   watches: (rounds = 7) => benchWatches(flags.other, rounds),
   pages: async (rounds = 9) => benchPages(rounds),
   limits: () => benchLimits(scratch, cases),
@@ -63,7 +67,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   sql: (rounds = 3) => benchSql(scratch, rounds),
   distance: async (roundTripMs) => {
     for (const each of roundTripMs === undefined ? [2, 20] : [roundTripMs])
-      await benchDistance(scratch, each, loads, flags);
+      await benchDistance(scratch, each, (flags.load ?? OPERATIONS) as Operation[], flags);
   },
   reads: (roundTripMs = 20) => benchReads(scratch, roundTripMs, flags),
   'silent-leader': (freezes = 30) => benchSilentLeader(scratch, freezes),
@@ -79,12 +83,16 @@ const program = new Command('npm run bench --')
   .argument('[section[=size]...]', `${Object.keys(sections).join(', ')} (default: all)`)
   .option('--part <names>', `the parts of coordination: ${COORDINATION_PARTS.join(', ')}`, addTo)
   .option('--case <names>', `the cases of limits: ${LIMIT_CASE_NAMES.join(', ')}`, addTo)
-  .option('--load <names>', `the loads of distance: ${OPERATIONS.join(', ')}`, addTo)
+  .option(
+    '--load <names>',
+    `the loads of distance: ${OPERATIONS.join(', ')}; or of tables: ${TABLE_LOADS.join(', ')}`,
+    addTo,
+  )
   .option('--heap', 'first allocate two million objects in each process, as an application would')
   .option('--short', 'run coordination, distance, peers and reads briefly, for rough figures')
   .option(
     '--other <checkout>',
-    'the built checkout with which builds, distance, reads, service, start and watches compare this one',
+    'the built checkout with which builds, distance, reads, service, start, tables and watches compare this one',
   )
   .option('--publish', 'write the results of peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')
@@ -94,7 +102,7 @@ const program = new Command('npm run bench --')
 const flags = program.opts<{
   part?: string[];
   case?: string[];
-  load?: Operation[];
+  load?: string[];
   heap?: boolean;
   short?: boolean;
   other?: string;
@@ -104,8 +112,9 @@ const flags = program.opts<{
 if (flags.heap) process.env[HEAP_VARIABLE] = '2000000';
 const parts = flags.part ?? COORDINATION_PARTS;
 const cases = flags.case ?? LIMIT_CASE_NAMES;
-const loads = flags.load ?? OPERATIONS;
 const requested = new Map(program.args.map((argument) => parseSection(argument)));
+const knownLoads: readonly string[] =
+  requested.has('tables') || requested.has('tables-apart') ? TABLE_LOADS : OPERATIONS;
 const unknown = [...requested.keys()].filter((name) => !Object.hasOwn(sections, name));
 if (unknown.length > 0) {
   console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);
@@ -116,8 +125,8 @@ if (unknown.length > 0) {
 } else if (cases.some((name) => !LIMIT_CASE_NAMES.includes(name))) {
   console.error(`--case: expected one of ${LIMIT_CASE_NAMES.join(', ')}`);
   process.exitCode = 2;
-} else if (loads.some((name) => !OPERATIONS.includes(name))) {
-  console.error(`--load: expected one of ${OPERATIONS.join(', ')}`);
+} else if (flags.load?.some((name) => !knownLoads.includes(name))) {
+  console.error(`--load: expected one of ${knownLoads.join(', ')}`);
   process.exitCode = 2;
 } else if (flags.publish && flags.heap) {
   console.error('--publish: the published tables are those without an application heap; leave out --heap');

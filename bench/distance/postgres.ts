@@ -1,8 +1,6 @@
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PostgresServers } from '../support/postgres-servers.ts';
 import {
   CALLERS,
   INCREMENT,
@@ -19,7 +17,6 @@ import {
   USER_COUNT,
 } from './workload.ts';
 
-const VERSIONS = '/usr/lib/postgresql';
 const bind = (sql: string, ...values: string[]): string =>
   sql.replaceAll('?', () => values.shift() as string);
 const SCRIPTS = {
@@ -32,51 +29,23 @@ const SCRIPTS = {
     COMMIT`,
 };
 
-/** Returns the folder with the programs of Debian's package `postgresql`. */
-export function findPostgres(): string | undefined {
-  const folders = existsSync(VERSIONS)
-    ? readdirSync(VERSIONS).map((version) => join(VERSIONS, version, 'bin'))
-    : [];
-  return folders.findLast((folder) => existsSync(join(folder, 'initdb')));
-}
-
-/** A primary that waits for one of its two standbys. The callers are `pgbench`, and a third of them are beside the primary. */
+/** The callers are `pgbench`, and a third of them are beside the primary. */
 export class Postgres implements System {
-  readonly #programs: string;
-  readonly #options: {
-    readonly cwd: string;
-    readonly env: Record<string, string>;
-    readonly uid?: number;
-    readonly gid?: number;
-  };
-  readonly #servers: ChildProcess[] = [];
+  readonly #servers: PostgresServers;
+  readonly #directory: string;
   #ports: number[] = [];
 
   constructor(programs: string, directory: string) {
-    const idOf = (flag: string): number => Number(execFileSync('id', [flag, 'postgres']));
-    // Postgres refuses to run as root.
-    const user = process.getuid?.() === 0 ? { uid: idOf('-u'), gid: idOf('-g') } : null;
-    mkdirSync(directory);
-    if (user !== null) {
-      chmodSync(dirname(directory), 0o711);
-      chownSync(directory, user.uid, user.gid);
-    }
-    this.#programs = programs;
-    this.#options = { cwd: directory, env: { PGHOST: '127.0.0.1', PGUSER: 'postgres' }, ...user };
+    this.#servers = new PostgresServers(programs, directory);
+    this.#directory = directory;
   }
 
   async start(links: readonly Link[]): Promise<void> {
-    const [{ near, far }, ...standbys] = links as [Link, ...Link[]];
+    const [{ near, far }] = links as [Link];
     this.#ports = [near, far, far];
     for (const [name, script] of Object.entries(SCRIPTS))
-      writeFileSync(join(this.#options.cwd, name), `\\set id random(1, ${USER_COUNT})\n${script};\n`);
-    await this.#run('initdb', '-A', 'trust', '-U', 'postgres', near);
-    await this.#serve(near);
-    for (const standby of standbys) {
-      await this.#run('pg_basebackup', '-p', far, '-D', standby.near, '-R', '-c', 'fast');
-      await this.#serve(standby.near);
-    }
-    await this.#run('psql', '-p', near, '-c', schemaWith('SERIAL'));
+      writeFileSync(join(this.#directory, name), `\\set id random(1, ${USER_COUNT})\n${script};\n`);
+    await this.#servers.start(links, schemaWith('SERIAL'));
   }
 
   async measure(operation: Operation, seconds: number): Promise<Rate[]> {
@@ -85,7 +54,7 @@ export class Postgres implements System {
       operation === 'writes' ? ['-f', `insert@${MIX - 1}`, '-f', 'transaction'] : ['-f', operation];
     return Promise.all(
       this.#ports.map(async (port) => {
-        const report = await this.#run(
+        const report = await this.#servers.run(
           'pgbench',
           '-n',
           '-p',
@@ -106,38 +75,7 @@ export class Postgres implements System {
     );
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.#servers.map((server) => server.kill('SIGQUIT') && once(server, 'exit')));
-  }
-
-  /** Starts the server whose directory is named after its port. */
-  #serve(port: number): Promise<void> {
-    const words = [
-      '-D',
-      `${port}`,
-      '-p',
-      `${port}`,
-      '-h',
-      '127.0.0.1',
-      '-k',
-      '',
-      '-c',
-      'synchronous_standby_names=ANY 1 (*)',
-    ];
-    const server = spawn(join(this.#programs, 'postgres'), words, this.#options);
-    this.#servers.push(server);
-    let log = '';
-    return new Promise((resolve, reject) => {
-      server.on('error', reject).on('exit', () => reject(new Error(`Postgres has exited: ${log}`)));
-      server.stderr.on('data', (text) => {
-        log += text;
-        if (log.includes('ready to accept')) resolve();
-      });
-    });
-  }
-
-  async #run(program: string, ...words: (string | number)[]): Promise<string> {
-    return (await promisify(execFile)(join(this.#programs, program), words.map(String), this.#options))
-      .stdout;
+  close(): Promise<void> {
+    return this.#servers.close();
   }
 }
