@@ -4,7 +4,7 @@ import type { SessionToken } from '../../src/node/requests/sessions/session-toke
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { KvResult } from '../workload/history.ts';
 import type { KvCommand, KvQuery } from '../workload/kv.ts';
-import type { ClientTarget, WriteOptions } from '../workload/kv-clients.ts';
+import type { ClientTarget, WriteOptions } from '../workload/kv-target.ts';
 
 /** The methods of a replica that the clients of the key-value workload call. */
 export interface ServingNode {

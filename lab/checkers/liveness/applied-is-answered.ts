@@ -2,7 +2,7 @@ import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { isKvCommand } from '../../workload/kv.ts';
-import type { ClientTarget } from '../../workload/kv-clients.ts';
+import type { ClientTarget } from '../../workload/kv-target.ts';
 import { appliedCommand } from '../applied-command.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Service } from '../../../src/service/service.ts';
 import { SqlError } from '../../../src/sqlite/index.ts';
 import type { KvCall, KvResult } from '../../workload/history.ts';
-import type { ClientTarget } from '../../workload/kv-clients.ts';
+import type { ClientTarget } from '../../workload/kv-target.ts';
 import type { ServiceInstance } from '../../world/simulated/service/instance.ts';
 
 /** Makes the instances serve the scenario's clients, as if over HTTP. The values are in a table, or else in the service's keys. */

@@ -1,7 +1,7 @@
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { ResolvedChange } from '../../faults/world.ts';
-import type { ClientTarget } from '../../workload/kv-clients.ts';
+import type { ClientTarget } from '../../workload/kv-target.ts';
 import type { Subject, SubjectProgram } from '../../world/simulated/cluster-extension.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import type { Deployment } from './deployment.ts';

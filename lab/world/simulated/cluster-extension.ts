@@ -9,7 +9,7 @@ import type { Transport } from '../../../src/transport/contract.ts';
 import type { FaultHandle, Targets } from '../../faults/active-fault.ts';
 import type { Link, World } from '../../faults/world.ts';
 import type { FeatureFault } from '../../scenario/fault-traits.ts';
-import type { ClientTarget } from '../../workload/kv-clients.ts';
+import type { ClientTarget } from '../../workload/kv-target.ts';
 import type { SimulatedProcess } from './engine/process.ts';
 import type { Wiring } from './wiring.ts';
 

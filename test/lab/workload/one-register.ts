@@ -1,7 +1,8 @@
 import type { WorkloadSpec } from '../../../lab/scenario/scenario.ts';
 import type { KvResult } from '../../../lab/workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../../lab/workload/kv.ts';
-import { type ClientTarget, KvClients } from '../../../lab/workload/kv-clients.ts';
+import { KvClients } from '../../../lab/workload/kv-clients.ts';
+import type { ClientTarget } from '../../../lab/workload/kv-target.ts';
 import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
 import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
