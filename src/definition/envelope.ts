@@ -1,4 +1,5 @@
-// The form in which calls travel. Commands are stored in the log, encoded by the default codec.
+// The form in which calls travel, encoded by the default codec. With `replicate: 'commands'`, the log stores commands in this form.
+// Otherwise it holds the entries of writes/entry.ts.
 //
 //     a command or query                  [1, name, input]
 //     a command with an idempotency key   [1, name, input, key, hash of the name and input, lifetime in milliseconds]
@@ -12,7 +13,8 @@ import { invalidValue, malformedCall } from './refusals.ts';
 declare const brand: unique symbol;
 
 /**
- * A command or query of a defined state machine. Only `bind` makes one, so every input has passed its schema.
+ * A command or query of a defined state machine. Only `bind` makes a value of this type, after the input has passed its schema. A
+ * client can still send a call that has passed none (SECURITY.md).
  */
 export interface DefinedCall {
   readonly [brand]: 'call';

@@ -11,7 +11,7 @@ import { malformedCall, unknownCommand, withDateAdvice } from '../refusals.ts';
 /**
  * The mode `replicate: 'commands'`, for one version. The log holds the calls, and every replica runs the handlers that the
  * version's manifest lists, also in a replay. Only a `CommandRefused` lets the replica continue. If any other error were a
- * refusal, a faulty release would erase acknowledged commands when it replays them.
+ * refusal, faulty code would erase acknowledged commands when it replays them.
  */
 export class ReplayedCommands {
   readonly #handlers: Handlers;
