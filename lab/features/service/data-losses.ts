@@ -28,6 +28,10 @@ export class DataLosses {
     return this.#deleted.size > 0;
   }
 
+  wasDeleted(id: NodeId): boolean {
+    return this.#deleted.has(id);
+  }
+
   deleteDirectory(id: NodeId): void {
     this.#deleted.add(id);
     this.#run.cluster.machine(id).disk.removeFolder(SERVICE_DIRECTORY);

@@ -21,6 +21,8 @@ export interface DeploymentHooks {
   onEnded(member: NodeId, power: boolean): void;
   /** Whether a fault explains why a member has failed. It is then restarted. */
   explains(member: NodeId, error: unknown): boolean;
+  /** Whether a fault has deleted the member's directory, which explains a failure of its storage. */
+  wasDeleted(member: NodeId): boolean;
 }
 
 /** The instances of a service on the machines of a scenario, and their rolling deploys. */
@@ -115,7 +117,7 @@ export class Deployment {
       sqlFiles: new SqlFiles(),
       observe(group, observation) {
         hooks.observe(id, group, observation);
-        hardware.checkStorage(observation);
+        if (!hooks.wasDeleted(id)) hardware.checkStorage(observation);
       },
     };
     const load = async (_: ServiceRelease, boot: Boot): Promise<LoadedApplication> => {

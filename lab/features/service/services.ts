@@ -123,6 +123,7 @@ export class Services implements Extension {
       },
       explains: (id, error) =>
         this.#losses.handle(id, error) || this.#parts.some((part) => part.explains?.(id, error)),
+      wasDeleted: (id) => this.#losses.wasDeleted(id),
     });
     this.subject = spec.alone ? new ServiceSubject(context, this.#deployment, this.#groups) : undefined;
   }
