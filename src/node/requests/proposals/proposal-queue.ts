@@ -209,13 +209,14 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
       kind,
       payload,
       begunAt: this.parts.clock.now(),
-      timeoutMs: watched === null ? limits.timeoutMs : Math.min(limits.timeoutMs, this.#deadlines.timeoutMs),
+      timeoutMs: limits.timeoutMs,
       waitsForLeader: waits,
       forwards,
       isHighPriority,
       message,
       request,
     };
+    if (watched !== null) this.#deadlines.estimate(proposal);
     if (this.hold !== null && !isHighPriority) this.hold(proposal);
     else this.queued.add(proposal);
     return caller;

@@ -37,6 +37,17 @@ export class SignalDeadlines {
       : Number.POSITIVE_INFINITY;
   }
 
+  /**
+   * Lowers a new call's `timeoutMs` to the estimate. It rises again with the estimate, because the gate would otherwise drop
+   * the first patient calls in favor of the later ones, which have no estimate.
+   */
+  estimate(call: { readonly timeoutMs: number }): void {
+    const [ownMs, estimateMs] = [call.timeoutMs, this.timeoutMs];
+    if (estimateMs >= ownMs) return;
+    const get = (): number => Math.min(ownMs, Math.max(estimateMs, this.timeoutMs));
+    Object.defineProperty(call, 'timeoutMs', { get });
+  }
+
   /** Forgets the ages once the backlog has ended, because the next backlog can have other callers. */
   onGateOpen(): void {
     if (this.#waiting.size === 0) this.#oldest = NO_AGE;
