@@ -94,13 +94,13 @@ async function contend(durations: number[]) {
       const beganAt = clock.now();
       await cluster.sleep(query?.ms ?? 1);
       if (query === undefined) continue;
-      // A query has no lane before its first run, which a replica does not schedule.
+      // Quick and slow queries share a lane until their first run.
       if (queries.every(({ totalMs }) => totalMs > query.ms))
         query.longestWaitMs = Math.max(query.longestWaitMs, beganAt - query.staleAt);
       query.totalMs += query.ms;
       query.staleAt = clock.now();
       schedule.cancel(query);
-      schedule.onRun(query, beganAt);
+      schedule.onRun(query, beganAt, true);
       schedule.add(query);
     }
   });

@@ -4,8 +4,9 @@ import { VirtualCluster } from '../../support/virtual-cluster.ts';
  * Runs a script on replicas whose handlers take virtual time. `define` gets a function `spend(ms)`, which stands for
  * synchronous work: the replica's clock advances, and it handles no timer or message until the others have caught up.
  */
-export function withBusyCluster({ define, size = 3, latencyMs = 1 }, script): Promise<void> {
+export function withBusyCluster({ define, size = 3, latencyMs = 1, options = {} }, script): Promise<void> {
   const cluster = new VirtualCluster();
+  cluster.options = options;
   const shared = cluster.clock;
   const clocks = new Map();
   cluster.ids = Array.from({ length: size }, (_, at) => `n${at + 1}`);

@@ -2,7 +2,7 @@ import { WorkSet } from '../../../common/collections/work-set.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 
-/** Each of the two lanes gets this share of the time, and can save up `BURST_MS` of it. */
+/** Each lane gets this share of the time, and can save up `BURST_MS` of it. */
 const SHARE = 0.2;
 const BURST_MS = 50;
 /** A query whose last two runs took this long is slow. A single run may have met a garbage collection. */
@@ -17,6 +17,8 @@ interface Lane<Query> {
   paidAt: number;
 }
 
+const newLane = <Query>(): Lane<Query> => ({ due: new WorkSet(), paidAt: Number.NEGATIVE_INFINITY });
+
 interface History<Query> {
   lane: Lane<Query>;
   lastRunMs: number;
@@ -27,13 +29,16 @@ interface History<Query> {
 /**
  * Decides when a stale query runs again, so that watches cannot starve commands. Quick and slow queries wait in separate lanes,
  * each in the order of arrival. In a single lane, a quick query would wait until the share had paid for every slow one.
+ * A query that has not run here yet, as after a leader change, may be either, and waits in a third lane.
  */
 export class RerunSchedule<Query> {
   readonly #clock: Clock;
   readonly #onDue: () => void;
   readonly #timer: Timer;
-  readonly #quick: Lane<Query> = { due: new WorkSet(), paidAt: Number.NEGATIVE_INFINITY };
-  readonly #slow: Lane<Query> = { due: new WorkSet(), paidAt: Number.NEGATIVE_INFINITY };
+  readonly #quick = newLane<Query>();
+  readonly #slow = newLane<Query>();
+  readonly #untried = newLane<Query>();
+  readonly #lanes = [this.#slow, this.#untried, this.#quick];
   readonly #histories = new Map<Query, History<Query>>();
 
   /** @param onDue - Called when `next` may return a query. */
@@ -55,7 +60,7 @@ export class RerunSchedule<Query> {
   /** Removes and returns a query whose lane has time left. If queries must wait for that, `onDue` is called later. */
   next(): Query | undefined {
     let waitMs = Number.POSITIVE_INFINITY;
-    for (const { due, paidAt } of [this.#slow, this.#quick]) {
+    for (const { due, paidAt } of this.#lanes) {
       if (due.size === 0) continue;
       waitMs = Math.min(waitMs, paidAt - this.#clock.now() - BURST_MS / SHARE);
       if (waitMs <= 0) return due.take();
@@ -66,36 +71,46 @@ export class RerunSchedule<Query> {
 
   /** Ends the query's wait for a run. */
   cancel(query: Query): void {
-    const history = this.#histories.get(query);
-    history?.rest?.stop();
-    (history?.lane ?? this.#quick).due.delete(query);
+    this.#histories.get(query)?.rest?.stop();
+    this.#laneOf(query).due.delete(query);
   }
 
-  /** Records a run that has just ended. The caller has cancelled the query's wait before it. */
-  onRun(query: Query, beganAt: number): void {
+  /**
+   * Records a run that has just ended. The caller has cancelled the query's wait before it.
+   *
+   * @param isScheduled - Whether `next` has returned the query. No share limits other runs, so their debt could grow without bound.
+   */
+  onRun(query: Query, beganAt: number, isScheduled: boolean): void {
     const now = this.#clock.now();
     const lastRunMs = now - beganAt;
     const earlier = this.#histories.get(query);
     const usualMs = Math.min(lastRunMs, earlier?.lastRunMs ?? lastRunMs);
     const lane = usualMs >= SLOW_MS ? this.#slow : this.#quick;
     this.#histories.set(query, { lane, lastRunMs, restsUntil: now + REST * usualMs, rest: null });
-    this.charge(query, beganAt);
+    if (isScheduled) this.#chargeLane(earlier === undefined ? this.#untried : lane, beganAt);
   }
 
   /** Counts the time since `beganAt` against the share of the query's lane. */
   charge(query: Query, beganAt: number): void {
-    const lane = this.#histories.get(query)?.lane ?? this.#quick;
-    lane.paidAt = Math.max(lane.paidAt, beganAt) + (this.#clock.now() - beganAt) / SHARE;
+    this.#chargeLane(this.#laneOf(query), beganAt);
   }
 
   forget(query: Query): void {
     this.cancel(query);
     this.#histories.delete(query);
-    if (this.#quick.due.size + this.#slow.due.size === 0) this.#timer.stop();
+    if (this.#lanes.every(({ due }) => due.size === 0)) this.#timer.stop();
+  }
+
+  #laneOf(query: Query): Lane<Query> {
+    return this.#histories.get(query)?.lane ?? this.#untried;
+  }
+
+  #chargeLane(lane: Lane<Query>, beganAt: number): void {
+    lane.paidAt = Math.max(lane.paidAt, beganAt) + (this.#clock.now() - beganAt) / SHARE;
   }
 
   #enqueue(query: Query): void {
-    (this.#histories.get(query)?.lane ?? this.#quick).due.add(query);
+    this.#laneOf(query).due.add(query);
     this.#onDue();
   }
 }

@@ -52,7 +52,7 @@ export class WatchHub {
   /** The watchers that wait for the next linearizable read, and those that need a look. */
   #arrived = new Set<Watcher>();
   readonly #due = new WorkSet<Watcher>();
-  /** The queries of first values. Like reads, they do not wait for the share of the reruns. */
+  /** The queries of first values. Like reads, they neither wait for the share of the reruns nor use it up. */
   readonly #fresh = new WorkSet<WatchedQuery>();
   /** One write can outdate thousands of queries, so it only lists them here. */
   readonly #outdated = new WorkSet<WatchedQuery>();
@@ -166,11 +166,12 @@ export class WatchHub {
       this.#parts.reads.whenReadable(this.#resumeWork);
       return false;
     }
-    const query = this.#reruns.next() ?? this.#fresh.take();
+    const scheduled = this.#reruns.next();
+    const query = scheduled ?? this.#fresh.take();
     if (query === undefined) return false;
     this.#reruns.cancel(query);
     this.#fresh.delete(query);
-    if (query.isAwaited) this.#run(query);
+    if (query.isAwaited) this.#run(query, scheduled !== undefined);
     return true;
   }
 
@@ -223,15 +224,16 @@ export class WatchHub {
     const beganAt = this.#parts.clock.now();
     const result = query.result as Uint8Array;
     const message = query.digest === watcher.known ? withoutOutcome(result) : result;
+    const { isFresh } = watcher;
     watcher.known = query.digest;
     watcher.hasCredit = false;
     watcher.isFresh = false;
     watcher.isOwed = false;
     watcher.outlet.send(watcher, message);
-    this.#reruns.charge(query, beganAt);
+    if (!isFresh) this.#reruns.charge(query, beganAt);
   }
 
-  #run(query: WatchedQuery): void {
+  #run(query: WatchedQuery, isScheduled: boolean): void {
     const { clock } = this.#parts;
     const beganAt = clock.now();
     const bytesBefore = query.memoryBytes;
@@ -243,7 +245,7 @@ export class WatchHub {
     }
     this.runs += 1;
     this.runMs += clock.now() - beganAt;
-    this.#reruns.onRun(query, beganAt);
+    this.#reruns.onRun(query, beganAt, isScheduled);
     const fits = this.#hold(query.memoryBytes - bytesBefore);
     if (thrown !== null || !fits) this.#fail(query, thrown);
     for (const watcher of query.watchers) {
