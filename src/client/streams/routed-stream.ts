@@ -30,6 +30,8 @@ export abstract class RoutedStream implements ResponseHandler {
   /** The time since which no replica has served the stream. */
   #unservedSince: number | null;
   #failures = 0;
+  /** The replicas that have refused the stream for lack of space since it was last served. */
+  #refusedBy: Set<ReplicaLink> | null = null;
   /** Set during a backoff, and while the stream waits for its turn to move. */
   #isRouteDue = false;
   #isReleased = false;
@@ -77,10 +79,12 @@ export abstract class RoutedStream implements ResponseHandler {
 
   onOutcome(outcome: Outcome): void {
     if (this.dispatcher.isClosing) return;
+    const link = this.#attempt?.link;
     this.#detach();
     if (outcome.kind === 'lost') this.retry();
     else if (outcome.kind !== 'failed') this.#reader.fail(this.errorOf(outcome));
     else if (mayOtherReplicaServe(outcome.failure)) this.retry();
+    else if (outcome.failure.reason === 'disk-nearly-full' && this.#passOver(link)) this.routeSoon();
     else this.#reader.fail(errorOf(outcome.failure));
   }
 
@@ -111,13 +115,16 @@ export abstract class RoutedStream implements ResponseHandler {
     if (this.#unservedSince === null) return;
     this.#unservedSince = null;
     this.#failures = 0;
+    this.#refusedBy = null;
     this.#reader.setServed(true);
   }
 
-  /** Sends a new request in the place of the current one. The stream counts as served meanwhile. */
+  /** Sends a new request in the place of the current one. Unless it must move, the stream counts as served meanwhile. */
   protected attachAgain(): void {
     const attempt = this.#attempt;
     if (attempt === null || this.#mustMove) {
+      // If the route led back before the stream's turn to move, a stream that is still attached would send nothing.
+      this.#detach();
       this.routeSoon();
       return;
     }
@@ -144,6 +151,16 @@ export abstract class RoutedStream implements ResponseHandler {
     this.dispatcher.cluster.isUsed = true;
     const tooLarge = link.send(request, 1, this);
     if (tooLarge !== null) this.fail(`the request was not sent: ${tooLarge}`, 'too-large');
+  }
+
+  /** Routes around a follower without space, as a call does. Returns false if only replicas that have refused remain. */
+  #passOver(link: ReplicaLink | undefined): boolean {
+    const { cluster } = this.dispatcher;
+    this.#refusedBy ??= new Set();
+    if (link === undefined || this.#refusedBy.has(link)) return false;
+    this.#refusedBy.add(link);
+    cluster.passOverFollower(link);
+    return cluster.routeToLeader === null || !this.#refusedBy.has(cluster.routeToLeader);
   }
 
   /** Leaves the current replica, and returns the time since which the stream has been without one. */
