@@ -12,8 +12,14 @@ import type { AdminTarget } from './admin-target.ts';
 const REPORT_EVERY_MS = 500;
 const NOT_BEGUN: MigrationProgress = { phase: 'trial', bytes: 0, rowsRead: 0, rowsWritten: 0 };
 
+interface Trial {
+  readonly id: string;
+  readonly controller: AbortController;
+  outcome(): Promise<void>;
+}
+
 /** The latest call on each node that had a trial. */
-const latestTrials = new WeakMap<object, { readonly id: string; outcome(): Promise<void> }>();
+const latestTrials = new WeakMap<object, Trial>();
 
 /** Activates a version. With the argument `watch`, it also reports on a definition's migration (migration-progress.ts). */
 export async function activateVersion(
@@ -51,6 +57,9 @@ export async function activateVersion(
  *
  * A trial that blocks the event loop for long costs the client its connection, and with it the answer. The client then
  * repeats the call with that id as `retryOf`, and gets the trial's result instead of causing another trial.
+ *
+ * The trial of a definition with `replicate: 'writes'` goes on to encode its writes, and meanwhile the leader notices the closed
+ * connection. That must not abort the activation, or every repetition would block the leader again, and end in the same way.
  */
 async function activate(
   { node, parts }: AdminTarget,
@@ -58,23 +67,35 @@ async function activate(
   watcher: { readonly mark?: (() => string | undefined) | undefined; onTrial?(): void },
 ): Promise<void> {
   const { version, dryRun, stamps, journal, commandFormat, retryOf } = call.arguments;
+  const abortWithCall = (controller: AbortController): void =>
+    call.signal.addEventListener('abort', () => {
+      const isLogged = parts.versions.defined?.evaluation !== undefined;
+      const awaitsRetry =
+        isLogged && call.isDisconnected && latestTrials.get(node)?.controller === controller;
+      if (!awaitsRetry) controller.abort(call.signal.reason);
+    });
   const latest = latestTrials.get(node);
   if (latest !== undefined && latest.id === retryOf) {
+    abortWithCall(latest.controller);
     try {
       return await latest.outcome();
     } catch (error) {
-      if (error instanceof ActivationRefused && error.reason !== 'aborted') throw error;
+      if (call.signal.aborted || (error instanceof ActivationRefused && error.reason !== 'aborted'))
+        throw error;
     }
   }
   const id = `${parts.settings.id} ${parts.clock.now()}`;
+  const controller = new AbortController();
+  abortWithCall(controller);
   const onTrial = (): void => {
     call.progress(null);
     call.progress(id);
     watcher.onTrial?.();
-    latestTrials.set(node, { id, outcome: () => outcome });
+    latestTrials.set(node, { id, controller, outcome: () => outcome });
   };
   const outcome = node.activateVersion(version as number, {
     ...call.limits,
+    signal: controller.signal,
     dryRun: dryRun as boolean,
     stamps: stamps as boolean,
     journal: journal as boolean,

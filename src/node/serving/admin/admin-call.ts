@@ -33,6 +33,8 @@ export class AdminCall {
   readonly #abort = new AbortController();
   /** Aborted when the client cancels the call or disconnects, or the group's replica stops. */
   readonly signal: AbortSignal = this.#abort.signal;
+  /** Whether the client's connection has closed. Such a client may repeat the call. */
+  isDisconnected = false;
   #unacknowledged = 0;
   /** The latest progress report that had no room in the window. */
   #heldProgress: { readonly value: unknown } | null = null;

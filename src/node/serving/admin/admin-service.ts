@@ -128,7 +128,10 @@ export class AdminService {
         else abort(client.calls.get(request.id), 'the client cancelled the call');
       },
       closed: (reason) => {
-        for (const call of client.calls.values()) abort(call, `the client disconnected: ${reason}`);
+        for (const call of client.calls.values()) {
+          call.isDisconnected = true;
+          abort(call, `the client disconnected: ${reason}`);
+        }
       },
     };
   }

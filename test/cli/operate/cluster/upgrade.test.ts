@@ -31,10 +31,11 @@ function withMigration(pauseMs, script, { text = '', options = {} } = {}) {
       for (let id = 0; id < ROWS; id += 1) await shop().bind(cluster.leader).put({ id, text });
       cluster.options = { ...served, ...options };
       await deploy(cluster, shop({ versions: { 2: { migrate } } }));
-      const upgrade = (flags = {}) => {
+      const upgrade = (flags = {}, prepare = (_env) => {}) => {
         const env = Object.assign(operator.environment({ liveColumns: 100 }), {
           now: () => cluster.clock.now(),
         });
+        prepare(env);
         return operator.run(upgradeCommand, { version: '2', ...flags }, env);
       };
       await script(upgrade, cluster);
@@ -82,6 +83,53 @@ it('the command waits while another group of the leader has its turn', () =>
       expect(turn.isWaiting).toBe(false);
     },
   ));
+
+/** Closes the command's connections three seconds after its start, and lets it reach no member for a while. */
+const disconnectingFor = (cluster, forMs) => (env) => {
+  const { dial } = env.clientPlatform;
+  const channels = [];
+  let isCut = false;
+  env.clientPlatform.dial = (to, hello, owner) => {
+    channels.push(dial(isCut ? { ...to, address: 'nowhere' } : to, hello, owner));
+    return channels.at(-1);
+  };
+  void cluster.sleep(3000).then(async () => {
+    isCut = true;
+    for (const channel of channels) channel.close('cut');
+    await cluster.sleep(forMs);
+    isCut = false;
+  });
+};
+
+it.each([
+  [{}, 'Version 2 is active'],
+  [{ timeout: '1m' }, 'Version 2 is active'],
+  [{ dryRun: true }, 'The migration read 10 rows'],
+])('a trial that outlives the connection is not repeated, with the flags %j', (flags, text) => {
+  const pauseMs = vi.fn(() => 1000);
+  return withMigration(pauseMs, async (upgrade, cluster) => {
+    const { code, out } = await upgrade(flags, disconnectingFor(cluster, 10_000));
+    expect([code, out]).toEqual([0, expect.stringContaining(text)]);
+    expect(pauseMs).toHaveBeenCalledTimes(ROWS);
+  });
+});
+
+it.each([
+  ['on its first connection', () => () => {}],
+  ['after it has reconnected', disconnectingFor],
+])('Ctrl-C during the trial cancels the activation, %s', (_, connecting) =>
+  withMigration(
+    () => 1000,
+    async (upgrade, cluster) => {
+      const { code } = await upgrade({}, (env) => {
+        connecting(cluster, 100)(env);
+        void cluster.sleep(7000).then(() => env.interrupt());
+      });
+      await cluster.sleep(20_000);
+      expect([code, cluster.leader.status().versions.active.stateMachine]).toEqual([130, 1]);
+    },
+  ),
+);
 
 it('an explicit timeout ends the wait although the migration makes progress', () =>
   withMigration(
