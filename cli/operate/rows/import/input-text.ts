@@ -1,4 +1,5 @@
-import { accessSync, constants, createReadStream, statSync } from 'node:fs';
+import { accessSync, constants, createReadStream, openSync, type Stats, statSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { addAbortSignal, type Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
 import { type CliEnvironment, FileRefused } from '../../../environment.ts';
@@ -26,8 +27,9 @@ export class InputText {
         throw new InvalidInput('expected rows on standard input, but it is a terminal');
       this.#open = () => stdin.input;
     } else {
-      this.size = sizeOf(path);
-      this.#open = () => createReadStream(path);
+      const stats = statsOf(path);
+      this.size = stats.isFile() ? stats.size : null;
+      this.#open = () => (stats.isFIFO() ? openPipe(path) : createReadStream(path));
     }
   }
 
@@ -63,12 +65,22 @@ export class InputText {
   }
 }
 
-function sizeOf(path: string): number | null {
+/**
+ * A file stream waits for a silent pipe in a thread, and the process then cannot exit, even after Ctrl-C. A socket needs no thread,
+ * but relies on how Linux polls a named pipe before its writer has come, and after it has gone.
+ */
+function openPipe(path: string): Readable {
+  if (process.platform !== 'linux') return createReadStream(path);
+  const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  return new Socket({ fd, readable: true, writable: false });
+}
+
+function statsOf(path: string): Stats {
   try {
     accessSync(path, constants.R_OK);
     const stats = statSync(path);
     if (stats.isDirectory()) throw Object.assign(new Error(), { code: 'EISDIR' });
-    return stats.isFile() ? stats.size : null;
+    return stats;
   } catch (cause) {
     throw new FileRefused(`${path}: ${describeReadError(cause)}`, { cause });
   }

@@ -1,8 +1,9 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { clientSettings } from '../../../../src/client/options.ts';
@@ -19,7 +20,7 @@ import { DIST, endpointsOf, moduleWith, started } from '../../../service/support
 import { kontiki, runCli } from '../../../support/cli.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 import { served } from '../cluster/operator.ts';
-import { definition, phraseIn } from './shop-operator.ts';
+import { definition, items, phraseIn, textOf } from './shop-operator.ts';
 
 const MAIN = join(DIST, 'cli/main.js');
 const ROW = '{"id":["oslo",7],"at":{"$date":"2027-01-31T12:00:00.000Z"},"photo":{"$buffer":"/w=="}}';
@@ -151,6 +152,24 @@ it('a closed pipe ends the export on the member, and a damaged backup prints no 
       err: expect.stringContaining('is damaged'),
     });
   }
+});
+
+it.skipIf(process.platform !== 'linux').each([
+  ['Ctrl-C', '', 130],
+  ['a bad line', 'oops\n', 1],
+])('%s ends an import from a named pipe that stays open', async (_, last, code) => {
+  const { node, endpoint } = await serve(definition.create());
+  const path = join(temporaryFolder(), 'pipe');
+  await promisify(execFile)('mkfifo', [path]);
+  const child = spawn(process.execPath, [MAIN, 'rows', 'import', 'items', path, '--endpoints', endpoint]);
+  const exited = once(child, 'exit');
+  const pipe = await open(path, 'w');
+  onTestFinished(() => pipe.close());
+  await pipe.write(textOf(items(500)) + last);
+  await expect.poll(() => definition.bind(node).items(), { timeout: 10_000 }).toHaveLength(500);
+  await sleep(200);
+  if (last === '') child.kill('SIGINT');
+  expect(await exited).toEqual([code, null]);
 });
 
 it('a backup is refused with the id of another cluster, or with --key for the key of a row', async () => {
