@@ -39,6 +39,7 @@ it('`rows` and `status` find the standalone member of their folder while it runs
     expect(await run('snapshot')).toMatchObject(NO_ENDPOINTS);
     await service.close();
     expect(await run('status')).toMatchObject(NO_ENDPOINTS);
+    expect((await run('rows')).err).toContain('No standalone member for development is running');
   }
 });
 

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
 import {
@@ -155,7 +156,13 @@ function standaloneSettings(args: ConnectionArguments, env: CliEnvironment): Par
   if (named !== undefined || reader.misspellings.length > 0) return {};
   const { path } = dataDirectory(reader.read('directory'), variables);
   const connection = readStandaloneFile(path);
-  if (connection === null) return {};
+  if (connection === null) {
+    if (existsSync(path))
+      env.printError(
+        `No standalone member for development is running with its data in ${printable(path)}.\n`,
+      );
+    return {};
+  }
   env.printError(`Using the standalone member with its data in ${printable(path)}.\n`);
   const found = (value: string): Found => ({ value, source: standaloneFileIn(path), literal: value });
   return { endpoints: found(connection.endpoints), clusterId: found(connection.clusterId) };

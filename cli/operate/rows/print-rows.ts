@@ -22,6 +22,8 @@ interface Printing extends Pick<ClusterContext, 'output' | 'signal'> {
 /** The command holds about this much text at a time. On a terminal, each batch has its own heading. */
 const BATCH_CHARACTERS = 64 * 1024;
 
+const PARTS_HINT = ' If the keys of the index have more parts, pass their first parts as --prefix.';
+
 /** Prints the selected rows, or else the list of the tables. */
 export async function printRows(
   source: RowSource,
@@ -51,7 +53,7 @@ export async function printRows(
     throw withImportHint(error, selection);
   }
   if (printer.count > 0) return;
-  if (key !== undefined) throw noSuchRow(name, key);
+  if (key !== undefined) throw noSuchRow(name, key, 'index' in selection ? PARTS_HINT : '');
   if (prefix === undefined) output.note(`${name} has no rows.`);
   else output.note(`No key begins with the whole parts ${formatValue(prefix)}.${quotingHint(prefix)}`);
 }
@@ -63,8 +65,8 @@ function withImportHint(error: unknown, { table }: Selection): unknown {
   return new InvalidInput('import: expected a table, and then a file or - for standard input');
 }
 
-export function noSuchRow(table: string, key: KeyParts): CommandFailed {
-  const message = `${table} has no row with the key ${formatKey(key)}.${quotingHint(key)}`;
+export function noSuchRow(table: string, key: KeyParts, hint = ''): CommandFailed {
+  const message = `${table} has no row with the key ${formatKey(key)}.${quotingHint(key)}${hint}`;
   return new CommandFailed('KONTIKI_COMMAND_FAILED', message, { reason: 'not-found' });
 }
 

@@ -120,7 +120,8 @@ function reportStop(error: unknown, stop: Stop, { output, signal, connection }: 
 }
 
 function adviceFor({ exitCode: code, advice }: Failure, { summary, line }: Stop): string {
-  const again = 'To continue, run the command again. It skips the rows that are there.';
+  const needsFix = code === exitCode.badInput || code === exitCode.refused;
+  const again = `To continue, ${needsFix ? 'remove the cause, and ' : ''}run the command again. It skips the rows that are there.`;
   if (line !== undefined && (code === exitCode.outcomeUnknown || code === exitCode.interrupted))
     return `Some rows from line ${line} on may have been added too. ${again}`;
   const outcome = summary.added === 0 ? 'Nothing was changed.' : again;

@@ -73,7 +73,9 @@ it.each([
       const text = `${textOf(users)}${bad}\n{"id":4,"email":"last"}\n`;
       const { code, out, err } = await pipe(world, 'users', text);
       expect([code, out]).toEqual([1, '']);
-      expect(err).toMatch(/standard input, line 301: .*\nAdded 300 rows to users.*run the command again/s);
+      expect(err).toMatch(
+        /standard input, line 301: .*\nAdded 300 rows to users.*remove the cause, and run the command again/s,
+      );
       expect(err).toContain(message);
       expect(linesOf(await world.rows(['users']))).toEqual(users);
       expect(linesOf(await pipe(world, 'users', text, { json: true }))).toMatchObject([

@@ -52,6 +52,7 @@ it('selects by a key of an index, or by its whole parts, in the order of that in
       expect((await rows(['items', '["os",0]'], { index: 'place' }, terminal)).out).toMatch(/^KEY.*\n"k1" /);
       for (const [words, flags, code, message] of [
         [['items', 'lima'], {}, 1, 'the index items.place has no row with the key "lima"'],
+        [['items', 'lima'], {}, 1, 'pass their first parts as --prefix'],
         [['items'], { index: 'city' }, 2, 'has no index city; its indexes are place'],
         [['total'], {}, 2, 'has no index place'],
         [[], {}, 2, 'expected a table'],
