@@ -14,6 +14,7 @@ import { temporaryFolder } from '../support/folders.ts';
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const NEXT = 'node_modules/next/dist/bin/next';
 const PATIENTLY = { timeout: 120_000, interval: 250 };
+const STOP_WITHIN_MS = 5_000;
 const cwd = mkdtempSync(join(tmpdir(), 'kontiki-tools-'));
 // The development server of Next.js asks the npm registry for its latest version, which the test does not need.
 const NO_REMOTE_FETCH = `const { fetch } = globalThis;
@@ -44,8 +45,11 @@ async function serveWith(args: readonly string[], variables: object) {
   });
   const exited = once(child, 'exit');
   onTestFinished(async () => {
+    // `next dev` needs SIGTERM to end its own child. `next start` then waits for its open requests, which may never end.
     child.kill();
+    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_WITHIN_MS);
     await exited;
+    clearTimeout(timer);
   });
   return async () => (await fetch(`http://127.0.0.1:${port}/visits`)).json();
 }
@@ -96,6 +100,12 @@ it('`next build` starts no member, and its output runs as a member and as a clie
   const client = await serve('start', { KONTIKI_ENDPOINTS, KONTIKI_ROLE: 'client' });
   await expect.poll(client, PATIENTLY).toEqual({ visits: 1 });
   expect(await member()).toEqual({ visits: 2 });
+});
+
+it('a server that outlasts SIGTERM, as Next.js does with an open request, ends with its test', async () => {
+  const server = `process.on('SIGTERM', () => {});
+    require('node:http').createServer((_, response) => response.end('1')).listen(process.env.PORT, '127.0.0.1');`;
+  await expect.poll(await serveWith(['--eval', server], {}), PATIENTLY).toBe(1);
 });
 
 it.each(['--turbopack', '--webpack'])(
