@@ -63,7 +63,7 @@ beforeAll(async () => {
   for (const { name, code } of blocksOf(readFileSync(join(ROOT, 'docs/guide/development.md'), 'utf8')))
     if (name !== undefined) write(name, code);
 }, 600_000);
-afterAll(() => rmSync(cwd, { recursive: true, force: true }));
+afterAll(() => rmSync(cwd, { recursive: true, force: true }), 600_000);
 
 it.each(['module', 'commonjs'])(
   'a TypeScript module works under tsx, in a package of type %s',
