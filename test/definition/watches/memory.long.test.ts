@@ -6,33 +6,41 @@ import { Viewer, withBoard } from './board.ts';
 const [ROUNDS, PER_ROUND] = [100, 1000];
 /** One word that each watch left behind would exceed this. */
 const GROWTH_BYTES_MAX = 700_000;
+/** A client's watches cross the simulated network, which takes minutes beside the tests that fill heaps. */
+const timeout = 600_000;
 
 // The caller and the replicas share this heap. One signal outlives all watches, and one watch stays open among them.
-it.each(['leader', 'follower', 'client'])('100,000 watches on a %s leave the heap as it was', (on) =>
-  withBoard({ on }, async ({ cluster, desk, runs, total, calm }) => {
-    const { signal } = new AbortController();
-    const view = async (id: number) => {
-      const query = id % 2 === 0 ? desk.ownedBy : desk.note;
-      for await (const _ of query.watch(id % 10 === 1 ? 'equal' : `${id}`, { signal, timeoutMs: 1e6 })) break;
-    };
-    const usedAfter = async (from: number, rounds: number) => {
-      for (let round = from; round < from + rounds; round += 1)
-        await Promise.all(Array.from({ length: PER_ROUND }, (_, at) => view(round * PER_ROUND + at)));
-      await calm();
-      cluster.sent.length = 0;
-      runs.length = 0;
-      // The buffers of one collection are released by the next.
-      collectGarbage();
-      collectGarbage();
-      const { used_heap_size, external_memory } = getHeapStatistics();
-      return used_heap_size + external_memory;
-    };
-    await desk.note.watch('equal').next();
-    // The first rounds compile code and fill caches.
-    const before = await usedAfter(0, 20);
-    expect((await usedAfter(20, ROUNDS)) - before).toBeLessThan(GROWTH_BYTES_MAX);
-    expect(total('raft_watches')).toBe(1);
-  }),
+it.each(['leader', 'follower', 'client'])(
+  '100,000 watches on a %s leave the heap as it was',
+  { timeout },
+  (on) =>
+    withBoard({ on }, async ({ cluster, desk, runs, total, calm }) => {
+      const { signal } = new AbortController();
+      const view = async (id: number) => {
+        const query = id % 2 === 0 ? desk.ownedBy : desk.note;
+        for await (const _ of query.watch(id % 10 === 1 ? 'equal' : `${id}`, { signal, timeoutMs: 1e6 }))
+          break;
+      };
+      const usedAfter = async (from: number, rounds: number) => {
+        for (let round = from; round < from + rounds; round += 1) {
+          await Promise.all(Array.from({ length: PER_ROUND }, (_, at) => view(round * PER_ROUND + at)));
+          cluster.sent.length = 0;
+        }
+        await calm();
+        cluster.sent.length = 0;
+        runs.length = 0;
+        // The buffers of one collection are released by the next.
+        collectGarbage();
+        collectGarbage();
+        const { used_heap_size, external_memory } = getHeapStatistics();
+        return used_heap_size + external_memory;
+      };
+      await desk.note.watch('equal').next();
+      // The first rounds compile code and fill caches.
+      const before = await usedAfter(0, 20);
+      expect((await usedAfter(20, ROUNDS)) - before).toBeLessThan(GROWTH_BYTES_MAX);
+      expect(total('raft_watches')).toBe(1);
+    }),
 );
 
 it('the watch whose result passes the limit of bytes ends, and the others go on', () =>
