@@ -88,6 +88,8 @@ export class ValuePacker {
   }
 
   #text(text: string, depth: number): void {
+    // Most strings and keys are short and ASCII, and so need neither of the checks.
+    if (this.#writer.shortAscii(text)) return;
     if (losesMark(text))
       this.#refuseText(
         depth,

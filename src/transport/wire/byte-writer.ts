@@ -74,12 +74,17 @@ export class ByteWriter {
 
   /** Writes a string, which must not contain lone surrogates. */
   text(text: string): void {
-    if (text.length < 0x20 && this.#taggedAscii(0xa0 | text.length, text)) return;
+    if (this.shortAscii(text)) return;
     const length = Buffer.byteLength(text);
     if (length < 0x20) this.uint8(0xa0 | length);
     else this.sized(TEXT, length);
     const at = this.#reserve(length);
     this.#buffer.write(text, at, 'utf8');
+  }
+
+  /** Writes a string as `text` does if it is short and ASCII, and returns whether it was. */
+  shortAscii(text: string): boolean {
+    return text.length < 0x20 && this.#taggedAscii(0xa0 | text.length, text);
   }
 
   /** Writes the header of an array. The caller then writes `length` values. */
