@@ -4,7 +4,7 @@ const EVALUATOR = 'src/node/requests/evaluation/evaluator.js';
 const DRAFT_STATE = 'src/node/requests/evaluation/draft-state.js';
 const IMPORTS = 'src/definition/admin/imports.js';
 const FOREIGN_ENTRIES = 'state.appliedIndex < this.#boot.agreement.foreignIndex';
-/** Few scenarios of a general campaign have this mode. */
+/** A general campaign needs more than the zoo's default time for some of these. */
 const common = { source: 'docs/reference/definitions.md', testOnly: true } as const;
 
 /** Each of these bugs breaks one rule on which the safety of `replicate: 'writes'` rests. */
