@@ -2,11 +2,12 @@ import { PRIORITY_RESERVE } from '../../../src/common/requests/priority.ts';
 import { reserveBytes } from '../../../src/node/requests/proposals/log-reserves.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { backlogBytes } from '../../../src/raft/log/backlog.ts';
-import type { Index } from '../../../src/raft/log/entry.ts';
+import type { Entry, Index } from '../../../src/raft/log/entry.ts';
 import { entryMemoryBytes, MEMORY_OVERHEAD_BYTES } from '../../../src/raft/log/entry-size.ts';
 import { cacheBytes } from '../../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
+import { parseContentRecord } from '../../../src/storage/library-format.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 
 export interface MemoryBounds {
@@ -25,7 +26,7 @@ const STEPS_PER_COUNT = 16;
  * load. After each step, every queue that entries pass through is compared with its limit. A queue may exceed
  * its limit by one command or message, which is always accepted, and by the entries that are never refused:
  * the first entry of a term, and configuration entries. A leader may also hold the reserve of each
- * source of commands (`LogReserves`).
+ * source of commands (`LogReserves`), and the parts of a migration, which it appends as one batch.
  *
  * Does not check: memory used by the lab's transport and storage, or by the state machine.
  */
@@ -58,15 +59,20 @@ export class MemoryBounded implements Checker {
     const { state } = world.observation;
     const { pendingRequestsMax, hasPriority } = this.#bounds;
     const pendingMax = pendingRequestsMax + (hasPriority ? PRIORITY_RESERVE.requests : 0);
-    let unrefusedBytes = 0;
+    let [unrefusedBytes, migrationBytes] = [0, 0];
     const findExcess = (): string | null =>
-      findLongQueue(state, this.#entryBytesMax, unrefusedBytes, this.#reservedBytes(state)) ??
-      excess('pending requests', pending, pendingMax);
+      findLongQueue(
+        state,
+        this.#entryBytesMax,
+        unrefusedBytes,
+        this.#reservedBytes(state) + migrationBytes,
+      ) ?? excess('pending requests', pending, pendingMax);
     if (findExcess() === null) return null;
     for (const entry of state.log.cache) {
       this.#entryBytesMax = Math.max(this.#entryBytesMax, entryMemoryBytes(entry));
       if (entry.kind === 'configuration' && entry.index > state.durable.index)
         unrefusedBytes += entryMemoryBytes(entry);
+      migrationBytes += bytesOfMigrationPart(entry);
     }
     const found = findExcess();
     return found === null ? null : `${replica} holds ${found}`;
@@ -80,6 +86,10 @@ export class MemoryBounded implements Checker {
   }
 }
 
+function bytesOfMigrationPart(entry: Entry): number {
+  return entry.kind === 'session' && parseContentRecord(entry.payload) !== null ? entryMemoryBytes(entry) : 0;
+}
+
 function excess(what: string, holds: number, atMost: number): string | null {
   return holds > atMost ? `${holds} ${what}; at most ${atMost} were allowed` : null;
 }
@@ -88,7 +98,7 @@ function excess(what: string, holds: number, atMost: number): string | null {
  * Describes the first queue that exceeds its limit, or returns null.
  *
  * @param unrefusedBytes - The size of the configuration entries that are not durable yet.
- * @param reservedBytes - The size of the reserves, except that of the leader's own callers.
+ * @param reservedBytes - The size of the reserves, except that of the leader's own callers, and of a migration's parts.
  */
 function findLongQueue(
   state: RaftState,

@@ -4,6 +4,7 @@ import { MemoryBounded } from '../../../../lab/checkers/liveness/memory-bounded.
 import { findOverloadNotRefused } from '../../../../lab/checkers/liveness/overload-refused.ts';
 import { History } from '../../../../lab/workload/history.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
+import { encodeContentRecords } from '../../../../src/storage/library-format.ts';
 import { Single } from '../../../raft/single.ts';
 import { appendAccepted } from '../../../support/messages.ts';
 
@@ -79,6 +80,17 @@ describe('the checker that replicas stay within their memory limits (memory-boun
     ],
   ])('reports a replica that exceeds one of its memory limits: %s', (_what, grow, message) => {
     expect(check(grow(full().state))).toContain(message);
+  });
+
+  it.each([
+    ['session', null],
+    ['command', expect.stringContaining('uncommitted bytes')],
+  ])('accepts one large batch only if it holds the parts of a migration: %s entries', (kind, finding) => {
+    const n1 = new Single({ options }).lead();
+    const parts = encodeContentRecords(new Uint8Array(20_000), 2000).map((payload) => ({ kind, payload }));
+    expect(n1.core.propose(n1.now, parts, null, true).accepted).toBe(true);
+    n1.drain();
+    expect(check(n1.state)).toEqual(finding);
   });
 
   it('reports a replica with more pending requests than allowed', () => {
