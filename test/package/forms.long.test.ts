@@ -88,6 +88,14 @@ describe('`import` and `require`', () => {
     expect(formsOf(RAFT_NODE, files)).toEqual([form]);
   });
 
+  it('give the lab the fast-check that an application imports and configures', () => {
+    const program = `import own from 'fast-check';
+      import { fc } from 'kontiki/lab';
+      own.configureGlobal({ seed: 7 });
+      console.log(JSON.stringify([fc === own, fc.readConfigureGlobal()]));`;
+    expect(resultOf(write('configured.mjs', program))).toEqual([true, { seed: 7 }]);
+  });
+
   it('give every entry point the exports of its separate module, under their names', () => {
     const entries = Object.entries(manifest.exports).flatMap(([path, target]) =>
       typeof target === 'string' ? [] : [[`kontiki${path.slice(1)}`, separateUrl(`../${target.default}`)]],

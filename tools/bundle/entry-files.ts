@@ -1,5 +1,6 @@
 import type { Plugin } from 'rolldown';
 import { type EntryPoint, entryPoints, specifierOf } from './entry-points.ts';
+import { FAST_CHECK_FILE } from './shared-fast-check.ts';
 
 /** A plugin that writes the two small ES modules through which each entry point reaches the bundle. */
 export const entryFiles: Plugin = {
@@ -16,7 +17,7 @@ export const entryFiles: Plugin = {
 
 /** Node.js loads the wrapper. It lists the names, because `export *` would add `module.exports` to them. */
 function wrapperOf({ separate, bundle, wrapper }: EntryPoint, names: readonly string[]): string {
-  const first = separate === 'lab/index.js' ? ['lab/named-imports.js'] : [];
+  const first = separate === 'lab/index.js' ? ['lab/named-imports.js', FAST_CHECK_FILE] : [];
   return [
     ...first.map((file) => `import '${specifierOf(file, wrapper)}';\n`),
     `export { ${names.join(', ')} } from '${specifierOf(bundle, wrapper)}';\n`,

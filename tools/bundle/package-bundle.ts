@@ -5,6 +5,7 @@ import { relative } from 'node:path';
 import type { BuildOptions, Plugin } from 'rolldown';
 import { entryFiles } from './entry-files.ts';
 import { entryPoints, specifierOf } from './entry-points.ts';
+import { sharedFastCheck } from './shared-fast-check.ts';
 import { staleChunks } from './stale-chunks.ts';
 
 /** The modules that are started by their path, through `src/platform/system/node-bundle.ts`. */
@@ -32,7 +33,14 @@ export const packageBundle: BuildOptions = {
   external: PACKAGES,
   transform: { target: 'es2023', define: { IS_BUNDLE: 'true' } },
   checks: { bundlerTimings: false },
-  plugins: [separateUrls(), requiredPackages(), separateMemberScript(), entryFiles, staleChunks],
+  plugins: [
+    separateUrls(),
+    requiredPackages(),
+    separateMemberScript(),
+    sharedFastCheck,
+    entryFiles,
+    staleChunks,
+  ],
   output: {
     dir: 'dist',
     format: 'cjs',
