@@ -145,8 +145,8 @@ export class SimulatedLedger implements GroupDriver {
         client !== null && random.chance(400)
           ? client
           : cluster.machineIds[random.integer(0, cluster.machineIds.length)];
-      for (let left = bursts.take() ?? 1; left > 0; left -= 1)
-        this.#track(this.#call(calls, target as NodeId));
+      const count = this.#group.clients.isPaused ? 0 : (bursts.take() ?? 1);
+      for (let left = count; left > 0; left -= 1) this.#track(this.#call(calls, target as NodeId));
       if (typeof target === 'string' && sessions?.chance(SESSION.perMille))
         this.#track(this.#callInSession(calls, target, sessions));
       await sleep(this.#group.clock, random.integer(1, INTERVAL_MS_MAX), signal);

@@ -2,9 +2,13 @@ import { ActivationRefused, NotLeader, StateMachineFailed } from '../../../src/c
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
+import { firstGroup } from '../../world/simulated/program.ts';
 import { type Versioned, VersionSwitch } from './checkers/version-switch.ts';
 import { isDocumented, persist } from './persist.ts';
 import type { Trials } from './trials.ts';
+
+/** How long the last activation may wait for a learner before the clients pause. */
+const CATCH_UP_UNDER_LOAD_MS = 15_000;
 
 /** Deploys and activates versions of the first group's state machine, and completes the upgrade after the faults. */
 export class Rollout {
@@ -99,9 +103,12 @@ export class Rollout {
     );
     this.#upgradeAll(last);
     let failures = 0;
+    const beganAtMs = cluster.nowMs;
     await persist(this.#run, name, async () => {
       const leader = cluster.leader();
       if (this.checker.active === last) return null;
+      if (leader !== null && cluster.nowMs - beganAtMs > CATCH_UP_UNDER_LOAD_MS)
+        this.#pauseForLearners(leader);
       const isAsked = leader !== null && !this.#activatesByItself;
       const why = isAsked ? await this.activate(leader, last) : `the leader is ${leader}`;
       // Only a restart makes a leader repeat a failed automatic trial. All machines get the corrected code at once,
@@ -113,6 +120,16 @@ export class Rollout {
       }
       return why && `all members support version ${last}, but it is not active: ${why}`;
     });
+    this.#run.group(firstGroup).clients.isPaused = false;
+  }
+
+  /**
+   * An activation waits until a replaced member is removed, and so until its successor has caught up. Tiny messages that are read
+   * from a slow disk can carry less than the clients write, so the learner could otherwise stay behind for good.
+   */
+  #pauseForLearners(leader: NodeId): void {
+    const learners = this.#run.cluster.machine(leader).node?.status().configuration.learners ?? [];
+    this.#run.group(firstGroup).clients.isPaused = learners.length > 0;
   }
 
   /** A changeover to `replicate: 'writes'` cannot be undone, so it always waits for an operator. */
