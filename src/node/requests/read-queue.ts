@@ -100,6 +100,8 @@ export class ReadQueue<Query, Answer> {
   #onReadable: (() => void) | null = null;
   #isContinuationScheduled = false;
   #unsettled = 0;
+  /** How many of the unsettled reads are from `uncountedBarrier`. */
+  #uncounted = 0;
   #observedReads = 0;
   #highestQueried: Index = 0;
   /** Why this replica serves no reads, or null while it does. */
@@ -122,15 +124,16 @@ export class ReadQueue<Query, Answer> {
       whyWaiting: (read) => this.#whyWaiting(read),
       onSettled: (read, failure) => {
         this.#unsettled -= 1;
-        if (read.query !== UNCOUNTED) instruments.requestEnded('read', read.beganAt, failure);
+        if (read.query === UNCOUNTED) this.#uncounted -= 1;
+        else instruments.requestEnded('read', read.beganAt, failure);
         this.#remove(read);
       },
     };
   }
 
-  /** The number of reads that have not settled yet. */
+  /** The number of counted reads that have not settled yet. */
   get unsettled(): number {
-    return this.#unsettled;
+    return this.#unsettled - this.#uncounted;
   }
 
   /**
@@ -203,6 +206,7 @@ export class ReadQueue<Query, Answer> {
       return Promise.reject(refused);
     }
     this.#unsettled += 1;
+    if (!isCounted) this.#uncounted += 1;
     const beganAt = isCounted ? this.#instruments.requestBegan('read') : 0;
     const caller = new AwaitingCaller<Answer>();
     const read = new QueuedRead(
@@ -409,10 +413,10 @@ export class ReadQueue<Query, Answer> {
   }
 
   #overload(): Overloaded | null {
-    if (this.#unsettled - this.#delayed.size < this.#limits.pendingMax) return null;
+    if (this.unsettled - this.#delayed.size < this.#limits.pendingMax) return null;
     return new Overloaded(
       'pending-requests',
-      `${this.#unsettled} reads are pending; wait for some to finish, then retry`,
+      `${this.unsettled} reads are pending; wait for some to finish, then retry`,
     );
   }
 

@@ -120,3 +120,16 @@ it('slow queries do not hold up a quick one', async () => {
   expect(Math.max(...slow.map(({ longestWaitMs }) => longestWaitMs))).toBeGreaterThan(2000);
   expect(quick.longestWaitMs).toBeLessThan(150);
 });
+
+it('a watch that waits for its first value is no pending request, and takes the place of no read', () =>
+  withBoard({ on: 'follower', pendingRequestsMax: 1 }, async ({ cluster, target, desk }) => {
+    const heal = cluster.isolate(target.id);
+    const watch = desk.title.watch();
+    const first = watch.next();
+    await cluster.sleep(50);
+    expect(target.metrics().raft_requests_pending).toBe(0);
+    const read = desk.title();
+    heal();
+    expect([await read, (await first).value]).toEqual(['', '']);
+    await watch.return();
+  }));
