@@ -53,6 +53,11 @@ export class LedgerWatches {
     return holder === undefined ? null : `${holder} keeps memory for watches that have ended`;
   }
 
+  /** A connection with the first version of the protocol carries no watches. */
+  get #mayHaveOldClient(): boolean {
+    return (this.#run.scenario.network.tcp?.oldClientsPerMille ?? 0) > 0;
+  }
+
   /** @param hasCalls - Returns whether commands may still change the views. */
   async watchUntil(healed: AbortSignal, hasCalls: () => boolean): Promise<void> {
     const { scenario, cluster } = this.#run;
@@ -113,6 +118,7 @@ export class LedgerWatches {
       const { reason } = Object(error);
       const isExplained =
         REPLICA_REASONS.includes(reason) ||
+        (reason === 'other-version' && viewer.place === ON_CLIENT && this.#mayHaveOldClient) ||
         (reason === 'aborted' && signal.aborted) ||
         (reason === 'timed-out' && timeoutMs !== undefined) ||
         (codeOf(error) === 'KONTIKI_CLOSED' && viewer.place !== ON_CLIENT);
