@@ -16,9 +16,10 @@ const RESOLVED = Promise.resolve();
  * so calls have the sessions, retries and flow control of any client. Either end can stall for any time without
  * being disconnected.
  *
- * A post costs more than a small call. So only the first message of a turn is posted at once, which keeps a lone call fast, and
- * the others follow together from a microtask. A single message travels as a `Uint8Array`. A batch is an `ArrayBuffer`, in which
- * each message follows its length.
+ * A post costs more than a small call, so the messages of a turn are posted together, from a microtask. The first is posted at once
+ * if the previous turn had no other, which keeps a lone call fast. Under load it waits too, because the replica would otherwise
+ * replicate and sync it alone. A single message travels as a `Uint8Array`. A batch is an `ArrayBuffer`, in which each message
+ * follows its length.
  */
 export class PortChannel extends ChannelEnd {
   readonly version = clientProtocolVersion;
@@ -27,7 +28,9 @@ export class PortChannel extends ChannelEnd {
   readonly #port: Port;
   #batch: Uint8Array[] = [];
   #batchBytes = 0;
-  #isCollecting = false;
+  #sentInTurn = 0;
+  /** Whether the previous turn that sent anything sent several messages. */
+  #isBusy = false;
 
   /** @param owner - Null on the replica's end, whose first message is its welcome. */
   constructor(port: Port, owner: (ChannelOwner & { opened(welcome: ClientWelcome): void }) | null) {
@@ -42,7 +45,9 @@ export class PortChannel extends ChannelEnd {
   }
 
   send(message: Uint8Array): void {
-    if (this.#isCollecting && message.length < LARGE_BYTES) {
+    this.#sentInTurn += 1;
+    if (this.#sentInTurn === 1) void RESOLVED.then(this.#endTurn);
+    if ((this.#isBusy || this.#sentInTurn > 1) && message.length < LARGE_BYTES) {
       this.#batch.push(message);
       this.#batchBytes += LENGTH_BYTES + message.length;
       if (this.#batchBytes >= BATCH_BYTES) this.#postBatch();
@@ -52,8 +57,6 @@ export class PortChannel extends ChannelEnd {
     // Cloning a view copies its whole buffer, which may be a large pool. Transferring a buffer would slow down all
     // typed arrays of the application (decision 21).
     this.#port.postMessage(message.length === message.buffer.byteLength ? message : new Uint8Array(message));
-    if (!this.#isCollecting) void RESOLVED.then(this.#stopCollecting);
-    this.#isCollecting = true;
   }
 
   close(reason: string): void {
@@ -62,8 +65,9 @@ export class PortChannel extends ChannelEnd {
     this.#port.close();
   }
 
-  readonly #stopCollecting = (): void => {
-    this.#isCollecting = false;
+  readonly #endTurn = (): void => {
+    this.#isBusy = this.#sentInTurn > 1;
+    this.#sentInTurn = 0;
     this.#postBatch();
   };
 

@@ -21,17 +21,24 @@ function connected(onMessage = (_message: Uint8Array) => {}) {
 
 const bytes = (length: number): Uint8Array => new Uint8Array(length).fill(length % 251);
 
-it("a turn's first message is posted at once, and the others together, also under fake timers", async () => {
+it("a turn's messages are posted together, except the first after a quiet turn, also under fake timers", async () => {
   const { sender, posts } = connected();
   vi.useFakeTimers({ toFake: ['queueMicrotask', 'setImmediate', 'setTimeout'] });
-  for (const turn of [0, 1]) {
+  const turns = [
+    { sent: 3, atOnce: 1, inAll: 2 },
+    { sent: 3, atOnce: 0, inAll: 1 },
+    { sent: 1, atOnce: 0, inAll: 1 },
+    { sent: 1, atOnce: 1, inAll: 1 },
+  ];
+  for (const { sent, atOnce, inAll } of turns) {
+    posts.mockClear();
     // Vitest refuses to fake `nextTick` for longer.
     const nextTick = vi.spyOn(process, 'nextTick').mockImplementation(() => {});
-    for (const length of [1, 2, 3]) sender.send(bytes(length));
+    for (let length = 1; length <= sent; length += 1) sender.send(bytes(length));
     nextTick.mockRestore();
-    expect(posts).toHaveBeenCalledTimes(2 * turn + 1);
+    expect(posts).toHaveBeenCalledTimes(atOnce);
     await undefined;
-    expect(posts).toHaveBeenCalledTimes(2 * turn + 2);
+    expect(posts).toHaveBeenCalledTimes(inAll);
   }
   sender.close('done');
 });
