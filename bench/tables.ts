@@ -36,7 +36,7 @@ const LOADS: Readonly<Record<string, Load>> = {
 };
 export const TABLE_LOADS: readonly string[] = Object.keys(LOADS);
 
-const [ROUNDS, SECONDS] = [5, 2];
+const [ROUNDS, SECONDS] = [9, 1];
 const thisBuild = fileURLToPath(new URL('../..', import.meta.url));
 const ask = callChild<ServerRequest, Required<ServerReply>>;
 
