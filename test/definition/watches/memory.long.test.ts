@@ -1,3 +1,5 @@
+// What earlier test files have left in a worker can change the size of its heap. Files with other options share no worker.
+// @vitest-environment-options { "measuresHeap": true }
 import { getHeapStatistics } from 'node:v8';
 import { expect, it } from 'vitest';
 import { collectGarbage } from '../../support/garbage.ts';
@@ -6,7 +8,7 @@ import { Viewer, withBoard } from './board.ts';
 const [ROUNDS, PER_ROUND] = [100, 1000];
 /** One word that each watch left behind would exceed this. */
 const GROWTH_BYTES_MAX = 700_000;
-/** A client's watches cross the simulated network, which takes minutes beside the tests that fill heaps. */
+/** A client's watches cross the simulated network, which takes minutes on a busy machine. */
 const timeout = 600_000;
 
 // The caller and the replicas share this heap. One signal outlives all watches, and one watch stays open among them.
