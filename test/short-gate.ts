@@ -9,9 +9,10 @@ export const shortGate: readonly string[] = [
   'test/node/',
   'test/transport/',
   'test/promises/',
-  'test/package/',
-  // These test definitions.
-  'test/definition/',
+  // These test definitions. Those that keep a core busy for minutes would starve the others, so they wait for the full gate.
+  'test/definition/writes/',
+  'test/definition/memory/flat-heap.long.test.ts',
+  'test/definition/memory/groups.long.test.ts',
   'test/lab/state-machines/definitions.long.test.ts',
   'test/examples/hotel.long.test.ts',
   // These show the guarantees on lost writes, stale reads and locks (docs/reference/guarantees.md).
