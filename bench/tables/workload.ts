@@ -11,7 +11,7 @@ export interface Booking {
   readonly state: string;
 }
 
-/** What one server of the application asks of its database. */
+/** The calls that one server of the application makes to its database. */
 export interface Calls {
   fill(bookings: readonly Booking[]): Promise<unknown>;
   /** Replaces a booking unless it is paid, and returns it. */

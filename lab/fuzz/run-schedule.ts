@@ -26,7 +26,7 @@ const owners = new Map(focusable.map((feature, at) => [otherSlots[at], feature])
  *
  * Without a focus, any two cycles of consecutive runs include every feature. Each feature owns one slot of the cycle, and that
  * run focuses on it if none of the previous cycle had it. So at most `2 * CYCLE - 1` runs lie between two that have the feature.
- * Most features come up by chance, and leave their slot to an ordinary run.
+ * Most features are drawn at random anyway, and leave their slot to an ordinary run.
  */
 export class RunSchedule {
   readonly #random: SimulatedRandom;

@@ -173,7 +173,7 @@ class ReplicaProgram {
 }
 
 async function libraryIn(folder: string): Promise<Library> {
-  // The own build is loaded in this program's form, which is usually the bundle.
+  // This build is loaded in the same form as this program, which is usually the bundle.
   const [kontiki, storage, transport]: unknown[] = await Promise.all(
     folder === ownBuild
       ? [

@@ -1,4 +1,4 @@
-// What earlier test files have left in a worker can change the size of its heap. Files with other options share no worker.
+// Objects from earlier test files can change the size of a worker's heap. Files with other options share no worker.
 // @vitest-environment-options { "measuresHeap": true }
 import { getHeapStatistics } from 'node:v8';
 import { expect, it } from 'vitest';

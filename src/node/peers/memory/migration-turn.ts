@@ -2,7 +2,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Claim, TurnQueue } from './turn-queue.ts';
 
-/** What a turn needs of its replica. */
+/** The parts of a replica that a turn uses. */
 export interface MigratingReplica {
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
@@ -24,7 +24,7 @@ const IDLE_CHECKS_MAX = 10;
  * and its failure leaves the parts of only one.
  *
  * **Why hosts do not deadlock.** A replica that waits for its turn still votes, stores entries and acknowledges them. A leader
- * appends the parts and their activation together, so the holder of a turn gets the rest of them whoever waits on other hosts.
+ * appends the parts and their activation together, so the holder of a turn gets the rest of them even while other hosts wait.
  *
  * That leaves a migration that has no quorum, the parts of a deposed leader, which only an entry of its successor deletes, and a
  * trial that hangs. The holder then *stalls*: it gives up the turn, and its writes count as part of the thread's states. It needs
