@@ -92,13 +92,13 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
       const { candidate, request, features = [] } = round[at] ?? {};
       if (candidate === undefined || request === undefined) continue;
       progress.runs += 1;
-      for (const { name } of features) featuresWithoutRun.delete(name);
       if (outcome.isInconclusive === true) progress.inconclusive += 1;
       progress.virtualMs += outcome.virtualMs;
       for (const kind of outcome.injected) injected.set(kind, (injected.get(kind) ?? 0) + 1);
       progress.planned += request.scenario.timeline.length;
       progress.missed += outcome.missed ?? 0;
       const reached = outcome.situations ?? [];
+      for (const name of namesIn(features, reached)) featuresWithoutRun.delete(name);
       for (const name of [...reached, ...pairsIn(candidate.document, reached)]) {
         const times = situations.get(name);
         if (times !== undefined) situations.set(name, times + 1);
@@ -111,6 +111,14 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
     onRound?.(progress);
   }
   return progress;
+}
+
+/** Returns the names of a run's features. Some, such as `raft`, have no setting, so only their situations show them. */
+function namesIn(features: readonly Feature[], reached: readonly string[]): string[] {
+  const acted = focusable.filter(
+    ({ name, isUsed }) => !isUsed && reached.some((one) => one.startsWith(`${name}: `)),
+  );
+  return [...features, ...acted].map(({ name }) => name);
 }
 
 function recordFinding(

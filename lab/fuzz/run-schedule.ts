@@ -1,5 +1,6 @@
 import type { Feature } from '../features/contract.ts';
 import { writesFeature } from '../features/definition/writes/feature.ts';
+import type { ScenarioDocument } from '../generators/document.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { type Candidate, readDocument } from './candidate.ts';
 import { drawFocus, generateFocused } from './generate-scenario.ts';
@@ -16,6 +17,7 @@ export interface GeneratedRun {
 const CYCLE = 50;
 /** The guide teaches replicated writes, so these runs of each cycle focus on them. */
 const WRITES_SLOTS: readonly number[] = [1, 7, 13, 20, 26, 32, 38, 45];
+const LEAD_IN_MS = 600;
 const otherSlots = Array.from({ length: CYCLE }, (_, slot) => slot).filter(
   (slot) => !WRITES_SLOTS.includes(slot),
 );
@@ -41,7 +43,9 @@ export class RunSchedule {
   }
 
   next(): GeneratedRun {
-    const run = generateRun(this.#random.stream(`run ${this.#number}`), this.#focus ?? this.#dueFeature());
+    const random = this.#random.stream(`run ${this.#number}`);
+    const due = this.#focus === undefined ? this.#dueFeature() : undefined;
+    const run = generateRun(random, this.#focus ?? due, due === writesFeature);
     for (const feature of run.features) this.#latest.set(feature, this.#number);
     this.#number += 1;
     return run;
@@ -56,12 +60,35 @@ export class RunSchedule {
 }
 
 /** Retries until the scenario is valid. */
-function generateRun(random: SimulatedRandom, required: Feature | undefined): GeneratedRun {
+function generateRun(
+  random: SimulatedRandom,
+  required: Feature | undefined,
+  hasLeadIn: boolean,
+): GeneratedRun {
   while (true) {
     const focus = required ?? drawFocus(random);
-    const candidate = { document: generateFocused(random, focus), seed: random.integer(1, 2 ** 31) };
+    const document = generateFocused(random, focus);
+    const candidate = {
+      document: hasLeadIn ? withLeadIn(document) : document,
+      seed: random.integer(1, 2 ** 31),
+    };
     const scenario = readDocument(candidate.document);
     const features = focusable.filter((one) => one === focus || one.isUsed?.(candidate.document));
     if (scenario !== null) return { candidate, request: { scenario, seed: candidate.seed }, features };
   }
+}
+
+/**
+ * Delays all steps equally, so that none begins during the lead-in. A definition serves no call before its activation, so
+ * a rollout or a fault at the start often leaves a run without any acknowledged call, which is inconclusive.
+ */
+function withLeadIn(document: ScenarioDocument): ScenarioDocument {
+  const { duration, timeline } = document;
+  const delayMs = LEAD_IN_MS - Math.min(...timeline.map(({ at }) => at));
+  if (delayMs <= 0) return document;
+  return {
+    ...document,
+    duration: duration + 1,
+    timeline: timeline.map((step) => ({ ...step, at: step.at + delayMs })),
+  };
 }

@@ -240,6 +240,22 @@ describe('randomly generated scenarios', () => {
     }
   });
 
+  it('give the scheduled runs with replicated writes time to serve calls before their first fault', () => {
+    const schedule = new RunSchedule(1, undefined);
+    const runs = Array.from({ length: 50 }, () => schedule.next().candidate.document);
+    const starts = [1, 7, 13, 20, 26, 32, 38, 45].flatMap((at) => runs[at].timeline.map((step) => step.at));
+    expect(Math.min(...starts)).toBe(600);
+  });
+
+  it('have had a feature without a setting if they reached one of its situations', async () => {
+    const unrun = async (situations: string[]) => {
+      const pool = { ...fakePool(() => false), runAll: async () => [{ ...passingOutcome, situations }] };
+      return (await runCampaign({ pool, seed: 1, runsMax: 1, shouldStop: () => false })).featuresWithoutRun;
+    };
+    expect(await unrun([])).toContain('bursts');
+    expect(await unrun(['bursts: a client makes a burst of calls'])).not.toContain('bursts');
+  });
+
   it('are summarized with the features that none of them had', async () => {
     const unrun = async (runsMax: number) =>
       (await runCampaign({ pool: fakePool(() => false), seed: 1, runsMax, shouldStop: () => false }))
