@@ -45,7 +45,9 @@ export class RunSchedule {
   next(): GeneratedRun {
     const random = this.#random.stream(`run ${this.#number}`);
     const due = this.#focus === undefined ? this.#dueFeature() : undefined;
-    const run = generateRun(random, this.#focus ?? due, due === writesFeature);
+    const needsLeadIn = (document: ScenarioDocument): boolean =>
+      this.#focus === undefined && (due === writesFeature || beginsWithRollout(document));
+    const run = generateRun(random, this.#focus ?? due, needsLeadIn);
     for (const feature of run.features) this.#latest.set(feature, this.#number);
     this.#number += 1;
     return run;
@@ -63,13 +65,13 @@ export class RunSchedule {
 function generateRun(
   random: SimulatedRandom,
   required: Feature | undefined,
-  hasLeadIn: boolean,
+  needsLeadIn: (document: ScenarioDocument) => boolean,
 ): GeneratedRun {
   while (true) {
     const focus = required ?? drawFocus(random);
     const document = generateFocused(random, focus);
     const candidate = {
-      document: hasLeadIn ? withLeadIn(document) : document,
+      document: needsLeadIn(document) ? withLeadIn(document) : document,
       seed: random.integer(1, 2 ** 31),
     };
     const scenario = readDocument(candidate.document);
@@ -78,9 +80,12 @@ function generateRun(
   }
 }
 
+const beginsWithRollout = ({ timeline }: ScenarioDocument): boolean =>
+  timeline.some(({ at, fault }) => at < LEAD_IN_MS && Object(fault.upgrade).do === 'deploy');
+
 /**
- * Delays all steps equally, so that none begins during the lead-in. A definition serves no call before its activation, so
- * a rollout or a fault at the start often leaves a run without any acknowledged call, which is inconclusive.
+ * Delays all steps equally, so that none begins during the lead-in. A rollout restarts the members, and a definition serves no
+ * call before its activation. With faults soon after, such a run often acknowledges nothing, which is inconclusive.
  */
 function withLeadIn(document: ScenarioDocument): ScenarioDocument {
   const { duration, timeline } = document;

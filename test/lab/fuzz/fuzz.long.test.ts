@@ -240,11 +240,15 @@ describe('randomly generated scenarios', () => {
     }
   });
 
-  it('give the scheduled runs with replicated writes time to serve calls before their first fault', () => {
+  it('serve calls before their first fault if they replicate writes or begin with a rollout', () => {
     const schedule = new RunSchedule(1, undefined);
     const runs = Array.from({ length: 50 }, () => schedule.next().candidate.document);
     const starts = [1, 7, 13, 20, 26, 32, 38, 45].flatMap((at) => runs[at].timeline.map((step) => step.at));
     expect(Math.min(...starts)).toBe(600);
+    const steps = runs.flatMap(({ timeline }) => timeline);
+    const deploys = steps.filter(({ fault }) => fault.upgrade?.do === 'deploy');
+    expect(Math.min(...deploys.map(({ at }) => at))).toBe(600);
+    expect(Math.min(...steps.map(({ at }) => at))).toBeLessThan(600);
   });
 
   it('have had a feature without a setting if they reached one of its situations', async () => {
