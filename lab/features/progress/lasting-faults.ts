@@ -17,6 +17,8 @@ const RESTART_MS = 1000;
 const PERIODS_MAX = 8;
 /** The pauses within a round of calls add up to this many election timeouts. */
 const ROUND_TIMEOUTS = 2;
+/** A majority replaces a leader that has failed within this many election timeouts. */
+const REPLACEMENT_TIMEOUTS = 3;
 
 /**
  * Makes one call after another on the healthy majority of a group, while the faults of the other members stay. Safety runs
@@ -77,6 +79,7 @@ export class LastingFaults {
     let calls = this.#callsOn(members);
     do {
       for (const call of calls) {
+        const beganAtMs = this.#nowMs;
         const troubles = await this.#troublesDuring(
           call,
           (ROUND_TIMEOUTS * this.#electionTimeoutMs) / calls.length,
@@ -84,16 +87,7 @@ export class LastingFaults {
         this.majority.sample();
         if (this.majority.sameHealthSinceMs !== sameHealthSinceMs) return false;
         const [why] = troubles.flatMap(({ what, atMs }) => judge.onTrouble(what, atMs, this.#nowMs) ?? []);
-        if (why !== undefined) {
-          const message = `while the other faults stayed, the healthy majority ${members.join(', ')} ${why}`;
-          this.#group.found({
-            checker: serviceChecker,
-            message,
-            atMs: this.#nowMs,
-            withinMs: settlesWithinMs,
-          });
-          return true;
-        }
+        if (why !== undefined) return this.#report(why, { members, beganAtMs, settlesWithinMs });
         if (this.majority.members === members) continue;
         members = this.majority.members;
         calls = this.#callsOn(members);
@@ -102,6 +96,41 @@ export class LastingFaults {
     } while (!judge.onRoundEnded(this.#nowMs, this.#hasFittestLeaders(members)));
     this.#run.examined.add(serviceChecker);
     return true;
+  }
+
+  /** Reports a violation. Returns false if a new transition explains the trouble, so that a new period begins instead. */
+  async #report(
+    why: string,
+    {
+      members,
+      beganAtMs,
+      settlesWithinMs,
+    }: { members: readonly NodeId[]; beganAtMs: number; settlesWithinMs: number },
+  ): Promise<boolean> {
+    const atMs = this.#nowMs;
+    if (await this.#replacesPreferredLeader(members, beganAtMs)) return false;
+    const message = `while the other faults stayed, the healthy majority ${members.join(', ')} ${why}`;
+    this.#group.found({ checker: serviceChecker, message, atMs, withinMs: settlesWithinMs });
+    return true;
+  }
+
+  /**
+   * Whether a member with a fault led for its priority at `sinceMs`, and the majority soon replaces it. Such a member gets the
+   * leadership because the operator asked for that, and if its links are slow, it can lose its quorum at any time
+   * (docs/reference/guarantees.md#progress). A hand-over to it still counts as trouble.
+   */
+  async #replacesPreferredLeader(members: readonly NodeId[], sinceMs: number): Promise<boolean> {
+    const isPreferred = (id: NodeId): boolean =>
+      members.every((one) => this.#priorityOf(id) > this.#priorityOf(one));
+    const led = this.#groups.filter(({ leaderships }) => {
+      const latest = leaderships.findLast(({ atMs }) => atMs <= sinceMs);
+      return latest !== undefined && isPreferred(latest.replica);
+    });
+    if (led.length === 0) return false;
+    await this.#sleep(REPLACEMENT_TIMEOUTS * this.#electionTimeoutMs);
+    return led.some(({ leaderships }) =>
+      leaderships.some(({ replica, atMs }) => atMs > sinceMs && members.includes(replica)),
+    );
   }
 
   #callsOn(members: readonly NodeId[]): OwedCall[] {
