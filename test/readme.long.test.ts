@@ -1,11 +1,12 @@
 import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { blocksOf, runPrograms } from './support/doc-programs.ts';
 import { temporaryFolder } from './support/folders.ts';
+import { modulesIn } from './support/loaded-files.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -69,26 +70,27 @@ it('the code examples in doc comments run in sequence without errors', async () 
 });
 
 it("importing kontiki loads neither the lab's dependencies, optional peer dependencies nor the applications", async () => {
-  // This module loader throws on any of those packages, with an error that names the package.
-  const loader = `export async function resolve(specifier, context, next) {
-    if (/^(zod|yaml|commander|pure-rand|fast-check|prom-client|@opentelemetry|croner|pino)(\\/|$)|(service|coordination|sqlite)\\//.test(specifier)) {
-      throw new Error('loads ' + specifier);
-    }
-    return next(specifier, context);
-  }`;
   const program = `
-    import { register } from 'node:module';
-    register('data:text/javascript,' + encodeURIComponent(${JSON.stringify(loader)}));
-    await import('kontiki'); await import('kontiki/storage'); await import('kontiki/transport');
-    for (const name of ['kontiki/lab', 'kontiki/opentelemetry']) {
-      console.log(await import(name).then(() => 'loads nothing', (error) => error.message));
+    import { createRequire } from 'node:module';
+    for (const names of [['kontiki', 'kontiki/storage', 'kontiki/transport'], ['kontiki/lab', 'kontiki/service', 'kontiki/opentelemetry']]) {
+      for (const name of names) await import(name);
+      console.log(JSON.stringify(Object.keys(createRequire(import.meta.url).cache)));
     }`;
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
     cwd: root,
   });
-  // The lab and the adapter do load such packages, which shows that the loader would also have caught the
-  // library.
-  expect(stdout).toMatch(
-    /^loads (zod|yaml|commander|pure-rand|fast-check)(\/\S+)?\nloads @opentelemetry\/api\n$/,
-  );
+  const dist = join(root, 'dist');
+  const heavy =
+    /node_modules\/(zod|yaml|commander|pure-rand|fast-check|prom-client|@opentelemetry|croner|pino)\/|^src\/(service|coordination|sqlite)\//;
+  const [library, all] = stdout
+    .trim()
+    .split('\n')
+    .map((line) =>
+      JSON.parse(line)
+        .flatMap((file) => modulesIn(dist, relative(dist, file).replaceAll('\\', '/')))
+        .flatMap((name) => heavy.exec(name)?.slice(1).join('') ?? []),
+    );
+  expect(library).toEqual([]);
+  // The other entry points do load such code, which shows that the check would have seen it in the library.
+  expect(all).toEqual(expect.arrayContaining(['zod', '@opentelemetry', 'service']));
 });

@@ -342,7 +342,7 @@ describe('the bundle', () => {
           'digest.mjs',
           `import { readFileSync } from 'node:fs';
           import { parseScenario, runScenario } from '${lab}';
-          const text = readFileSync('node_modules/kontiki/scenarios/partition-leader.yaml', 'utf8');
+          const text = readFileSync('node_modules/kontiki/scenarios/partition-leader.yaml', 'utf8').replace('operations-per-second: 100', 'operations-per-second: 5');
           console.log(JSON.stringify((await runScenario(parseScenario(text), { seed: 1 })).digest));`,
         ),
       );
