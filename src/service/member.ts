@@ -32,6 +32,7 @@ import type { Answers, FromMember, Opened, ToMember } from './messages.ts';
 import { groupsOf, tlsOf, withMachineFunction } from './module.ts';
 import { checkHooks, checkNames } from './module-exports.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
+import { warnOfSlowStart } from './monitoring/slow-start.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
 import { PortChannel } from './port-channel.ts';
@@ -52,6 +53,7 @@ const nodePlatform: MemberPlatform = {
   transport: tcpTransport,
   waitForDirectory: (settings, waiter) =>
     waitForDirectory({ clock: nodeClock(), disk: nodeDisk() }, settings, waiter),
+  warnOfSlowStart: (settings, warn) => warnOfSlowStart(nodeClock(), settings, warn),
   logProcessWarnings: isMainThread ? undefined : logProcessWarnings,
   subscribe(listener) {
     const onMessage = (message: unknown): void => listener(message as EventMessage);
@@ -107,7 +109,8 @@ export class Member {
     const stopLogging = this.#platform.logProcessWarnings?.(this.#logger({}));
     try {
       if (this.#settings.waitForDirectoryMs !== undefined) await this.#waitForDirectory(closeRequested);
-      this.#post({ kind: 'opened', ...(await this.#open()) });
+      const stopWarning = this.#platform.warnOfSlowStart?.(this.#settings, this.#logger({}).warn);
+      this.#post({ kind: 'opened', ...(await this.#open().finally(stopWarning)) });
       await closeRequested;
     } catch (error) {
       this.#post({ kind: 'failed', error });
