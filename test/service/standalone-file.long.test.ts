@@ -35,9 +35,15 @@ it('`rows` and `status` find the standalone member of their folder while it runs
       code: 0,
       err: expect.stringContaining(directory),
     });
-    expect((await run('rows', 'put', 'total', '5')).out).toContain('--confirm');
-    expect(await run('snapshot')).toMatchObject(NO_ENDPOINTS);
+    const preview = await run('rows', 'put', 'total', '5');
+    expect(preview.out).toContain('--confirm');
+    expect(preview.err).toMatch(/Using cluster \w+ \(group machine\)/);
+    const refused = await run('snapshot');
+    expect(refused).toMatchObject(NO_ENDPOINTS);
+    const [, file] = /add --config (.*)/.exec(refused.err);
+    expect(await run('snapshot', '--config', file, '--group', 'machine')).toMatchObject({ code: 0 });
     await service.close();
+    expect((await run('snapshot')).err).not.toContain('standalone');
     expect(await run('status')).toMatchObject(NO_ENDPOINTS);
     expect((await run('rows')).err).toContain('No standalone member for development is running');
   }

@@ -114,7 +114,7 @@ export async function resolveConnection(
       ? {}
       : await readConfig(configFile, env, problems);
   if (problems.length > problemsBefore) return { members: [] };
-  const standalone = findsStandalone ? standaloneSettings(args, env) : {};
+  const standalone = standaloneSettings(args, env, findsStandalone);
   const [endpoints, group, ca, cert, key, clusterId] = FILE_SETTINGS.map(
     (name) => given(name) ?? config[name] ?? standalone[name],
   );
@@ -148,8 +148,15 @@ export async function resolveConnection(
   };
 }
 
-/** Returns nothing if any setting was meant to name a cluster, even one that is empty or misspelled. */
-function standaloneSettings(args: ConnectionArguments, env: CliEnvironment): Partial<Record<Setting, Found>> {
+/**
+ * Returns nothing if any setting was meant to name a cluster, even one that is empty or misspelled. Unless `isUsed`, it only
+ * says how to name the member.
+ */
+function standaloneSettings(
+  args: ConnectionArguments,
+  env: CliEnvironment,
+  isUsed: boolean,
+): Partial<Record<Setting, Found>> {
   const { variables } = env;
   const reader = new SettingsReader<Setting | 'directory'>(args, variables);
   const named = args.endpoints ?? args.config ?? variables.KONTIKI_ENDPOINTS ?? variables.KONTIKI_CONFIG;
@@ -157,10 +164,16 @@ function standaloneSettings(args: ConnectionArguments, env: CliEnvironment): Par
   const { path } = dataDirectory(reader.read('directory'), variables);
   const connection = readStandaloneFile(path);
   if (connection === null) {
-    if (existsSync(path))
+    if (isUsed && existsSync(path))
       env.printError(
         `No standalone member for development is running with its data in ${printable(path)}.\n`,
       );
+    return {};
+  }
+  if (!isUsed) {
+    env.printError(
+      `To use the standalone member of this folder, add --config ${printable(standaloneFileIn(path))}\n`,
+    );
     return {};
   }
   env.printError(`Using the standalone member with its data in ${printable(path)}.\n`);

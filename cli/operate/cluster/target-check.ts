@@ -85,7 +85,9 @@ export async function checkTarget(
       output.note(`Warning: ${message}.`);
     }
   }
-  if (changes && target !== undefined) output.note(`Using ${targets.map(describeTarget).join(' and ')}.`);
+  // In a service, `rows` moves on to the group `machine`, which is named below.
+  const namesTarget = changes && target !== undefined;
+  if (namesTarget && check.scope !== 'machine') noteTargets(targets, output);
   if (conflict !== null)
     output.note(
       `Warning: ${conflict.message}.`,
@@ -112,11 +114,22 @@ export async function checkTarget(
   if (service === null && mayCoverOthers && changes && refusal) throw refusal;
   const scoped =
     service === null ? { connection, service, isWhole: false } : applyScope(connection, service, check);
+  if (namesTarget && check.scope === 'machine') noteTargets(inMachineGroup(targets, service), output);
   const findAgain = async (): Promise<FoundService | null> => {
     const [current] = (await askOnce(scoped.connection, check)).targets;
     return current === undefined ? null : findService(current, shared, check);
   };
   return { ...scoped, findService: findAgain, conflict: conflict?.message ?? null };
+}
+
+function noteTargets(targets: readonly Target[], output: Output): void {
+  output.note(`Using ${targets.map(describeTarget).join(' and ')}.`);
+}
+
+function inMachineGroup(targets: readonly Target[], service: FoundService | null): readonly Target[] {
+  const machine = service?.groups.find(({ group }) => group === 'machine');
+  if (machine === undefined) return targets;
+  return targets.map((one) => ({ ...one, clusters: new Map([[machine.clusterId, machine.group]]) }));
 }
 
 /** Each group of a service has its own cluster id, and any of them names the service. Returns that of the command's group. */
