@@ -73,7 +73,7 @@ export class HandlerReports implements BootService {
   #onSlow({ handler, rowsRead, rowsWritten }: Evaluated, forMs: number): void {
     const message =
       `the handler ${handler} blocked the leader for ${Math.round(forMs)} ms, read ${rowsRead} rows and wrote ${rowsWritten}. ` +
-      'A longer run can cause an election, which loses its work. Divide the work between several calls or timers';
+      'A longer run can cause an election, which discards that run. Divide the work into smaller calls or steps of a timer';
     this.#parts.notices.onBlocked(forMs);
     this.#report(`slow ${handler}`, () =>
       this.#actions.emit('handler-slow', { handler, forMs, rowsRead, rowsWritten, message }),
