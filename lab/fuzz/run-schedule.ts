@@ -86,11 +86,14 @@ const beginsWithRollout = ({ timeline }: ScenarioDocument): boolean =>
 /**
  * Delays all steps equally, so that none begins during the lead-in. A rollout restarts the members, and a definition serves no
  * call before its activation. With faults soon after, such a run often acknowledges nothing, which is inconclusive.
+ * A scenario stays as it is if its steps are timed against a period of the workload, or against the end of the run.
  */
 function withLeadIn(document: ScenarioDocument): ScenarioDocument {
-  const { duration, timeline } = document;
+  const { duration, timeline, workload } = document;
   const delayMs = LEAD_IN_MS - Math.min(...timeline.map(({ at }) => at));
-  if (delayMs <= 0) return document;
+  const isTimed =
+    'overload' in workload || 'quiet' in workload || timeline.some(({ at }) => at >= 1000 * duration - 2);
+  if (delayMs <= 0 || isTimed) return document;
   return {
     ...document,
     duration: duration + 1,
