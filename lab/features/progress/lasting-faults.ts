@@ -31,6 +31,8 @@ export class LastingFaults {
   readonly #group: CheckedGroup;
   readonly #hooks: readonly MajorityHooks[];
   readonly #electionTimeoutMs: number;
+  /** The positions in `#groups` of those whose preferred leader has failed. */
+  readonly #excusedGroups = new Set<number>();
 
   constructor(run: SimulatedRun, group: CheckedGroup) {
     this.#run = run;
@@ -115,22 +117,27 @@ export class LastingFaults {
   }
 
   /**
-   * Whether a member with a fault led for its priority at `sinceMs`, and the majority soon replaces it. Such a member gets the
-   * leadership because the operator asked for that, and if its links are slow, it can lose its quorum at any time
-   * (docs/reference/guarantees.md#progress). A hand-over to it still counts as trouble.
+   * Whether a member with slow links led a group for its priority at `sinceMs`, and the majority soon replaces it. Such a member
+   * can lose its quorum at any time (docs/reference/guarantees.md#progress). It then waits longer for the leadership than this
+   * check lasts, so each group has that excuse only once.
    */
   async #replacesPreferredLeader(members: readonly NodeId[], sinceMs: number): Promise<boolean> {
+    const { cluster } = this.#run;
+    const isSlowFrom = (one: NodeId, id: NodeId): boolean =>
+      cluster.reaches(one, id) && !cluster.areConnected(one, id);
     const isPreferred = (id: NodeId): boolean =>
-      members.every((one) => this.#priorityOf(id) > this.#priorityOf(one));
-    const led = this.#groups.filter(({ leaderships }) => {
+      members.every((one) => this.#priorityOf(id) > this.#priorityOf(one) && isSlowFrom(one, id));
+    const led = [...this.#groups.entries()].filter(([at, { leaderships }]) => {
       const latest = leaderships.findLast(({ atMs }) => atMs <= sinceMs);
-      return latest !== undefined && isPreferred(latest.replica);
+      return latest !== undefined && isPreferred(latest.replica) && !this.#excusedGroups.has(at);
     });
     if (led.length === 0) return false;
     await this.#sleep(REPLACEMENT_TIMEOUTS * this.#electionTimeoutMs);
-    return led.some(({ leaderships }) =>
+    const replaced = led.filter(([, { leaderships }]) =>
       leaderships.some(({ replica, atMs }) => atMs > sinceMs && members.includes(replica)),
     );
+    for (const [at] of replaced) this.#excusedGroups.add(at);
+    return replaced.length > 0;
   }
 
   #callsOn(members: readonly NodeId[]): OwedCall[] {
