@@ -86,11 +86,11 @@ it("importing kontiki loads neither the lab's dependencies, optional peer depend
     .trim()
     .split('\n')
     .map((line) =>
-      JSON.parse(line)
-        .flatMap((file) => modulesIn(dist, relative(dist, file).replaceAll('\\', '/')))
-        .flatMap((name) => heavy.exec(name)?.slice(1).join('') ?? []),
+      JSON.parse(line).flatMap((file) => modulesIn(dist, relative(dist, file).replaceAll('\\', '/'))),
     );
-  expect(library).toEqual([]);
+  const heavyIn = (names) => names.flatMap((name) => heavy.exec(name)?.slice(1).join('') ?? []);
+  expect(library).toContain('src/node/raft-node.js');
+  expect(heavyIn(library)).toEqual([]);
   // The other entry points do load such code, which shows that the check would have seen it in the library.
-  expect(all).toEqual(expect.arrayContaining(['zod', '@opentelemetry', 'service']));
+  expect(heavyIn(all)).toEqual(expect.arrayContaining(['zod', '@opentelemetry', 'service']));
 });

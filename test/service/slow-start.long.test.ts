@@ -10,17 +10,17 @@ export async function machine() {
   return { stateMachine: { apply() {}, query() {} } };
 }`;
 
-it('a member says that it is still loading, and stops saying so once it has started', async () => {
+it('a member says that it is still starting, and stops saying so once it has started', async () => {
   const channel = new BroadcastChannel('slow-start');
   const warnings: string[] = [];
   const warn = (first: unknown, text = String(first)) => {
-    if (!text.includes('still loading')) return;
+    if (!text.includes('still starting')) return;
     warnings.push(text);
     channel.postMessage('loaded');
   };
   await started({ module: moduleWith(WAITS), logger: { info() {}, warn, error() {} } });
   channel.close();
-  expect(warnings[0]).toMatch(/^local is still loading its state from .+, after \d\d s$/);
+  expect(warnings[0]).toMatch(/^local is still starting after \d\d s: /);
   const count = warnings.length;
   // The next warning would have been due after 10 s.
   await new Promise((resolve) => setTimeout(resolve, 11_000));

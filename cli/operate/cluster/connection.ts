@@ -16,7 +16,7 @@ import { tcpAddressMistake } from '../../../src/transport/tcp/address-mistake.ts
 import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
 import { durationOption } from '../../option-values.ts';
 import { holdsPem } from '../../secrets.ts';
-import { printable } from './output.ts';
+import { printable, shellWord } from './output.ts';
 
 /** The options that every command for a running cluster takes. Spread them into its `parameters`. */
 export const connectionParameters = {
@@ -172,7 +172,7 @@ function standaloneSettings(
   }
   if (!isUsed) {
     env.printError(
-      `To use the standalone member of this folder, add --config ${printable(standaloneFileIn(path))}\n`,
+      `To use the standalone member of this folder, add --config ${printable(shellWord(standaloneFileIn(path)))}\n`,
     );
     return {};
   }

@@ -10,6 +10,7 @@ import { describeProgress, formatBytes } from './formats.ts';
 import { describeLostQuorum, describeRollback } from './lost-quorum.ts';
 import { SHORT_OF_MEMORY, shortagesOf } from './memory-findings.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
+import { shellWord } from './output.ts';
 
 /** Something that an operator should know about a cluster, and what to do about it. */
 export interface Finding {
@@ -68,9 +69,6 @@ export function diagnose(view: ClusterView, nowMs: number, group?: string): Diag
 export function inGroup(found: Finding, group: string | undefined): Finding {
   return { ...found, message: withGroup(found.message, group), advice: withGroup(found.advice, group) };
 }
-
-export const shellWord = (text: string): string =>
-  /^[\w./:=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 export function withGroup(text: string, group: string | undefined): string {
   if (group === undefined) return text;

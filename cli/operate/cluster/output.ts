@@ -93,3 +93,6 @@ export class Output {
 }
 
 const textOf = (lines: readonly string[]): string => lines.map((line) => `${printable(line)}\n`).join('');
+
+export const shellWord = (text: string): string =>
+  /^[\w./:=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

@@ -17,7 +17,9 @@ export function warnOfSlowStart(
   const beganAt = clock.now();
   const report = (): void => {
     const seconds = Math.round((clock.now() - beganAt) / 1000);
-    warn(`${id} is still loading its state from ${directory}, after ${seconds} s`);
+    warn(
+      `${id} is still starting after ${seconds} s: a large state in ${directory}, or a migration, can take that long`,
+    );
     timer.start(INTERVAL_MS, report);
   };
   timer.start(INTERVAL_MS, report);
