@@ -82,6 +82,15 @@ export function withServiceableLimits(document: ScenarioDocument): ScenarioDocum
   const latency = parseDurationRange(String(network.latency));
   if (ttl === '500ms' && latency.ok && latency.value.toMs >= 40)
     workload = withValue(workload, ['coordination', 'ttl'], '1s');
+  // If every member counts as stalled in every command, they hand the leadership around, and no majority is healthy.
+  const applyLatency = parseDurationRange(String(cluster['apply-latency']));
+  const { applyStallMs } = Object(Object(cluster.options).node);
+  if (
+    applyLatency.ok &&
+    applyLatency.value.toMs >= applyStallMs &&
+    'majority-serves-within' in document.expect
+  )
+    cluster = withValue(cluster, ['options', 'node', 'applyStallMs'], 2 * applyLatency.value.toMs);
   return { ...document, cluster: { ...document.cluster, ...cluster }, network, workload };
 }
 

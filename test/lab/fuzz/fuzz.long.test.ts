@@ -251,6 +251,16 @@ describe('randomly generated scenarios', () => {
     expect(Math.min(...steps.map(({ at }) => at))).toBeLessThan(600);
   });
 
+  it('expect no healthy majority of members that count as stalled in every command', () => {
+    const stallMsWith = (latency: string) => {
+      const cluster = { replicas: 3, 'apply-latency': latency, options: { node: { applyStallMs: 150 } } };
+      const expected = { 'majority-serves-within': '6s' };
+      return withServiceableLimits({ cluster, network: {}, workload: {}, expect: expected }).cluster.options
+        .node.applyStallMs;
+    };
+    expect([stallMsWith('180ms'), stallMsWith('100ms')]).toEqual([360, 150]);
+  });
+
   it('have had a feature without a setting if they reached one of its situations', async () => {
     const unrun = async (situations: string[]) => {
       const pool = { ...fakePool(() => false), runAll: async () => [{ ...passingOutcome, situations }] };
