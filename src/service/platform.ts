@@ -49,7 +49,7 @@ export interface MemberPlatform {
   readonly logProcessWarnings?: typeof logProcessWarnings | undefined;
   /** Absent in a simulation, where a machine runs one process. */
   waitForDirectory?(settings: MemberSettings, waiter: DirectoryWaiter): Promise<void>;
-  /** Absent in a simulation, where nobody waits for a start. Returns the function that ends the warnings. */
+  /** Returns the function that ends the warnings. Absent in a simulation, because they are meant for an operator. */
   warnOfSlowStart?(settings: MemberSettings, warn: (message: string) => void): () => void;
   readonly fileStorage: typeof fileStorage;
   readonly sqlDatabase: typeof sqlDatabase;

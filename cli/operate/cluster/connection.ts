@@ -149,8 +149,8 @@ export async function resolveConnection(
 }
 
 /**
- * Returns nothing if any setting was meant to name a cluster, even one that is empty or misspelled. Unless `isUsed`, it only
- * says how to name the member.
+ * Returns nothing if any setting was meant to name a cluster, even one that is empty or misspelled. If `isUsed` is false, it
+ * also returns nothing, and prints the flag that selects the standalone member.
  */
 function standaloneSettings(
   args: ConnectionArguments,

@@ -100,7 +100,7 @@ export class LastingFaults {
     return true;
   }
 
-  /** Reports a violation. Returns false if a new transition explains the trouble, so that a new period begins instead. */
+  /** Reports a violation. Returns false if a new transition explains the disruption, so that a new period begins instead. */
   async #report(
     why: string,
     {
