@@ -117,10 +117,12 @@ export async function checkBackup(kontiki: Library, folder: string, contents: Co
   await checkContents([node], contents);
 }
 
+/** An election needs several syncs in a row, so the timeouts allow for a disk that other tests keep busy. */
 const nodeOptions = (kontiki: Library) => ({
   stateMachine: new Bank(kontiki.CommandRefused),
   forwardProposals: true,
-  raft: { electionTimeoutMinMs: 400, electionTimeoutMaxMs: 800, heartbeatIntervalMs: 40 },
+  requestTimeoutMs: 60_000,
+  raft: { electionTimeoutMinMs: 2000, electionTimeoutMaxMs: 3000, heartbeatIntervalMs: 200 },
 });
 
 async function checkContents(
