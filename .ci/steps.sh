@@ -91,7 +91,8 @@ register() {
   step_commands+=("$2")
 }
 
-# test/closing-line-reporter.ts writes the names of the test files that failed to $GATE_FAILED_FILES.
+# test/closing-line-reporter.ts writes the names of the test files that failed to $GATE_FAILED_FILES. Each name follows
+# its error, which is written as comment lines.
 execute() {
   local began=$SECONDS code=0 status=passed
   printf '\n== [%d s] %s\n' "$SECONDS" "${step_commands[$1]}"
@@ -101,10 +102,13 @@ execute() {
 }
 
 describe_failure() {
-  local command=${KONTIKI_SEED:+KONTIKI_SEED=$KONTIKI_SEED }${step_commands[$1]} file
+  local command=${KONTIKI_SEED:+KONTIKI_SEED=$KONTIKI_SEED }${step_commands[$1]} line
   printf '\n# %s: %s\n' "${step_stages[$1]}" "${step_names[$1]}"
   if [ -s "$scratch/$1.files" ]; then
-    while read -r file; do echo "${command%%vitest.mjs run*}vitest.mjs run $file"; done <"$scratch/$1.files"
+    while read -r line; do
+      [[ $line == '#'* ]] || line="${command%%vitest.mjs run*}vitest.mjs run $line"
+      echo "$line"
+    done <"$scratch/$1.files"
   else
     echo "$command"
   fi

@@ -1,9 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
 
+const ERROR_LINES = 4;
+
 /**
  * A reporter that prints the reason for each skipped test that has one, then a plain one-line summary that is
- * easy to parse. It also gives the gate the names of the files that failed (.ci/steps.sh).
+ * easy to parse. It also gives the gate the files that failed, with their first errors (.ci/steps.sh).
  */
 export class ClosingLineReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
@@ -30,6 +32,17 @@ function recordFailedFiles(modules: readonly TestModule[], unhandledErrors: read
   const path = process.env.GATE_FAILED_FILES;
   // An unhandled error belongs to no file, so only the whole run repeats it.
   if (path === undefined || unhandledErrors.length > 0) return;
-  const lines = modules.filter((module) => !module.ok()).map((module) => `${module.relativeModuleId}\n`);
-  writeFileSync(path, lines.join(''));
+  const lines = modules
+    .filter((module) => !module.ok())
+    .flatMap((module) => [...firstErrorOf(module).map((line) => `# ${line}`), module.relativeModuleId]);
+  writeFileSync(path, lines.map((line) => `${line}\n`).join(''));
+}
+
+/** Quotes the error for the gate's summary, because a CI server may keep only the end of a long log. */
+function firstErrorOf(module: TestModule): string[] {
+  const [test] = module.children.allTests('failed');
+  const [error] = test?.result().errors ?? module.errors();
+  const message = (error?.message ?? '').split('\n').slice(0, ERROR_LINES);
+  const places = (error?.stacks ?? []).slice(0, ERROR_LINES).map(({ file, line }) => `at ${file}:${line}`);
+  return [test?.fullName ?? 'outside its tests', ...[...message, ...places].map((line) => `  ${line}`)];
 }

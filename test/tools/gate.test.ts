@@ -15,7 +15,7 @@ esac
 line="\${0##*/} $*"
 echo "$line" >>calls
 [[ $line =~ $FAILING ]] || { echo PASSED; exit; }
-[[ $line != *vitest* ]] || printf 'test/one.test.ts\\ntest/two.test.ts\\n' >"$GATE_FAILED_FILES"
+[[ $line != *vitest* ]] || printf '# it timed out\\ntest/one.test.ts\\ntest/two.test.ts\\n' >"$GATE_FAILED_FILES"
 exit "$CODE"`;
 
 function gate(args, env = {}) {
@@ -59,6 +59,7 @@ describe.skipIf(process.platform === 'win32')('the gate', () => {
       'nice -n 19 node dist/tools/compare-releases/main.js --gate',
       'nice -n 19 .ci/regression scenarios/found/one-seed/bug.yaml',
     ]);
+    expect(summary).toMatch(/^# it timed out\n.* test\/one.test.ts$/m);
     expect(summary).toMatch(/^sqlite-fast .* passed$/m);
   });
 
