@@ -250,16 +250,7 @@ export class Services implements Extension {
     const { migrations } = this.#lastRelease;
     const hasSql = this.#driver !== null;
     await this.#step('answer all SQL calls', () => this.#until(() => this.#sql.isIdle));
-    for (const removed of this.#deployment.all.filter(
-      (one) => one.boot !== null && !this.#instances.includes(one),
-    ))
-      await this.#step(
-        `fail the readiness probe of the removed member ${removed.id}, and close it`,
-        async () => {
-          await this.#until(async () => !(await removed.isReady()));
-          await removed.stop();
-        },
-      );
+    await this.#stopRemovedMembers();
     await this.#awaitReadiness();
     if (hasSql) await this.#step('read its migrations', () => this.#checkMigrations([]));
     await this.#checkLiveInstances();
@@ -279,6 +270,21 @@ export class Services implements Extension {
     await this.#step('close', () => this.#close());
     await this.#restores.restoreAll();
     this.#recovers.hasExamined = !this.#run.isOver();
+  }
+
+  /** Stops the removed members. One that is down needs that too, or its supervisor could restart it at an address that a restore needs. */
+  async #stopRemovedMembers(): Promise<void> {
+    for (const removed of this.#deployment.all.filter((one) => !this.#instances.includes(one))) {
+      if (removed.boot === null) await removed.stop();
+      else
+        await this.#step(
+          `fail the readiness probe of the removed member ${removed.id}, and close it`,
+          async () => {
+            await this.#until(async () => !(await removed.isReady()));
+            await removed.stop();
+          },
+        );
+    }
   }
 
   /**
