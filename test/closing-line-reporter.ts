@@ -32,17 +32,22 @@ function recordFailedFiles(modules: readonly TestModule[], unhandledErrors: read
   const path = process.env.GATE_FAILED_FILES;
   // An unhandled error belongs to no file, so only the whole run repeats it.
   if (path === undefined || unhandledErrors.length > 0) return;
-  const lines = modules
-    .filter((module) => !module.ok())
-    .flatMap((module) => [...firstErrorOf(module).map((line) => `# ${line}`), module.relativeModuleId]);
-  writeFileSync(path, lines.map((line) => `${line}\n`).join(''));
+  const failed = modules.filter((module) => !module.ok());
+  const records = failed.map((module) => `${asComment(firstErrorOf(module))}\n${module.relativeModuleId}\n`);
+  writeFileSync(path, records.join(''));
 }
 
 /** Quotes the error for the gate's summary, because a CI server may keep only the end of a long log. */
-function firstErrorOf(module: TestModule): string[] {
+function firstErrorOf(module: TestModule): string {
   const [test] = module.children.allTests('failed');
   const [error] = test?.result().errors ?? module.errors();
   const message = (error?.message ?? '').split('\n').slice(0, ERROR_LINES);
   const places = (error?.stacks ?? []).slice(0, ERROR_LINES).map(({ file, line }) => `at ${file}:${line}`);
-  return [test?.fullName ?? 'outside its tests', ...[...message, ...places].map((line) => `  ${line}`)];
+  const heading = test?.fullName ?? 'outside its tests';
+  return [heading, ...message, ...places].join('\n  ');
+}
+
+/** Marks every line, because the gate takes any other line for the name of a file. */
+function asComment(text: string): string {
+  return text.replace(/^/gm, '# ');
 }

@@ -272,7 +272,10 @@ export class Services implements Extension {
     this.#recovers.hasExamined = !this.#run.isOver();
   }
 
-  /** Stops the removed members. One that is down needs that too, or its supervisor could restart it at an address that a restore needs. */
+  /**
+   * Stops the removed members, including those that are down. A supervisor could otherwise restart one at an address that a
+   * restored member needs.
+   */
   async #stopRemovedMembers(): Promise<void> {
     for (const removed of this.#deployment.all.filter((one) => !this.#instances.includes(one))) {
       if (removed.boot === null) await removed.stop();
