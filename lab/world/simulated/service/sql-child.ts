@@ -14,6 +14,8 @@ import type { SimulatedThread } from './thread.ts';
 export interface ChildTap {
   toChild(message: never): void;
   toParent?(message: never): void;
+  /** Called when the child has spent the time that a message costs, and the message leaves. */
+  left?(): void;
   /** Called when the child reads a message of its parent. */
   read?(message: never): void;
   /** Called when the child has served a direct connection, before its reply is sent. */
@@ -67,6 +69,7 @@ export class SimulatedChild implements Child {
         return new Promise((resolve) =>
           this.#work(Math.min(costMs, limitMs), () => {
             if (costMs > limitMs) return this.kill('timeMs');
+            for (const tap of this.taps) tap.left?.();
             this.#toParent.push(() => owner.onMessage(clone));
             own.schedule(10, 'child', 'input', resolve);
           }),

@@ -80,13 +80,17 @@ export class WatchedWriter implements ChildTap {
   toParent([kind, id, answer]: Reply): void {
     const [, method, [step] = []] = this.#unanswered.get(id) ?? [];
     this.#unanswered.delete(id);
-    this.#lastReplyAtMs = this.#context.worker.clock.now();
     this.#lastDirect = undefined;
     if (method !== 'step' || kind !== 'result') return;
     this.#onAnswered(step as Step, answer as StepAnswer);
     // Other calls can then arrive before the writer has begun the step's permit.
     const { random } = this.#context;
     if (Object(step).wantsPermit && random.chance(150)) this.#child.spend(random.integer(1, 40));
+  }
+
+  /** A permit begins when the reply to its step has left, so the time spent on that step does not count. */
+  left(): void {
+    this.#lastReplyAtMs = this.#context.worker.clock.now();
   }
 
   direct([step]: readonly [Step], reply: DirectStepReply, sentAtMs: number): void {
