@@ -41,6 +41,11 @@ it("the guide's state machine with a million entries takes ten snapshots and sen
   // The load would reach it among the snapshots, so the members pass it first.
   await onAll('fill', ENTRIES_AFTER_COPY / 3);
   const filled = await onAll('report');
+  // A write that failed during the copy may have taken effect, and every other write must have.
+  const sent = filled.reduce((sum, { written }) => sum + written, 0);
+  const failed = filled.flatMap(({ failures }) => failures).length;
+  expect(filled[0].size).toBeGreaterThanOrEqual(sent - failed);
+  expect(filled[0].size).toBeLessThanOrEqual(sent);
   await onAll('startLoad');
   for (let round = 0; round < 10; round += 1) await onAll('snapshot');
   const newcomer = await launch(servers[3]);
