@@ -71,12 +71,18 @@ export function encodeItems<Item>(
   return new ItemChunks(() => chunksOf(copy, checked));
 }
 
+/** Marks `ItemChunks`. A state machine may come from another copy of Kontiki than its node, so `instanceof` would not do. */
+const ITEM_CHUNKS = Symbol.for('kontiki.itemChunks');
+
+export const isItemChunks = (value: unknown): boolean => ITEM_CHUNKS in Object(value);
+
 /** The result of `encodeItems`. It can be read more than once. */
 export class ItemChunks implements Iterable<Uint8Array> {
   readonly #read: () => Iterator<Uint8Array>;
 
   constructor(read: () => Iterator<Uint8Array>) {
     this.#read = read;
+    Object.defineProperty(this, ITEM_CHUNKS, { value: true });
   }
 
   [Symbol.iterator](): Iterator<Uint8Array> {

@@ -4,6 +4,9 @@ import { replicaProblemOf } from '../../../src/common/group-health.ts';
 import { encodeItems, snapshotPolicy } from '../../../src/index.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
+// The query makes the loader evaluate the module again, as it does for a second copy of Kontiki.
+const otherCopy = await import('../../../src/common/items/items.ts?copy');
+
 describe('a snapshot that blocks the event loop', () => {
   const chunk = Buffer.from('0');
   const inCall = (block) => {
@@ -24,13 +27,18 @@ describe('a snapshot that blocks the event loop', () => {
     for (let n = 0; n < 5; n += 1) yield* inCall(block);
   };
 
-  const inItem = (block) => encodeItems([1], { codec: { encode: () => inCall(block)[0] } });
+  const inItem = (block, encode = encodeItems) => encode([1], { codec: { encode: () => inCall(block)[0] } });
   let pauses = 1;
   const inOneItem = (block) => inItem(() => pauses-- > 0 && block());
+  const inItemOfOtherCopy = (block) => inItem(block, otherCopy.encodeItems);
+  let otherPauses = 1;
+  const inOneItemOfOtherCopy = (block) => inItemOfOtherCopy(() => otherPauses-- > 0 && block());
 
   it.each([
     { how: inItem, ms: 300, ids: ['n1', 'n2'], warnings: 1 },
     { how: inOneItem, ms: 300, ids: ['n1', 'n2'], warnings: 0 },
+    { how: inItemOfOtherCopy, ms: 300, ids: ['n1', 'n2'], warnings: 1 },
+    { how: inOneItemOfOtherCopy, ms: 300, ids: ['n1', 'n2'], warnings: 0 },
     { how: inCall, ms: 300, ids: ['n1', 'n2'], warnings: 1 },
     { how: inChunk, ms: 300, ids: ['n1', 'n2'], warnings: 1 },
     { how: inAsyncChunk, ms: 300, ids: ['n1', 'n2'], warnings: 1 },

@@ -1,4 +1,4 @@
-import { ItemChunks } from '../../../common/items/items.ts';
+import { isItemChunks } from '../../../common/items/items.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 
@@ -69,7 +69,7 @@ export class BlockingWatch {
     this.#lastBlocked = this.#count;
     // `encodeItems` is the remedy. If it is in use, one long pause is more likely a garbage collection than a
     // huge item.
-    if (given instanceof ItemChunks && !isRepeated) return;
+    if (isItemChunks(given) && !isRepeated) return;
     this.#hasReported = true;
     // A listener may close the node, which must not happen in the middle of taking a snapshot.
     queueMicrotask(() => this.#actions.blocked(forMs));
