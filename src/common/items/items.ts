@@ -71,7 +71,10 @@ export function encodeItems<Item>(
   return new ItemChunks(() => chunksOf(copy, checked));
 }
 
-/** Marks `ItemChunks`. A state machine may come from another copy of Kontiki than its node, so `instanceof` would not do. */
+/**
+ * Marks every `ItemChunks`. A state machine and its node may use different copies of Kontiki, and `instanceof`
+ * fails between copies.
+ */
 const ITEM_CHUNKS = Symbol.for('kontiki.itemChunks');
 
 export const isItemChunks = (value: unknown): boolean => ITEM_CHUNKS in Object(value);

@@ -4,7 +4,7 @@ import { replicaProblemOf } from '../../../src/common/group-health.ts';
 import { encodeItems, snapshotPolicy } from '../../../src/index.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
-// The query makes the loader evaluate the module again, as it does for a second copy of Kontiki.
+// The suffix `?copy` makes the loader evaluate the module again, which imitates a second copy of Kontiki.
 const otherCopy = await import('../../../src/common/items/items.ts?copy');
 
 describe('a snapshot that blocks the event loop', () => {
