@@ -61,14 +61,29 @@ export class Registry {
    *   even if a later one fails.
    */
   async populate(body: unknown, created: TcpProxy[]): Promise<void> {
-    if (!Array.isArray(body)) throw new Refusal(400, 'bad request body: json: cannot unmarshal into a list');
-    const wanted = body.map((one, at) => readProxy(one, ` at proxy ${at + 1}`));
-    for (const one of wanted) {
-      const existing = this.#proxies.get(one.name);
-      const isSame =
-        existing?.settings.upstream === one.upstream && (await existing.listensAt(one.listen ?? ''));
-      if (existing !== undefined && !isSame) await this.#replace(existing, one);
-      created.push(existing ?? (await this.#startProxy(one)));
+    for (const { fields } of readProxies(body)) created.push(await this.#provide(fields));
+  }
+
+  /**
+   * Creates the proxies of a configuration file. Unlike `populate`, it also adds the `toxics` of each proxy, before
+   * that proxy accepts its first connection. An invalid toxic is reported and skipped.
+   */
+  async configure(file: unknown): Promise<void> {
+    for (const { fields, body } of readProxies(file)) {
+      const { name } = await this.#provide(fields);
+      const skip = (what: string, why: string): void =>
+        this.#report(`${what} of the proxy ${JSON.stringify(name)} is ignored: ${why}`);
+      const { toxics = [] } = read(body, { toxics: 'any' });
+      if (!Array.isArray(toxics)) {
+        skip('the field `toxics`', 'it is not a list');
+        continue;
+      }
+      for (const [at, toxic] of toxics.entries()) {
+        await this.addToxic(name, toxic).catch((error: unknown) => {
+          if (!(error instanceof Refusal)) throw error;
+          skip(`toxic ${at + 1}`, error.message.replace('bad request body: ', ''));
+        });
+      }
     }
   }
 
@@ -133,6 +148,16 @@ export class Registry {
     await this.proxy(proxyName).removeToxic(this.toxic(proxyName, name));
   }
 
+  /** Creates the proxy, or replaces one of that name unless it has the same addresses. */
+  async #provide(fields: NewProxy): Promise<TcpProxy> {
+    const existing = this.#proxies.get(fields.name);
+    if (existing === undefined) return this.#startProxy(fields);
+    const isSame =
+      existing.settings.upstream === fields.upstream && (await existing.listensAt(fields.listen ?? ''));
+    if (!isSame) await this.#replace(existing, fields);
+    return existing;
+  }
+
   /**
    * Applies new settings to a proxy and removes its injected network faults (toxics). If the proxy cannot
    * listen at the new address, it is left unchanged.
@@ -161,6 +186,12 @@ function read<Types extends FieldTypes>(body: unknown, types: Types): Fields<Typ
     if (error instanceof BadBody) throw new Refusal(400, `bad request body: ${error.message}`);
     throw error;
   }
+}
+
+/** Validates a whole list of proxies, so that none is created if one is invalid. */
+function readProxies(list: unknown): { readonly fields: NewProxy; readonly body: unknown }[] {
+  if (!Array.isArray(list)) throw new Refusal(400, 'bad request body: json: cannot unmarshal into a list');
+  return list.map((body, at) => ({ fields: readProxy(body, ` at proxy ${at + 1}`), body }));
 }
 
 /**

@@ -16,6 +16,18 @@ export interface ToxiproxyOptions {
   readonly random?: () => number;
 }
 
+const registries = new WeakMap<Toxiproxy, Registry>();
+
+/**
+ * Creates the proxies of a configuration file, with their toxics. Only the command line has such a file, so this is no
+ * method of the public class.
+ *
+ * @throws Refusal
+ */
+export async function configure(toxiproxy: Toxiproxy, file: unknown): Promise<void> {
+  await registries.get(toxiproxy)?.configure(file);
+}
+
 /**
  * A server that implements Toxiproxy's HTTP API. Any Toxiproxy client can use it to create proxies and to
  * delay, throttle, cut or reset their connections.
@@ -36,6 +48,7 @@ export class Toxiproxy {
     this.#server = server;
     this.#registry = registry;
     this.#shutdown = shutdown;
+    registries.set(this, registry);
     this.url = `http://${formatAddress(addressOf(server))}`;
   }
 

@@ -1,6 +1,6 @@
 import { emitWarning } from 'node:process';
 
-/** Receives a sentence about a connection that a proxy has dropped. */
+/** Receives a sentence about a connection that a proxy has dropped, or about a toxic that was ignored. */
 export type Report = (message: string) => void;
 
 /** A client that reconnects in a loop must not flood the output. */

@@ -6,7 +6,8 @@ export const toxiproxy = {
   parameters: {
     '--host <name>': { help: 'host on which the API listens', default: 'localhost' },
     '--port <n>': { help: 'port on which the API listens; 0 picks a free port', default: '8474' },
-    '--config <file>': 'file with the initial proxies: a JSON list, as for `POST /populate`',
+    '--config <file>':
+      'file with the initial proxies: a JSON list, as for `POST /populate`, in which each may have `toxics`',
     '--seed <n>': 'seed for the random behaviour of injected network faults (toxics)',
   },
   help: `

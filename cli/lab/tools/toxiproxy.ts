@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { BadBody, decode } from '../../../lab/toxiproxy/go-json.ts';
 import { Refusal } from '../../../lab/toxiproxy/refusal.ts';
-import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
+import { configure, Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 import { reportingTo } from '../../../lab/toxiproxy/upstream-failures.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 import type { ArgumentsOf } from '../../command.ts';
@@ -37,7 +37,7 @@ export async function toxiproxyCommand(
     return fail(describeListenError({ host, port }, error));
   }
   try {
-    if (config !== undefined) await toxiproxy.populate(decode(env.readText(config)));
+    if (config !== undefined) await configure(toxiproxy, decode(env.readText(config)));
   } catch (error) {
     await toxiproxy.close();
     if (error instanceof FileRefused) return fail(error.message);

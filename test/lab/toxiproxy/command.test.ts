@@ -6,6 +6,7 @@ import { runProgram } from '../../../cli/program.ts';
 import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { testMachine } from '../cli/test-machine.ts';
+import { echo, startToxiproxy, TestClient, upstream } from './fixtures.ts';
 
 const run = (machine: ReturnType<typeof testMachine>, ...args: string[]): Promise<number> =>
   runProgram(['toxiproxy', ...args], machine, () => Promise.reject(new Error('no scenario should be run')));
@@ -23,6 +24,67 @@ it('`kontiki toxiproxy` serves the API with the proxies from --config until Ctrl
   machine.interrupt();
   expect([await code, machine.listening()]).toEqual([130, false]);
   await expect(fetch(`${url}/version`)).rejects.toThrow();
+});
+
+/** Serves these proxies with `--config` until the test ends. */
+async function serve(proxies: object[]) {
+  const machine = testMachine();
+  const config = join(temporaryFolder(), 'proxies.json');
+  writeFileSync(config, JSON.stringify(proxies));
+  const code = run(machine, '--port', '0', '--config', config);
+  await expect.poll(() => machine.printed.join(''), { timeout: 30_000 }).toContain('Ctrl-C');
+  onTestFinished(async () => {
+    machine.interrupt();
+    await code;
+  });
+  const url = /http:\S+\d/.exec(machine.printed.join(''))?.[0];
+  return { errors: machine.errors, served: await (await fetch(`${url}/proxies`)).json() };
+}
+
+it('the toxics in the file of --config apply, in the form that the API prints', async () => {
+  const { address } = await upstream(echo);
+  const toxic = {
+    attributes: { bytes: 3 },
+    name: 'few',
+    type: 'limit_data',
+    stream: 'downstream',
+    toxicity: 1,
+  };
+  const { errors, served } = await serve([
+    { name: 'p', listen: '127.0.0.1:0', upstream: address, enabled: true, Logger: {}, toxics: [toxic] },
+  ]);
+  expect([errors, served.p.toxics]).toEqual([[], [toxic]]);
+  const client = new TestClient(served.p.listen);
+  client.socket.write('abcdef');
+  await client.ended;
+  expect(client.text).toBe('abc');
+});
+
+it('an invalid toxic in the file of --config causes a warning, and the others still apply', async () => {
+  const proxy = { listen: '127.0.0.1:0', upstream: (await upstream(echo)).address };
+  const noop = { type: 'noop' };
+  const { errors, served } = await serve([
+    { ...proxy, name: 'a', toxics: [{ type: 'lag' }, noop, noop, { type: 'slicer' }, 'slow'] },
+    { ...proxy, name: 'b', toxics: noop },
+    { ...proxy, name: 'c', toxics: null },
+  ]);
+  expect(errors).toEqual(
+    [
+      'toxic 1 of the proxy "a" is ignored: invalid toxic type',
+      'toxic 3 of the proxy "a" is ignored: toxic already exists',
+      'toxic 4 of the proxy "a" is ignored: average_size is not above 0',
+      'toxic 5 of the proxy "a" is ignored: json: cannot unmarshal string into an object',
+      'the field `toxics` of the proxy "b" is ignored: it is not a list',
+    ].map((warning) => `kontiki toxiproxy: ${warning}.\n`),
+  );
+  expect(served).toMatchObject({ a: { toxics: [noop] }, b: { toxics: [] }, c: { toxics: [] } });
+});
+
+it('`POST /populate` ignores toxics, as the original does', async () => {
+  const { ask } = await startToxiproxy();
+  const proxy = { name: 'p', listen: '127.0.0.1:0', upstream: (await upstream(echo)).address };
+  const { text } = await ask('POST', '/populate', [{ ...proxy, toxics: [{ type: 'noop' }] }]);
+  expect(JSON.parse(text).proxies).toMatchObject([{ name: 'p', toxics: [] }]);
 });
 
 it('a closed Toxiproxy server does not keep the process alive, even while injected faults have long timers pending', () => {
