@@ -11,6 +11,8 @@ export interface ActiveFault {
   heal(): void;
   /** Returns why the fault has changed nothing so far, or null if it has taken effect. */
   whyNoEffect(): string | null;
+  /** The settings of the fault that can have no effect, although its others can. `what` omits them. */
+  readonly ineffectivePart?: { readonly what: string; readonly why: string };
 }
 
 /** A fault that a feature has injected. The caller adds the description. */

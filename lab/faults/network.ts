@@ -1,5 +1,6 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
+import { isPartialLoss } from '../scenario/fault-traits.ts';
 import type { Fault, PartitionShape } from '../scenario/scenario.ts';
 import type { DurationRange } from '../scenario/values/duration-range.ts';
 import { type ActiveFault, type Targets, unlessAny } from './active-fault.ts';
@@ -139,22 +140,47 @@ export function injectNetworkFault(
       .map((to) => ({ from, to })),
   );
   const heal = world.degrade(links, fault);
-  const parts = [
-    fault.latency === null ? null : `latency ${fault.latency.fromMs}..${fault.latency.toMs} ms`,
-    fault.lossPerMille === null ? null : `loss ${fault.lossPerMille / 10}%`,
-    fault.duplicatePerMille === null ? null : `duplicates ${fault.duplicatePerMille / 10}%`,
-    fault.bytesPerSecond == null ? null : `${fault.bytesPerSecond} bytes a second`,
-  ].filter((part) => part !== null);
   const where =
     others === null ? `around ${on.join(', ')}` : `between ${on.join(', ')} and ${others.join(', ')}`;
+  const settings = settingsOf(fault);
+  const describe = (some: readonly Setting[]): string =>
+    `network: ${some.map(({ text }) => text).join(', ')} ${where}`;
+  const hidden = settings.filter(({ isHiddenByTcp }) => isHiddenByTcp && world.hasRealTcp);
+  const applied = settings.filter((setting) => !hidden.includes(setting));
+  if (applied.length === 0) return { what: describe(hidden), heal, whyNoEffect: () => HIDDEN_BY_TCP };
   return {
-    what: `network: ${parts.join(', ')} ${where}`,
+    what: describe(applied),
     heal,
     whyNoEffect: unlessAny(
       effectsOf(fault).flatMap((effect) => watch(links, world, effect)),
       'no message was affected',
     ),
+    ...(hidden.length > 0 && { ineffectivePart: { what: describe(hidden), why: HIDDEN_BY_TCP } }),
   };
+}
+
+const HIDDEN_BY_TCP = 'TCP hides duplicates, and any loss below 100%';
+
+/** One setting of a network fault, as a report describes it. */
+interface Setting {
+  readonly text: string;
+  readonly isHiddenByTcp?: boolean;
+}
+
+function settingsOf({
+  latency,
+  lossPerMille,
+  duplicatePerMille,
+  bytesPerSecond,
+}: LinkDegradation): Setting[] {
+  const settings: Setting[] = [];
+  if (latency !== null) settings.push({ text: `latency ${latency.fromMs}..${latency.toMs} ms` });
+  if (lossPerMille !== null)
+    settings.push({ text: `loss ${lossPerMille / 10}%`, isHiddenByTcp: isPartialLoss(lossPerMille) });
+  if (duplicatePerMille !== null)
+    settings.push({ text: `duplicates ${duplicatePerMille / 10}%`, isHiddenByTcp: duplicatePerMille > 0 });
+  if (bytesPerSecond != null) settings.push({ text: `${bytesPerSecond} bytes a second` });
+  return settings;
 }
 
 /** Loss and duplication affect only the messages that they hit. All other settings affect every message. */

@@ -85,6 +85,11 @@ export function isBaselineCalm({ cluster, network, disk, workload }: Scenario): 
   );
 }
 
+/** Whether a link loses some messages, but not all. TCP then retransmits them until they arrive. */
+export function isPartialLoss(lossPerMille: number | null = null): boolean {
+  return lossPerMille !== null && lossPerMille > 0 && lossPerMille < 1000;
+}
+
 /** Whether the fault makes the states of replicas differ. */
 export function corruptsState(fault: Fault): boolean {
   return fault.kind === 'consistency' && (fault.action === 'corrupt' || fault.action === 'misapply');

@@ -25,7 +25,7 @@ import { Operator } from './operator.ts';
 import { Supervisor } from './supervisor.ts';
 
 /** The network links between the machines. */
-export interface Links extends Pick<World, 'cut' | 'flap' | 'degrade'> {
+export interface Links extends Pick<World, 'cut' | 'flap' | 'degrade' | 'hasRealTcp'> {
   /** Whether the link delivers nearly all messages, within the given latency. */
   isHealthy(link: Link, latencyMaxMs: number): boolean;
 }
@@ -244,6 +244,10 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
 
   flap(links: readonly Link[], turn: DurationRange): () => void {
     return this.#options.links.flap(links, turn);
+  }
+
+  get hasRealTcp(): boolean {
+    return this.#options.links.hasRealTcp === true;
   }
 
   degrade(links: readonly Link[], degradation: LinkDegradation): () => void {

@@ -1,6 +1,6 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
-import type { InjectableFault } from '../faults/active-fault.ts';
+import type { ActiveFault, InjectableFault } from '../faults/active-fault.ts';
 import { injectFault, resolveTargets } from '../faults/fault.ts';
 import { legalPart } from '../faults/legal-change.ts';
 import { describeChange, namedIn } from '../faults/membership.ts';
@@ -29,6 +29,7 @@ interface InjectedFault {
   /** Ends the fault. Null if there is nothing left to heal. */
   heal: (() => void) | null;
   whyNoEffect: () => string | null;
+  readonly ineffectivePart?: ActiveFault['ineffectivePart'];
 }
 
 export interface TimelineOptions {
@@ -86,11 +87,12 @@ export class Timeline {
     return this.#effective.map(({ step }) => step);
   }
 
-  /** The faults that have started, but have changed nothing so far. */
+  /** The faults, and the parts of faults, that have started but have changed nothing so far. */
   get withoutEffect(): (Injection & { readonly why: string })[] {
-    return this.#injections.flatMap(({ injection, whyNoEffect }) => {
+    return this.#injections.flatMap(({ injection, whyNoEffect, ineffectivePart }) => {
       const why = whyNoEffect();
-      return why === null ? [] : [{ ...injection, why }];
+      if (why !== null) return [{ ...injection, why }];
+      return ineffectivePart === undefined ? [] : [{ ...injection, ...ineffectivePart }];
     });
   }
 
@@ -199,12 +201,13 @@ export class Timeline {
         const { on } = targets;
         const atMs = nowMs();
         this.#options.onInject({ step, on, atMs });
-        const { what, heal, whyNoEffect } = injectFault(fault, targets, world, random);
+        const { what, heal, whyNoEffect, ineffectivePart } = injectFault(fault, targets, world, random);
         const momentary = whyEndsByItself(fault) !== null;
         const injected: InjectedFault = {
           step,
           injection: { atMs, healedAtMs: null, what, on },
           heal: momentary ? null : heal,
+          ineffectivePart,
           whyNoEffect: () => {
             if (on.length === 0) return 'no replica was selected';
             const actsOnProcess = needsProcess(fault) || fault.kind === 'clock';

@@ -1,3 +1,4 @@
+import { isPartialLoss } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import type { ProcessFeature } from './extension.ts';
@@ -34,7 +35,7 @@ export function notExpressed(scenario: Scenario, features: readonly ProcessFeatu
     'missing or unreadable files: all files of that kind are corrupted instead': faults.some(
       (fault) => 'places' in fault && typeof fault.places !== 'number' && fault.places !== 'all',
     ),
-    'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
+    'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => isPartialLoss(lossPerMille)),
     'duplicated messages: TCP discards the duplicates': links.some(
       ({ duplicatePerMille }) => (duplicatePerMille ?? 0) > 0,
     ),

@@ -1,5 +1,6 @@
 // A subject is the user's code that a scenario runs in place of the lab's workload.
 
+import { isPartialLoss } from '../../scenario/fault-traits.ts';
 import type { Expectations, Scenario, TimelineStep } from '../../scenario/scenario.ts';
 
 export type SubjectKind = 'application' | 'state machine' | 'command';
@@ -47,7 +48,8 @@ export function findUnsupported(
   const noun = `${subject === 'application' ? 'an' : 'a'} ${subject}`;
   const steps = timeline.flatMap((step) =>
     unsupportedIn(step, subject).map(
-      (name) => `${file}:${step.line}: \`${name}\` cannot be injected into ${noun}`,
+      (name) =>
+        `${file}:${step.line}: \`${name}\` cannot be injected into ${noun}${name === 'network.loss' ? ', unless it is 100%' : ''}`,
     ),
   );
   const expectations = expectationsIn(expect)
@@ -101,7 +103,7 @@ function namesIn(step: TimelineStep): string[] {
     'wipe.joins': joins,
     'disk.rot': how === 'rots',
     'clock.rate': ratePerMille !== 1000,
-    'network.loss': lossPerMille,
+    'network.loss': isPartialLoss(lossPerMille),
     'network.duplicate': duplicatePerMille,
   };
   return Object.entries(isUsed).flatMap(([name, value]) => (value ? [name] : []));

@@ -41,6 +41,13 @@ interface ProxyStatus {
   readonly toxics: readonly unknown[];
 }
 
+/** What the baseline and all active faults together make of a link. */
+interface LinkQuality {
+  readonly latency: DurationRange;
+  readonly bytesPerSecond: number | null;
+  readonly isCut: boolean;
+}
+
 type WantedToxic = Pick<ICreateToxicBody<object>, 'type' | 'stream' | 'attributes'>;
 
 /**
@@ -67,9 +74,11 @@ interface ProxiedLink {
 /**
  * Injects network faults between real processes by routing each directed link through its own TCP proxy
  * (Toxiproxy). A partition silently discards traffic in both directions of the link's connections, as a real
- * one does. Refusing the connections instead would alert the sender immediately.
+ * one does. Refusing the connections instead would alert the sender immediately. A link that loses every
+ * message is cut in the same way. A smaller loss does nothing, because a proxy sees a stream and no packets.
  */
 export class ProxiedLinks implements Links {
+  readonly hasRealTcp = true;
   readonly #options: ProxiedLinksOptions;
   readonly #url: string;
   readonly #server: Toxiproxy;
@@ -210,8 +219,8 @@ export class ProxiedLinks implements Links {
 
   isHealthy(link: Link, latencyMaxMs: number): boolean {
     const state = this.#link(link);
-    const { latency, bytesPerSecond } = this.#qualityOf(state);
-    return state.cuts === 0 && state.flaps === 0 && bytesPerSecond === null && latency.toMs <= latencyMaxMs;
+    const { latency, bytesPerSecond, isCut } = this.#qualityOf(state);
+    return !isCut && state.flaps === 0 && bytesPerSecond === null && latency.toMs <= latencyMaxMs;
   }
 
   /**
@@ -244,18 +253,19 @@ export class ProxiedLinks implements Links {
     return link;
   }
 
-  /** Returns the link's effective latency and bandwidth. For each, the latest fault that sets it wins. */
-  #qualityOf({ degradations }: ProxiedLink): { latency: DurationRange; bytesPerSecond: number | null } {
-    let { latency, bytesPerSecond = null } = this.#options.network;
+  /** For each of the latency, the bandwidth and the loss, the latest fault that sets it wins. */
+  #qualityOf({ cuts, degradations }: ProxiedLink): LinkQuality {
+    let { latency, lossPerMille, bytesPerSecond = null } = this.#options.network;
     for (const { degradation } of degradations) {
       latency = degradation.latency ?? latency;
       bytesPerSecond = degradation.bytesPerSecond ?? bytesPerSecond;
+      lossPerMille = degradation.lossPerMille ?? lossPerMille;
     }
-    return { latency, bytesPerSecond };
+    return { latency, bytesPerSecond, isCut: cuts > 0 || lossPerMille === 1000 };
   }
 
   #toxicsOf(link: ProxiedLink): Map<string, WantedToxic> {
-    const { latency, bytesPerSecond } = this.#qualityOf(link);
+    const { latency, bytesPerSecond, isCut } = this.#qualityOf(link);
     const { fromMs, toMs } = latency;
     const toxics = new Map<string, WantedToxic>();
     if (toMs >= 1) {
@@ -276,7 +286,7 @@ export class ProxiedLinks implements Links {
       if (!this.#hidden.has(machine)) continue;
       toxics.set(`silence-${stream}`, { type: 'slow_close', stream, attributes: { delay: FOREVER_MS } });
     }
-    if (link.cuts > 0) {
+    if (isCut) {
       for (const stream of ['upstream', 'downstream'] as const) {
         toxics.set(`cut-${stream}`, { type: 'timeout', stream, attributes: { timeout: 0 } });
       }

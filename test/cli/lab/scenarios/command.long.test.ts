@@ -40,6 +40,20 @@ expect: {recovery-within: 60s, storage-reopened: true}`,
     expect([...readdirSync(real), ...readdirSync(tmp)]).toEqual([]);
   });
 
+  it('cuts the links that lose every message', async () => {
+    const { kontiki, read } = projectWith({
+      'server.mjs': SERVER,
+      'faults.yaml': `duration: 3s
+timeline: [{at: 0s, for: 3s, network: {on: all, loss: 100%}}]
+expect: {recovery-within: 60s}`,
+    });
+    const { code, output } = await kontiki(...RUN, '--json', 'out.json');
+    expect(code, output).toBe(0);
+    const [{ longestUnavailableMs, notExpressed }] = JSON.parse(read('out.json')).results;
+    expect(longestUnavailableMs).toBeGreaterThan(2500);
+    expect(notExpressed.join()).not.toContain('TCP');
+  });
+
   it.each(
     [
       ['await start({ directory }).catch(() => {})', 'sets `directory`'],

@@ -64,6 +64,18 @@ it('an application refuses a scenario that relies on TCP, which its simulated li
   expect(findUnsupported(scenario, 'command')).toEqual([]);
 });
 
+it('a command takes a loss of 100%, and refuses a smaller one', () => {
+  const problemsOf = (loss: string) =>
+    findUnsupported(
+      parseScenario(`duration: 5s\ntimeline: [{at: 1s, for: 1s, network: {on: all, loss: ${loss}}}]`),
+      'command',
+    );
+  expect(problemsOf('100%')).toEqual([]);
+  expect(problemsOf('99%')).toEqual([
+    'scenario:2: `network.loss` cannot be injected into a command, unless it is 100%',
+  ]);
+});
+
 it('only a scenario for a program may name a group of its own', () => {
   const source = {
     text: 'duration: 5s\ntimeline: [{at: 1s, for: 1s, crash: leader of Orders}]',

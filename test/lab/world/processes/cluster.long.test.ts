@@ -63,6 +63,39 @@ it('a cluster of real processes survives a partition, a power loss and the addit
   expect([code, runFolders(folder)]).toEqual(result.violation === null ? [0, []] : [4, [expect.any(String)]]);
 });
 
+it('a total loss stops real processes, and the settings that TCP hides are listed as without effect', async () => {
+  const folder = temporaryFolder();
+  const [file, json] = [join(folder, 'loss.yaml'), join(folder, 'results.json')];
+  writeFileSync(
+    file,
+    `duration: 4s
+timeline:
+  - {at: 100ms, for: 100ms, network: {on: n1, loss: 20%, duplicate: 5%}}
+  - {at: 300ms, for: 100ms, network: {on: n2, latency: 2ms, loss: 99%}}
+  - {at: 1s, for: 2s, network: {on: all, loss: 100%}}`,
+  );
+  const runner = spawn(process.execPath, [PROGRAM, 'run', file, '--world', 'processes', '--json', json], {
+    env: { ...process.env, [temporaryDirectoryVariable]: folder },
+    stdio: 'ignore',
+  });
+  await once(runner, 'exit');
+  const [result] = (JSON.parse(readFileSync(json, 'utf8')) as { results: RunResult[] }).results;
+  const why = 'TCP hides duplicates, and any loss below 100%';
+  expect(result).toMatchObject({
+    injections: [
+      { what: 'network: latency 2..2 ms around n2' },
+      { what: 'network: loss 100% around n1, n2, n3' },
+    ],
+    withoutEffect: [
+      { what: 'network: loss 20%, duplicates 5% around n1', why },
+      { what: 'network: loss 99% around n2', why },
+    ],
+  });
+  expect(result?.longestUnavailableMs).toBeGreaterThan(1500);
+  // With other tests running, the host may be too busy to meet the scenario's time limits.
+  if (result?.violation !== null) expect(result?.violation).toMatchObject({ undecided: true });
+});
+
 it('a replica that runs 0.1.0-1 works in a cluster whose other replicas run the current version', async ({
   skip,
 }) => {

@@ -49,6 +49,33 @@ it('a peer sees its proxied connection close when a process dies without a power
   expect((await caller.ended).how).toBe('end');
 });
 
+it('a loss of 100% cuts a link until it heals or a later fault sets another loss', async () => {
+  const { links, caller, ask } = await connected();
+  const link = { from: 'n1', to: 'n2' };
+  const lose = (lossPerMille: number) =>
+    links.degrade([link], { latency: null, lossPerMille, duplicatePerMille: null });
+  const state = async () => {
+    await links.settled();
+    const toxics = JSON.parse((await ask('GET', '/proxies/n1-n2-0/toxics')).text);
+    return { toxics: toxics.map(({ type }) => type), isHealthy: links.isHealthy(link, 1) };
+  };
+  const [open, cut] = [
+    { toxics: [], isHealthy: true },
+    { toxics: ['timeout', 'timeout'], isHealthy: false },
+  ];
+  lose(999);
+  expect(await state()).toEqual(open);
+  await caller.exchange('y');
+  const healTotal = lose(1000);
+  expect(await state()).toEqual(cut);
+  const healLater = lose(0);
+  expect(await state()).toEqual(open);
+  healLater();
+  expect(await state()).toEqual(cut);
+  healTotal();
+  expect(await state()).toEqual(open);
+});
+
 it('confirm() reports a failure if the network proxy server (Toxiproxy) was reset by another program, or has stopped', async () => {
   const { links, ask, toxiproxy, failures } = await connected();
   links.cut([{ from: 'n1', to: 'n2' }]);
