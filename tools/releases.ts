@@ -16,6 +16,7 @@ const releases = {
   '0.6.0': '0654528c6eb554de4745bb62c4f995ee69cc677a',
   '0.7.0': '426095067bd209e7438c3caa281eb87996f740dc',
   '0.8.0': 'e9990dfb002eda9375bcb9834373afa9cce42ffa',
+  '0.9.0': 'ecda25dc1026c0e168150a740c0aaa24ef7b7a1f',
 } as const;
 
 export type ReleaseName = keyof typeof releases;

@@ -11,7 +11,7 @@ import { machine } from './service-upgrade-notes.mjs';
 const CURRENT = join(DIST, '..');
 const NOTES = join(import.meta.dirname, 'service-upgrade-notes.mjs');
 
-it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const)(
+it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)(
   'a service with SQL, and since 0.7.0 a definition, upgrades from %s under load, one member at a time, goes back, and loses no write',
   async (name) => {
     const release = (await builtRelease(name)) ?? expect.fail(noHistory);

@@ -14,6 +14,7 @@ import {
   release0_6_0,
   release0_7_0,
   release0_8_0,
+  release0_9_0,
   type ServiceLibrary,
   startService,
   writeService,
@@ -83,6 +84,7 @@ const releases = (
     ['0.6.0', release0_6_0],
     ['0.7.0', release0_7_0],
     ['0.8.0', release0_8_0],
+    ['0.9.0', release0_9_0],
   ] as const
 ).filter(([name]) => isMixedInThisRun(name));
 

@@ -18,6 +18,7 @@ import {
   release0_6_0,
   release0_7_0,
   release0_8_0,
+  release0_9_0,
   type ServiceLibrary,
   startService,
   writeService,
@@ -56,6 +57,7 @@ describe.for([
   { version: '0.6.0', release: release0_6_0, asRecorded: withUtf8 },
   { version: '0.7.0', release: release0_7_0, asRecorded: withUtf8 },
   { version: '0.8.0', release: release0_8_0, asRecorded: withUtf8 },
+  { version: '0.9.0', release: release0_9_0, asRecorded: withUtf8 },
 ])('$version', ({ version, release, asRecorded }) => {
   const fixtures = `${import.meta.dirname}/../fixtures/${version}`;
   const recorded: {
