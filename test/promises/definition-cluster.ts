@@ -1,4 +1,4 @@
-import type { Definition } from 'kontiki';
+import type { Definition, RaftNode } from 'kontiki';
 import { expect } from 'vitest';
 import type { VirtualCluster } from '../support/virtual-cluster.ts';
 import type { ServiceLibrary } from './0.3.0-workloads.ts';
@@ -13,6 +13,7 @@ export async function deploy(
   id: string,
   kontiki: ServiceLibrary,
   definition: Definition,
+  options: Pick<Parameters<typeof RaftNode.open>[0], 'serveAdmin'> = {},
 ) {
   await cluster.stop(id);
   const { clock, random } = cluster.clientPlatform;
@@ -29,6 +30,7 @@ export async function deploy(
     // Few heartbeats make it cheap to wait for the timers.
     raft: { heartbeatIntervalMs: 500, electionTimeoutMinMs: 2000, electionTimeoutMaxMs: 3000 },
     platform: { clock, random },
+    ...options,
   });
   cluster.nodes.push(node as never);
   return node;
