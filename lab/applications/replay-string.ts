@@ -1,3 +1,4 @@
+import type { SimulatedAs } from '../simulated-as.ts';
 import type { EarlierRelease, RunPlan } from './plan.ts';
 
 /**
@@ -5,7 +6,10 @@ import type { EarlierRelease, RunPlan } from './plan.ts';
  *
  * - `SEED:sRUN:ID...` is a run of the search, with the ids of its faults.
  * - `SEED:0` is the survey, and a scenario's first run. `SEED:0:N` is the scenario's run with the seed SEED + N.
+ * - With a `scenario`, releases after 0.9.0 put `t` before the run's number instead, as in `SEED:tRUN:ID...` and `SEED:t0`.
  * - `SEED:RUN:ID...` is a run as release 0.4.0 planned it, and `SEED:rRUN:ID...` as 0.5.0 did.
+ *
+ * A string needs no fingerprint, because every replay that passes has a warning.
  */
 export interface Replay {
   readonly seed: number;
@@ -13,22 +17,25 @@ export interface Replay {
   readonly ids: readonly number[];
   /** See `RunPlan.plannedAs`. */
   readonly plannedAs: EarlierRelease | undefined;
+  /** Applies to the test's `scenario`. A test without one prints the same strings as it did in 0.9.0. */
+  readonly simulatedAs: SimulatedAs;
 }
 
 const MARKS = { '0.4.0': '', '0.5.0': 'r', current: 's' };
+const SCENARIO_MARK = 't';
 
 export function parseReplay(text: string): Replay {
-  const [seed = 0, number = 0, ...ids] = text.split(/:[rs]?/).map(Number);
-  if (number === 0 || text.includes(MARKS.current)) return { seed, number, ids, plannedAs: undefined };
-  return { seed, number, ids, plannedAs: text.includes(MARKS['0.5.0']) ? '0.5.0' : '0.4.0' };
+  const [seed = 0, number = 0, ...ids] = text.split(/:[rst]?/).map(Number);
+  const simulatedAs = text.includes(SCENARIO_MARK) ? 'current' : '0.9.0';
+  if (number === 0 || simulatedAs === 'current' || text.includes(MARKS.current))
+    return { seed, number, ids, plannedAs: undefined, simulatedAs };
+  return { seed, number, ids, plannedAs: text.includes(MARKS['0.5.0']) ? '0.5.0' : '0.4.0', simulatedAs };
 }
 
-export function formatReplay(seed: number, plan: RunPlan): string {
+/** @param simulatedAs - How the test's scenario was simulated, or null if it has none. */
+export function formatReplay(seed: number, plan: RunPlan, simulatedAs: SimulatedAs | null): string {
   const { number, faults, scenario, plannedAs } = plan;
-  if (scenario !== undefined && plan.seed !== seed) return `${seed}:0:${plan.seed - seed}`;
-  return [
-    seed,
-    number === 0 ? number : `${MARKS[plannedAs ?? 'current']}${number}`,
-    ...faults.map(({ id }) => id),
-  ].join(':');
+  const usualMark = number === 0 ? '' : MARKS[plannedAs ?? 'current'];
+  const ids = scenario !== undefined && plan.seed !== seed ? [plan.seed - seed] : faults.map(({ id }) => id);
+  return [seed, `${simulatedAs === 'current' ? SCENARIO_MARK : usualMark}${number}`, ...ids].join(':');
 }

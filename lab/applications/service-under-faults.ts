@@ -182,14 +182,15 @@ class ApplicationTest {
 
   /** Runs a failure again, to learn whether it can be replayed, and to record it for the report. */
   async #repeat(run: RunContext): Promise<{ shown: RunContext; replay: string | null; advice: string[] }> {
-    const { html } = this.#options;
+    const { html, scenario } = this.#options;
+    const simulatedAs = scenario === undefined ? null : (this.#replayed?.simulatedAs ?? 'current');
     const page = new FailurePage(run);
     const { context: again } = await this.#search.execute(
       run.plan,
       html === false ? {} : { observe: page.observe },
     );
     const difference = differenceBetween(run, again);
-    const replay = difference === null ? formatReplay(this.#seed, run.plan) : null;
+    const replay = difference === null ? formatReplay(this.#seed, run.plan, simulatedAs) : null;
     const lines = [
       replay === null
         ? `The failure cannot be replayed, because ${difference}.`

@@ -92,6 +92,7 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
   const { sequences, clusters } = effort;
   const tried = [`${sequences} sequences of commands`, ...(clusters === 0 ? [] : [`${clusters} clusters`])];
   const times = shrinks === null ? '' : `, shrunk ${shrinks} times`;
+  const [shrinking] = /\/[^#]*/.exec(replay) ?? [];
   return [
     `${RULE_HEADING}${ruleOf(fault)}`,
     `  ${abbreviate(fault.message)}`,
@@ -100,7 +101,9 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
     ...(lines.length === 0 ? ['(none)'] : lines).map((line) => `  ${line}`),
     '',
     ...(lines.length > LINES_OF_SMALL_CASE
-      ? ['A replay with a larger `timeMs` may find a smaller case, if you cut its string before the slash.']
+      ? [
+          `A replay with a larger \`timeMs\` may find a smaller case, if you remove ${shrinking} from its string.`,
+        ]
       : []),
     `Found after ${tried.join(' and ')}${times}. To reproduce: underFaults({ ..., replay: '${replay}' })`,
   ].join('\n');

@@ -88,7 +88,7 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
   readonly scenario?: Scenario;
   /**
    * The string that a failure message gives for reproducing that failure, such as `cluster:42`. If set, only
-   * that failing case is run.
+   * that failing case is run. If it passes with other values than those that failed, the report has a warning.
    */
   readonly replay?: string;
 }

@@ -5,20 +5,29 @@
 // - `/t1f`: the hexadecimal digits have one bit for each command that was trimmed.
 // - `/p0:4:2.t1f`: before that, fast-check followed this path from the drawn commands.
 // - `/c0:2`: a cluster was shrunk by these choices.
+//
+// The string ends with `#` and the fingerprint of the drawn case (fingerprint.ts). Those of 0.9.0 and earlier have none.
+import type { SimulatedAs } from '../simulated-as.ts';
 import type { ClusterTrial } from './cluster/cluster-trial.ts';
 
 /** The parsed form of a replay string, which identifies a failure so that it can be reproduced. */
 export type Replay = StandaloneReplay | ClusterReplay;
 
-export type StandaloneReplay = { readonly seed: number; readonly shrunk: ShrunkCommands | null } & (
-  | { readonly kind: 'alone'; readonly path: string }
-  | { readonly kind: 'long' | 'walk' }
-  | { readonly kind: 'large'; readonly count: number }
-);
-
-export interface ClusterReplay {
-  readonly kind: 'cluster';
+interface Origin {
   readonly seed: number;
+  readonly simulatedAs: SimulatedAs;
+  /** Null exactly if `simulatedAs` is 0.9.0. */
+  readonly fingerprint: string | null;
+}
+
+export type StandaloneReplay = Origin & { readonly shrunk: ShrunkCommands | null } & (
+    | { readonly kind: 'alone'; readonly path: string }
+    | { readonly kind: 'long' | 'walk' }
+    | { readonly kind: 'large'; readonly count: number }
+  );
+
+export interface ClusterReplay extends Origin {
+  readonly kind: 'cluster';
   readonly endsAfterMs: number | null;
   /** Set if the cluster's commands also failed without it. */
   readonly shrunk: ShrunkCommands | null;
@@ -46,18 +55,26 @@ export function withChoices(drawn: string, choices: readonly number[]): string {
   return `${drawn}/c${choices.join(':')}`;
 }
 
-const REPLAY = /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?:c([\d:]*)|(?:p([\d:]+)\.)?t([\da-f]+)))?$/;
+export function withFingerprint(replay: string, fingerprint: string): string {
+  return `${replay}#${fingerprint}`;
+}
+
+export const FINGERPRINT_LENGTH = 8;
+
+const REPLAY =
+  /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?:c([\d:]*)|(?:p([\d:]+)\.)?t([\da-f]+)))?(?:#([\da-f]{8}))?$/;
 
 /**
  * Parses the `replay` option.
  *
  * @throws RangeError if the string is malformed.
  */
-export function parseReplay(text: string | undefined): Replay | null {
-  if (text === undefined) return null;
-  const [, kind, digits, rest, choices, path = '', trimmed] = REPLAY.exec(text) ?? [];
+export function parseReplay(text: string): Replay {
+  const [, kind, digits, rest, choices, path = '', trimmed, fingerprint = null] = REPLAY.exec(text) ?? [];
   const common = {
     seed: Number(digits),
+    simulatedAs: fingerprint === null ? ('0.9.0' as const) : ('current' as const),
+    fingerprint,
     shrunk: trimmed === undefined ? null : { path, trimmed: BigInt(`0x${trimmed}`) },
   };
   if (kind === 'cluster' && !rest?.includes(':'))

@@ -11,6 +11,7 @@ import { type ClusterSearch, generateTrial, shrinkTrial, shrunkBy } from './clus
 import { generatorsOf, withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { type Fault, StateMachineAtFault } from './fault.ts';
+import { fingerprintOf } from './fingerprint.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
 import { examineNewInstances } from './instance/new-instances.ts';
 import { QueryWaits, Subject } from './instance/subject.ts';
@@ -29,15 +30,24 @@ import {
   type ClusterReplay,
   clusterReplay,
   parseReplay,
+  type Replay,
   type ShrunkCommands,
   withChoices,
+  withFingerprint,
   withShrunkCommands,
 } from './replay.ts';
 import { repeatShrunk, searchStandalone } from './standalone/search-standalone.ts';
 import { StandalonePhase } from './standalone/standalone-phase.ts';
 import { CLUSTERS_UNTIL, FIRST_CLUSTER_UNTIL, SHRINK_UNTIL, TimeShares } from './time-shares.ts';
 import { validateOptions } from './validate-options.ts';
-import { ignoredExpectations, refusedHandlers, SEQUENCES, sequencesMin, warningsOf } from './warnings.ts';
+import {
+  ignoredExpectations,
+  OTHER_VALUES,
+  refusedHandlers,
+  SEQUENCES,
+  sequencesMin,
+  warningsOf,
+} from './warnings.ts';
 
 const TIME_MS = 4_000;
 /**
@@ -78,10 +88,10 @@ export function fuzzMachine(options: UnderFaultsOptions<AnyStateMachine>): Promi
  * @throws StateMachineAtFault if the state machine fails even without a cluster.
  */
 export function playOnMachine(
-  options: UnderFaultsOptions<AnyStateMachine>,
+  { replay: _ignored, ...withoutReplay }: UnderFaultsOptions<AnyStateMachine>,
   playOptions: ScenarioPlayOptions,
 ): Promise<RunResult> {
-  return withTrials({ ...options, timeMs: 2 ** 30 }, (trials) => trials.play(playOptions));
+  return withTrials({ ...withoutReplay, timeMs: 2 ** 30 }, (trials) => trials.play(playOptions));
 }
 
 async function withTrials<Result>(given: object, work: (trials: Trials) => Promise<Result>): Promise<Result> {
@@ -104,12 +114,14 @@ class Trials {
   readonly #subject: Subject;
   readonly #search: ClusterSearch;
   readonly #seed: number;
+  readonly #replay: Replay | null;
   readonly #inClusters = { clusters: 0, commands: 0, faults: 0 };
 
   constructor(subject: Subject, options: UnderFaultsOptions<AnyStateMachine>) {
     this.#time = new TimeShares(options.timeMs ?? TIME_MS);
     this.#options = options;
     this.#subject = subject;
+    this.#replay = options.replay === undefined ? null : parseReplay(options.replay);
     const machine = examineNewInstances(subject);
     subject.queryErrors = new QueryErrors(subject);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
@@ -122,14 +134,14 @@ class Trials {
       families: faults,
       scenario,
     };
-    this.#standalone = new StandalonePhase(this.#search, this.#time);
+    this.#standalone = new StandalonePhase(this.#search, this.#time, (replay) => this.#completed(replay));
     this.#seed = options.seed ?? defaultSeed();
   }
 
   async run(sequencesMax: number): Promise<UnderFaultsReport> {
     await this.#allowingWaits(() => this.#runPhases(sequencesMax));
     const report = { seed: this.#seed, ...this.#tried };
-    const warnings = this.#options.replay === undefined ? this.#warnings() : [];
+    const warnings = this.#replay === null ? this.#warnings() : this.#warningsOfReplay(this.#replay);
     if (warnings.length > 0)
       emitWarning(`underFaults passed, but tested little: ${warnings.join('; ')}.`, {
         code: 'KONTIKI_TESTED_LITTLE',
@@ -192,6 +204,17 @@ class Trials {
     }).concat(this.#untestedHandlers(), scenario === null ? [] : ignoredExpectations(scenario));
   }
 
+  #warningsOfReplay(replay: Replay): string[] {
+    const { fingerprint } = replay;
+    return fingerprint === null || fingerprint === fingerprintOf(this.#search, replay) ? [] : [OTHER_VALUES];
+  }
+
+  /** Adds the fingerprint to a failure's replay string, unless the failure was found in the simulation of 0.9.0. */
+  #completed(replay: string): string {
+    if (this.#replay?.simulatedAs === '0.9.0') return replay;
+    return withFingerprint(replay, fingerprintOf(this.#search, parseReplay(replay)));
+  }
+
   #untestedHandlers(): string[] {
     return [
       ...(generatorsOf(this.#options)?.warnings() ?? []),
@@ -200,7 +223,7 @@ class Trials {
   }
 
   async #runPhases(sequencesMax: number): Promise<void> {
-    const replay = parseReplay(this.#options.replay);
+    const replay = this.#replay;
     if (replay?.kind === 'cluster') await this.#replayCluster(replay);
     else if (replay !== null) await this.#standalone.replay(replay);
     else {
@@ -244,7 +267,7 @@ class Trials {
     endsAfterMs: number | null = null,
     shrunk: ShrunkCommands | null = null,
   ): Promise<void> {
-    const isReplay = this.#options.replay !== undefined;
+    const isReplay = this.#replay !== null;
     const isFirst = this.#inClusters.clusters === 0;
     const outcome = await runClusterTrial(
       this.#subject,
@@ -281,7 +304,7 @@ class Trials {
     if (found !== null) {
       // The failure was reproduced without a cluster, but with commands taken from a cluster run. Only that
       // run can regenerate them, so the `replay` string in the report must refer to it.
-      const replay = withShrunkCommands(clusterReplay(first.trial), found);
+      const replay = this.#completed(withShrunkCommands(clusterReplay(first.trial), found));
       const fault = blameOutsideState(this.#subject, found.fault);
       throw new StateMachineAtFault(
         describeStandaloneFailure({ ...found, fault }, this.#tried, replay),
@@ -297,7 +320,7 @@ class Trials {
   }
 
   #throwForCluster(smallest: ClusterOutcome, choices: readonly number[]): never {
-    const replay = withChoices(clusterReplay(smallest.trial), choices);
+    const replay = this.#completed(withChoices(clusterReplay(smallest.trial), choices));
     const fault = blameOutsideState(this.#subject, smallest.fault as Fault);
     throw new StateMachineAtFault(
       describeClusterFailure({ ...smallest, fault }, this.#tried, replay),

@@ -37,6 +37,11 @@ const SEQUENCES_MIN = SEQUENCES / 4;
 const SEQUENCES_WITH_FILES_MIN = 3;
 const COMMANDS_MIN = 30;
 
+/** The warning for a replay that passes with another fingerprint. */
+export const OTHER_VALUES =
+  'the `replay` string no longer gives the values that failed, so the bug may remain. An arbitrary, a schema or the faults have changed: ' +
+  'undo that change, or remove `replay` to search again';
+
 export const sequencesMin = (hasFiles: boolean): number =>
   hasFiles ? SEQUENCES_WITH_FILES_MIN : SEQUENCES_MIN;
 

@@ -5,6 +5,7 @@ import type { Plan } from '../../../src/definition/plan.ts';
 import { print, printedAsCall } from '../instance/print.ts';
 import { SKIPPED_IN_ROW_MAX } from '../proposable-commands.ts';
 import { type CallSource, DeferredCall, markAsOld } from './drawn-call.ts';
+import { NotedInputs, noteDrawnInput } from './drawn-inputs.ts';
 
 type Section = 'commands' | 'queries';
 
@@ -24,7 +25,9 @@ export class CallGenerators {
 
   callsOf(section: Section, generators: object): fc.Arbitrary<unknown> {
     return fc.oneof(
-      ...Object.entries(generators).map(([name, inputs]) => this.#callsTo(section, name, inputs)),
+      ...Object.entries(generators).map(([name, inputs]) =>
+        this.#callsTo(section, name, new NotedInputs(inputs)),
+      ),
     );
   }
 
@@ -76,6 +79,12 @@ export class CallGenerators {
 }
 
 function drawnCall(source: CallSource, input: unknown, callFor: (input: unknown) => unknown): unknown {
+  const call = madeOrDeferred(source, input, callFor);
+  noteDrawnInput(call as object, source.name, input);
+  return call;
+}
+
+function madeOrDeferred(source: CallSource, input: unknown, callFor: (input: unknown) => unknown): unknown {
   if (typeof input === 'function') return new DeferredCall(source, input, callFor);
   const call = callFor(input);
   if (!(call instanceof Promise)) {

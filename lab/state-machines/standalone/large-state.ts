@@ -188,6 +188,16 @@ export class LargeStateRun {
   }
 }
 
+/** Returns the values that a run of `count` commands draws, up to the end of its shortest tail. */
+export function largeTrial({ commands, queries }: StandaloneSearch, seed: number, count: number): Trial {
+  const source = draw(commands, seed);
+  return {
+    commands: Array.from({ length: Math.ceil(count * (1 + TAIL_SHARE)) }, () => source.next().value),
+    snapshotAfter: count,
+    queries: queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed }),
+  };
+}
+
 /** Without its bias toward small and extreme values, fast-check draws more distinct keys. */
 export function* draw(commands: fc.Arbitrary<unknown>, seed: number): Generator<unknown, never> {
   for (let batch = 0; ; batch += 1)

@@ -42,6 +42,9 @@ export interface StandaloneLimits {
   readonly skipsExamples?: boolean;
 }
 
+/** Names one case of a search. See `StandaloneLimits`. */
+type CasePath = Required<Pick<StandaloneLimits, 'seed' | 'path' | 'examples'>>;
+
 const COMMANDS_MAX = 30;
 /**
  * The maximum length of the long command sequences that are generated occasionally. They are needed because a
@@ -172,14 +175,19 @@ export async function searchStandalone(
  */
 export async function repeatShrunk(
   search: StandaloneSearch,
-  {
-    seed,
-    examples,
-    path,
-    trimmed,
-  }: ShrunkCommands & { readonly seed: number; readonly examples: readonly Trial[] },
+  shrunk: ShrunkCommands & CasePath,
 ): Promise<StandaloneFailure | null> {
-  let trial: Trial;
+  const { seed, path, trimmed } = shrunk;
+  let trial = trialAt(search, shrunk);
+  if (trial === null) return null;
+  for (let at = trial.commands.length - 1; at >= 0; at -= 1)
+    if ((trimmed >> BigInt(at)) & 1n) trial = withoutCommand(trial, at);
+  const fault = await faultOf(search.subject, trial);
+  return fault && { fault, trial, seed, path, trimmed, shrinks: null };
+}
+
+/** Returns the case at a counterexample path, or null if the arbitraries no longer have it. */
+export function trialAt(search: StandaloneSearch, { seed, path, examples }: CasePath): Trial | null {
   try {
     // `fc.sample` would draw with another bias. A property that always fails yields the case at the path.
     const { counterexample } = fc.check(
@@ -191,15 +199,10 @@ export async function repeatShrunk(
         examples: examples.map((one): [Sequence] => [sequenceOf(one)]),
       },
     );
-    if (counterexample === null) return null;
-    trial = trialOf(counterexample[0]);
+    return counterexample && trialOf(counterexample[0]);
   } catch {
     return null;
   }
-  for (let at = trial.commands.length - 1; at >= 0; at -= 1)
-    if ((trimmed >> BigInt(at)) & 1n) trial = withoutCommand(trial, at);
-  const fault = await faultOf(search.subject, trial);
-  return fault && { fault, trial, seed, path, trimmed, shrinks: null };
 }
 
 function sequencesOf({ subject, commands, queries }: StandaloneSearch): fc.Arbitrary<Sequence> {

@@ -15,6 +15,7 @@ import {
   type StandaloneFailure,
   type StandaloneSearch,
   searchStandalone,
+  trialAt,
 } from './search-standalone.ts';
 import { SnapshotWalk } from './snapshot-walk.ts';
 import type { Trial } from './trial.ts';
@@ -36,8 +37,11 @@ export class StandalonePhase {
   sequences = 0;
   readonly #search: StandaloneSearch;
   readonly #time: TimeShares;
+  readonly #complete: (replay: string) => string;
 
-  constructor(search: StandaloneSearch, time: TimeShares) {
+  /** @param complete - Adds the fingerprint to a replay string. */
+  constructor(search: StandaloneSearch, time: TimeShares, complete: (replay: string) => string) {
+    this.#complete = complete;
     this.#search = search;
     this.#time = time;
   }
@@ -69,18 +73,31 @@ export class StandalonePhase {
 
   async replay(replay: StandaloneReplay): Promise<void> {
     const { seed, shrunk } = replay;
-    if (replay.kind === 'alone') {
-      const examples = [firstTrial(this.#search, seed)];
-      const found =
-        shrunk && (await repeatShrunk(this.#search, { ...shrunk, seed, examples, path: replay.path }));
-      return found === null ? this.#searchSequences(seed, SEQUENCES, replay.path) : this.#reportDrawn(found);
-    }
+    if (replay.kind === 'alone') return this.#replaySequence(replay);
     if (replay.kind === 'long')
       return this.#check(longTrial(this.#search, seed), seed, `long:${seed}`, shrunk);
     // The first test case finds the fields that are specific to a replica, which the comparisons must ignore.
     await faultOf(this.#search.subject, firstTrial(this.#search, seed));
     if (replay.kind === 'large') await this.#growState(seed, replay.count, () => true, shrunk === null);
     else await this.#walk(seed, () => true, shrunk);
+  }
+
+  async #replaySequence({
+    seed,
+    path,
+    shrunk,
+    fingerprint,
+  }: StandaloneReplay & { path: string }): Promise<void> {
+    const at = { seed, path, examples: [firstTrial(this.#search, seed)] };
+    const found = shrunk && (await repeatShrunk(this.#search, { ...shrunk, ...at }));
+    if (found !== null) this.#reportDrawn(found);
+    const drawn = trialAt(this.#search, at);
+    // Other arbitraries may lack the path. The fingerprint then causes a warning, in the place of fast-check's error.
+    if (drawn === null && fingerprint !== null) return;
+    await this.#searchSequences(seed, SEQUENCES, path);
+    // That search may have had no time even for its first case.
+    const fault = drawn && (await faultOf(this.#search.subject, drawn));
+    if (drawn && fault) this.#reportDrawn({ ...unshrunk(fault, drawn, seed), path });
   }
 
   async #searchSequences(seed: number, runsMax: number, path?: string): Promise<void> {
@@ -173,7 +190,7 @@ export class StandalonePhase {
     const text = describeStandaloneFailure(
       { ...failure, fault },
       { sequences: this.sequences, clusters: 0 },
-      replay,
+      this.#complete(replay),
     );
     throw new StateMachineAtFault(text, fault.kind);
   }

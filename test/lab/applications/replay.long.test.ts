@@ -65,6 +65,10 @@ it("a failure in a scenario's later run is replayed", async () => {
     check: () => drawn.at(-1) !== drawn[2],
   };
   const { replay, message } = await serviceUnderFaults(options).catch((thrown) => thrown);
-  expect(replay).toBe('1:0:1');
+  expect(replay).toBe('1:t0:1');
   await expect(serviceUnderFaults({ ...options, replay })).rejects.toThrow(message);
+  // Release 0.9.0 has printed this string. The failure keeps it, because it selects the simulation.
+  await expect(serviceUnderFaults({ ...options, replay: '1:0:1' })).rejects.toMatchObject({
+    replay: '1:0:1',
+  });
 });

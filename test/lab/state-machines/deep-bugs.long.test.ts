@@ -128,7 +128,7 @@ describe('with a large state, underFaults', () => {
       timeMs: 600_000,
     };
     const { message } = await underFaults(options).catch((error) => error);
-    expect(message).toContain(`replay: 'large:1:${LIMIT + 1}/t0'`);
+    expect(message).toContain(`replay: 'large:1:${LIMIT + 1}/t0#`);
     expect(message.split('\n').length).toBeLessThan(50);
   });
 });

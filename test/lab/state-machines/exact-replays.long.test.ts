@@ -79,6 +79,10 @@ it('a replay passes once the bug is fixed, and finds a bug that only the drawn c
   expect(await test({ limit: 900 }, { replay })).toContain('threw');
 });
 
+it('the replay of a drawn sequence runs it even if no time is left', async () => {
+  expect(await cutShort(0, { limit: 1 }, { replay: 'alone:1:0' })).toContain('threw');
+});
+
 it('a replay whose shrunk case no longer exists runs the drawn one', async () => {
   expect(await test({ limit: 900 }, { replay: 'long:1/p0:99999:1.t0', timeMs: 1 })).toContain('threw');
 });
