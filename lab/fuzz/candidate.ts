@@ -1,4 +1,5 @@
 import { stringify } from 'yaml';
+import { BY_TIMEOUT } from '../features/failover/settings.ts';
 import type { ScenarioDocument, Settings } from '../generators/document.ts';
 import { scenarioOf } from '../parser/parse.ts';
 import { ScenarioError } from '../scenario/problems.ts';
@@ -11,12 +12,22 @@ export interface Candidate {
 }
 
 /** Returns the text of the scenario's YAML file. */
-export function toYaml(document: ScenarioDocument): string {
-  return stringify(toFileValue(document), { lineWidth: 120, aliasDuplicateObjects: false });
+export function toYaml(document: ScenarioDocument, world: 'simulated' | 'processes' = 'simulated'): string {
+  const value = toFileValue(world === 'simulated' ? withFailoverWritten(document) : document);
+  return stringify(value, { lineWidth: 120, aliasDuplicateObjects: false });
+}
+
+/**
+ * A generated scenario has fast failover only if it has drawn `cluster.failover`, so that the fuzzer runs both ways of
+ * failing over. A file has it by default, and must therefore turn it off.
+ */
+function withFailoverWritten(document: ScenarioDocument): ScenarioDocument {
+  const { cluster } = document;
+  return { ...document, cluster: { ...cluster, failover: cluster.failover ?? BY_TIMEOUT } };
 }
 
 /** Returns the value that parsing the scenario's YAML file would produce. */
-export function toFileValue({ duration, timeline, ...rest }: ScenarioDocument): Settings {
+function toFileValue({ duration, timeline, ...rest }: ScenarioDocument): Settings {
   const nonEmpty = Object.entries(rest).filter(
     ([, value]) => typeof value !== 'object' || Object.keys(value).length > 0,
   );
@@ -39,7 +50,7 @@ export function toFileValue({ duration, timeline, ...rest }: ScenarioDocument): 
  */
 export function readDocument(document: ScenarioDocument): Scenario | null {
   try {
-    return scenarioOf(toFileValue(document), 'fuzz');
+    return scenarioOf(toFileValue(withFailoverWritten(document)), 'fuzz');
   } catch (error) {
     if (error instanceof ScenarioError) return null;
     throw error;

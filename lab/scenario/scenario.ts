@@ -74,6 +74,7 @@ export interface ClusterSpec {
   readonly limits: LimitSpec;
   /** The settings in which n1, n2 and so on differ from the other members. */
   readonly members?: readonly MemberSpec[] | undefined;
+  /** Default: every crash is reported, as between real processes. */
   readonly failover?: FailoverSpec | undefined;
   readonly slices?: { readonly steps: number } | undefined;
   /** The sizes of the library's internal batches and buffers. Default: `production`. */

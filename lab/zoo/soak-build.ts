@@ -21,7 +21,7 @@ export async function soakBuild(seed: number, timeMs: number, now: () => number)
   let runs = 0;
   while (now() - startedAt < timeMs) {
     runs += 1;
-    const text = toYaml(soakDocument(random.stream(`run ${runs}`), RUN_SECONDS));
+    const text = toYaml(soakDocument(random.stream(`run ${runs}`), RUN_SECONDS), 'processes');
     const { violation } = await runOnProcesses(parseScenario({ text, file: 'soak.yaml' }), {
       seed,
       keepOnViolation: false,

@@ -5,7 +5,7 @@
 name: apply-outlasts-its-node
 description: An apply call of a closed node ends after its group has been opened again.
 
-cluster: {replicas: 3, groups: 3, election-timeout: 150ms..300ms, heartbeat: 30ms}
+cluster: {replicas: 3, groups: 3, election-timeout: 150ms..300ms, heartbeat: 30ms, failover: {crashes-reported: 0%}}
 workload: {clients: 1, operations-per-second: 10}
 duration: 4s
 timeline:

@@ -5,7 +5,7 @@
 name: closing-leader-reopened
 description: A group is opened again while its closed leader is still transferring its leadership.
 
-cluster: {groups: 2}
+cluster: {groups: 2, failover: {crashes-reported: 0%}}
 workload: {clients: 1, operations-per-second: 5}
 duration: 2s
 

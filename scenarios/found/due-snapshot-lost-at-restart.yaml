@@ -6,6 +6,7 @@ name: due-snapshot-lost-at-restart
 description: A persistent state machine restarts while its snapshot is being written, and must take it again.
 
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 1
   election-timeout: 150ms..300ms
   heartbeat: 30ms

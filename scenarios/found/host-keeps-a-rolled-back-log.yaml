@@ -3,6 +3,7 @@
 # A host on a rolled-back volume quarantines its logs. The checker hosts-at-rest took their snapshots for leftovers.
 name: host-keeps-a-rolled-back-log
 cluster:
+  failover: {crashes-reported: 0%}
   groups: 2
   election-timeout: 150ms..300ms
   heartbeat: 30ms

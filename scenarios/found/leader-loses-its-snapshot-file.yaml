@@ -5,6 +5,7 @@
 name: leader-loses-its-snapshot-file
 description: A follower catches up although the leader's snapshot file has disappeared.
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   snapshots: {entries: 100, keep-entries: 0}
 workload:

@@ -6,7 +6,7 @@ name: lost-leader-event
 description: A follower's storage fails and is reopened.
 
 duration: 1s
-cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms}
+cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms, failover: {crashes-reported: 0%}}
 workload: {clients: 1, keys: 1, operations-per-second: 20}
 timeline:
   - {at: 100ms, disk: {on: one follower, fail: sync, times: 1}}

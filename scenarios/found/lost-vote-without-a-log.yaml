@@ -5,7 +5,7 @@
 name: lost-vote-without-a-log
 description: A replica without entries that loses its term and vote rejoins as a new server.
 
-cluster: {replicas: 3}
+cluster: {replicas: 3, failover: {crashes-reported: 0%}}
 network: {latency: 30ms..40ms}
 duration: 3s
 timeline:

@@ -5,7 +5,7 @@
 name: one-follower-knows-the-rollback
 description: A rollback that only a follower can recognize is repaired before the next failure.
 
-cluster: {replicas: 3, election-timeout: 150ms..300ms, heartbeat: 30ms}
+cluster: {replicas: 3, election-timeout: 150ms..300ms, heartbeat: 30ms, failover: {crashes-reported: 0%}}
 workload: {clients: 1, operations-per-second: 5, timeout: 300ms}
 duration: 12s
 timeline:

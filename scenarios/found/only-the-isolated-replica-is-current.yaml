@@ -7,6 +7,7 @@ name: only-the-isolated-replica-is-current
 description: The operator unblocks a cluster whose latest entries exist only in an isolated replica's snapshot.
 
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   election-timeout: 150ms..300ms
   heartbeat: 30ms

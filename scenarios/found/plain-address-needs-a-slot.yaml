@@ -4,7 +4,7 @@
 # client was never served.
 name: plain-address-needs-a-slot
 description: A client that knows only addresses is served although the replicas accept no further connection.
-cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms, groups: 3}
+cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms, groups: 3, failover: {crashes-reported: 0%}}
 network:
   tcp: {client-connections: 4}
 workload: {clients: 4, operations-per-second: 10, timeout: 1s, outside: all}

@@ -5,6 +5,7 @@
 name: session-needs-a-longer-timeout
 description: A proposal with a long timeout succeeds although the client's default timeout is shorter than a round trip.
 cluster:
+  failover: {crashes-reported: 0%}
   election-timeout: 150ms..300ms
   heartbeat: 30ms
   options: {client: {requestTimeoutMs: 20}}

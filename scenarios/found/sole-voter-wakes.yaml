@@ -5,6 +5,6 @@
 name: sole-voter-wakes
 description: The only voter of a hosted group stays its leader when the group wakes.
 
-cluster: {replicas: 1, groups: 2, election-timeout: 150ms..300ms, heartbeat: 30ms}
+cluster: {replicas: 1, groups: 2, election-timeout: 150ms..300ms, heartbeat: 30ms, failover: {crashes-reported: 0%}}
 workload: {clients: 1, operations-per-second: 2, timeout: 300ms}
 duration: 8s

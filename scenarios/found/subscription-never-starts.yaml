@@ -6,6 +6,7 @@ name: subscription-never-starts
 description: A watch inside a member starts although a read takes longer than the node's default timeout.
 
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   options: {node: {requestTimeoutMs: 20}}
 

@@ -5,7 +5,7 @@
 name: transfer-names-a-later-leader
 description: A leadership transfer resolves with its target, even if another leader has followed.
 
-cluster: {replicas: 5}
+cluster: {replicas: 5, failover: {crashes-reported: 0%}}
 network: {latency: 5ms, tcp: {}}
 workload:
   clients: 1

@@ -34,7 +34,10 @@ export async function soakCommand(
     problems.push(invalidOption('--time', time, `${SECONDS_MIN}s to 24h, such as 10m`));
   if (!/^\d{1,9}$/.test(seed)) problems.push(invalidOption('--seed', seed, 'a non-negative integer'));
   if (problems.length > 0) return refuse(env, 'soak', problems);
-  const yaml = toYaml(soakDocument(SimulatedRandom.fromSeed(Number(seed)).stream('soak'), seconds));
+  const yaml = toYaml(
+    soakDocument(SimulatedRandom.fromSeed(Number(seed)).stream('soak'), seconds),
+    'processes',
+  );
   const scenario = parseScenario({ text: yaml, file: 'soak.yaml', charactersMax: yaml.length });
   const progressLine = new ProgressLine(env);
   progressLine.begin(

@@ -36,6 +36,5 @@ export const failoverFeature: Feature = {
     '`cluster.failover`: the TCP transport reports lost peers, and all replicas have the same options':
       cluster.failover !== undefined,
   }),
-  simulate: ({ scenario: { cluster, network }, cluster: simulated }) =>
-    cluster.failover && new SimulatedFailover(simulated.network, cluster.failover, network),
+  simulate: ({ scenario, cluster }) => new SimulatedFailover(cluster.network, scenario),
 };

@@ -1,11 +1,12 @@
 import type { FailoverSpec } from '../../scenario/feature-specs.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import { percentage, section } from '../../scenario/settings.ts';
 
 export const failover = section({
   'crashes-reported': percentage()
     .prefault('100%')
     .describe(
-      'The probability that a replica gets a report of a peer whose process has ended. A power loss is not reported. With `network.tcp`, the transport decides instead.',
+      'The probability that a replica gets a report of a peer whose process has ended. `0%` makes the replicas wait for an election timeout. A power loss is not reported. With `network.tcp`, the transport decides instead.',
     ),
   'cuts-reported': percentage()
     .prefault('0%')
@@ -31,5 +32,17 @@ export const failover = section({
   )
   .optional()
   .describe(
-    'Makes the simulator report lost peers to the replicas, which then fail over without an election timeout. `failover: {}` selects the defaults.',
+    'The reports of lost peers that the simulator gives the replicas, which then fail over without an election timeout. By default, they fail over as real processes do.',
   );
+
+/** The failover of a scenario that has no `cluster.failover`. The parser leaves that unset, to show that it is not written. */
+export const defaultFailover = failover.parse({}) as FailoverSpec;
+
+/** The value of `cluster.failover` with which the replicas notice a crash only at their election timeout. */
+export const BY_TIMEOUT = { 'crashes-reported': '0%' } as const;
+
+/** Makes the replicas fail over by timeout, unless the scenario has its own `cluster.failover`. */
+export function withFailoverByTimeout(scenario: Scenario): Scenario {
+  const { cluster } = scenario;
+  return { ...scenario, cluster: { ...cluster, failover: cluster.failover ?? failover.parse(BY_TIMEOUT) } };
+}

@@ -1,14 +1,15 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
-import type { LocalEndpoint } from '../../../src/transport/contract.ts';
+import type { LocalEndpoint, Transport } from '../../../src/transport/contract.ts';
 import type { Link } from '../../faults/world.ts';
 import type { FailoverSpec } from '../../scenario/feature-specs.ts';
-import type { NetworkSpec } from '../../scenario/scenario.ts';
+import type { NetworkSpec, Scenario } from '../../scenario/scenario.ts';
 import type { StartingProcess } from '../../world/simulated/cluster-extension.ts';
 import type { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Extension } from '../../world/simulated/extension.ts';
 import type { SimulatedNetwork } from '../../world/simulated/network/network.ts';
+import { defaultFailover } from './settings.ts';
 
 interface OpenEndpoint {
   readonly process: SimulatedProcess;
@@ -27,11 +28,12 @@ export class SimulatedFailover implements Extension {
   /** The latest endpoint of each machine. */
   readonly #endpoints = new Map<NodeId, OpenEndpoint>();
 
-  constructor(network: SimulatedNetwork, spec: FailoverSpec, links: NetworkSpec) {
+  /** @param name - Distinguishes the random streams of several clusters on the same machines. */
+  constructor(network: SimulatedNetwork, scenario: Scenario, name = 'failover') {
     this.#network = network;
-    this.#spec = spec;
-    this.#links = links;
-    this.#random = network.simulation.random.stream('failover');
+    this.#spec = scenario.cluster.failover ?? defaultFailover;
+    this.#links = scenario.network;
+    this.#random = network.simulation.random.stream(name);
   }
 
   /** Returns the options in which this process differs from the rest of the cluster. */
@@ -43,14 +45,18 @@ export class SimulatedFailover implements Extension {
     };
   }
 
-  /** Makes the endpoint that opens `transport` get reports, and be the subject of reports. */
   onProcessStart({ transport, machine, process }: StartingProcess): undefined {
+    this.watch(transport, machine, process);
+  }
+
+  /** Makes the endpoint that opens `transport` get reports, and be the subject of reports. */
+  watch(transport: Transport, machine: NodeId, process: SimulatedProcess): void {
     const open = transport.open.bind(transport);
     transport.open = (local) => {
       this.#endpoints.set(machine, { process, local });
       return open(local);
     };
-    if (this.#links.tcp !== undefined) return;
+    if (this.#links.tcp !== undefined || this.#spec.crashesReportedPerMille === 0) return;
     process.onKill((power) => {
       if (power) return;
       for (const to of this.#endpoints.keys()) {

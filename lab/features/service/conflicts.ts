@@ -6,7 +6,8 @@ import { steps } from './settings.ts';
 type Paths = Contradiction['path'][];
 
 /** These settings and steps concern only the key-value cluster. */
-const OF_KV_CLUSTER = ['hooks', 'persistence', 'failover'];
+const OF_KV_CLUSTER = ['hooks', 'persistence'];
+const OF_KV_FAILOVER = ['cuts-reported', 'disabled', 'without-leases'];
 const OF_KV_WORKLOAD = [
   'calls',
   'coordination',
@@ -97,6 +98,11 @@ export function findConflicts({
     ...refuse(
       'this only without `workload.service.alone`',
       settings('cluster', OF_KV_CLUSTER),
+      OF_KV_FAILOVER.filter((key) => key in Object(written.cluster.failover)).map((key) => [
+        'cluster',
+        'failover',
+        key,
+      ]),
       settings('workload', OF_KV_WORKLOAD),
       Object(written.network.tcp)['stalled-clients'] ? [['network', 'tcp', 'stalled-clients']] : [],
       expect?.telemetry ? [['expect', 'telemetry']] : [],

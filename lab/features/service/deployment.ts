@@ -11,6 +11,8 @@ import {
 } from '../../world/simulated/service/instance.ts';
 import type { ServiceMachine } from '../../world/simulated/service/service-process.ts';
 import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
+import type { Wiring } from '../../world/simulated/wiring.ts';
+import { SimulatedFailover } from '../failover/simulated-failover.ts';
 import type { ServiceRun } from './parts/contract.ts';
 
 export type Instance = ServiceInstance<ServiceRelease>;
@@ -36,12 +38,14 @@ export class Deployment {
   readonly #context: ServiceRun;
   readonly #hooks: DeploymentHooks;
   readonly #usedMachines = new Set<NodeId>();
+  readonly #failover: SimulatedFailover;
 
   constructor(context: ServiceRun, hooks: DeploymentHooks) {
-    const { cluster, simulation } = context.run;
+    const { cluster, simulation, scenario } = context.run;
     const { clients = 0, clientsOn = cluster.bootstrapIds } = context.spec;
     this.#context = context;
     this.#hooks = hooks;
+    this.#failover = new SimulatedFailover(cluster.network, scenario, 'failover of the service');
     this.members = new Set(cluster.bootstrapIds);
     this.all = [
       ...cluster.machineIds.map((id) => this.#create(id)),
@@ -100,6 +104,22 @@ export class Deployment {
     return this.deploys;
   }
 
+  /** Returns the cluster's wiring, with reports of the members' crashes. */
+  #wiring(): Wiring {
+    const { wiring } = this.#context.run.cluster;
+    return {
+      timersPerPeer: wiring.timersPerPeer,
+      addressOf: (host) => wiring.addressOf(host),
+      dial: (client) => wiring.dial(client),
+      clientPlatform: (client) => wiring.clientPlatform(client),
+      transport: (process, clock, machine, address) => {
+        const transport = wiring.transport(process, clock, machine, address);
+        this.#failover.watch(transport, machine, process);
+        return transport;
+      },
+    };
+  }
+
   #create(id: NodeId, clientOn?: NodeId): Instance {
     const { cluster, report } = this.#context.run;
     const [hooks, { members }] = [this.#hooks, this];
@@ -113,7 +133,7 @@ export class Deployment {
       ...(isMember ? {} : { clientOn }),
       hardware,
       network: cluster.network,
-      wiring: () => cluster.wiring,
+      wiring: () => this.#wiring(),
       sqlFiles: new SqlFiles(),
       observe(group, observation) {
         hooks.observe(id, group, observation);

@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { withFailoverByTimeout } from '../../features/failover/settings.ts';
 import { parseScenario } from '../../parser/parse.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -134,7 +135,7 @@ function* smallerThan(trial: ClusterTrial): Generator<ClusterTrial> {
 
 /**
  * Returns a short scenario with frequent snapshots, so that restarted replicas restore a snapshot and lagging
- * replicas receive one from the leader.
+ * replicas receive one from the leader. Its replicas fail over by timeout, so that a test's seed keeps its runs.
  */
 export function defaultScenario(replicas: number): Scenario {
   const text = `
@@ -143,5 +144,5 @@ cluster:
   replicas: ${replicas}
   snapshots: {entries: 20, keep-entries: 4}
 `;
-  return parseScenario({ text, file: 'under faults' });
+  return withFailoverByTimeout(parseScenario({ text, file: 'under faults' }));
 }

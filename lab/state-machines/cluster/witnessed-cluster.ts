@@ -154,13 +154,12 @@ export class WitnessedCluster {
   #extendCluster(): void {
     const { network, extensions } = this.world;
     const { tcp } = this.#scenario.network;
-    const { failover } = this.#scenario.cluster;
     const report = (_checker: string, message: string | null): void => {
       if (message !== null) this.#recordFault({ kind: 'stopped', message });
     };
     chooseSizes(this.simulation, this.#scenario);
     if (tcp) extensions.push({ wiring: new TcpNetwork(network, tcp, report), servesClients: true });
-    if (failover) extensions.push(new SimulatedFailover(network, failover, this.#scenario.network));
+    extensions.push(new SimulatedFailover(network, this.#scenario));
     extensions.push({
       inject: (step, { on }) => {
         if (step.kind === 'group') throw new RangeError(`there is no group ${step.group}`);

@@ -5,6 +5,7 @@
 name: bootstrap-loses-its-first-entry
 description: A bootstrap resumes although only the vote of its first write reached the disk.
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 2
   election-timeout: 150ms..300ms
   heartbeat: 30ms

@@ -4,6 +4,7 @@
 # Seed 1 has that timing.
 name: check-behind-a-slow-state
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   election-timeout: 150ms..300ms
   heartbeat: 30ms

@@ -4,6 +4,7 @@
 # Seed 157651273 has that timing.
 name: client-dials-before-a-member-listens
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   spares: 2
   snapshots:

@@ -4,7 +4,7 @@
 # The slow disk makes that wait long. Seed 1 has that timing.
 name: close-during-a-state-repair
 description: A node that is closed in the middle of a state repair lets its process exit.
-cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms, hooks: {}}
+cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms, hooks: {}, failover: {crashes-reported: 0%}}
 workload: {clients: 1, operations-per-second: 5}
 duration: 3s
 timeline:

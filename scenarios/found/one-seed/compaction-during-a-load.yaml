@@ -7,6 +7,7 @@
 name: compaction-during-a-load
 description: A leader keeps running when it compacts the entries that it is loading for a follower.
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 5
   election-timeout: 1s..2s
   heartbeat: 20ms

@@ -4,6 +4,7 @@
 # Seed 24 has that timing.
 name: deposed-leader-wins-again
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   spares: 3
   election-timeout: 150ms..300ms

@@ -4,6 +4,7 @@
 # Seed 1672871026 has that timing.
 name: heir-misses-its-announcement
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   election-timeout: 150ms..300ms
   heartbeat: 30ms

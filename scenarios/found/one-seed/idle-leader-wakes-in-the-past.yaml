@@ -5,6 +5,7 @@
 name: idle-leader-wakes-in-the-past
 description: The timers of a group that ends its quiescence start from the present.
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   election-timeout: 150ms..300ms
   heartbeat: 30ms

@@ -4,6 +4,7 @@
 # Seed 526154616 has that timing.
 name: job-in-a-full-store
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   spares: 2
   snapshots:

@@ -6,7 +6,7 @@
 # checkers follow only one. With some other seeds the first entry itself arrives late, and a restart does not unblock the bootstrap.
 name: late-heartbeat-blocks-bootstrap
 description: A cluster that lost its first entry is bootstrapped again, although a message of the lost server arrives late.
-cluster: {replicas: 3, election-timeout: 150ms..300ms, heartbeat: 30ms}
+cluster: {replicas: 3, election-timeout: 150ms..300ms, heartbeat: 30ms, failover: {crashes-reported: 0%}}
 network: {latency: 20ms..30ms}
 workload: {clients: 1, operations-per-second: 5, keys: 1, timeout: 300ms}
 expect: {recovery-within: 15s}

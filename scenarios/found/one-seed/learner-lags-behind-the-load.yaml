@@ -4,6 +4,7 @@
 # activation that waited for it for a failure of the library. Seed 778833965 has that timing.
 name: learner-lags-behind-the-load
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   election-timeout: 150ms..300ms
   heartbeat: 30ms

@@ -4,6 +4,7 @@
 # Seed 1946419398 has that timing.
 name: moved-group-meets-old-rot
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   spares: 1
   groups: 3

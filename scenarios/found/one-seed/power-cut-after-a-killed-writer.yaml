@@ -4,6 +4,7 @@
 # Seed 3 has that timing with the driver @photostructure/sqlite.
 name: power-cut-after-a-killed-writer
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   snapshots:
     entries: 20

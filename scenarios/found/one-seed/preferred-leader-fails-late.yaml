@@ -4,6 +4,7 @@
 # for a majority that does not settle. Seed 559641860 has that timing.
 name: preferred-leader-fails-late
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   snapshots:
     entries: 200

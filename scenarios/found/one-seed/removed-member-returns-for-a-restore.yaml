@@ -4,6 +4,7 @@
 # of a restored member. Seed 1 has that timing.
 name: removed-member-returns-for-a-restore
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
 workload:
   clients: 1

@@ -5,6 +5,7 @@
 name: session-expires-after-a-slow-election
 description: An active session survives a new leader that is slow to apply the first entry of its term.
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 5
   election-timeout: 150ms..300ms
   heartbeat: 30ms

@@ -5,6 +5,7 @@
 name: slow-step-precedes-its-permit
 description: The time that a writer spends on a step does not count toward the permit that follows it.
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   spares: 2
   snapshots:

@@ -5,6 +5,7 @@
 name: tight-disk-fills-late
 description: A leader whose tight disk fills after the settling time may be replaced.
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   spares: 2
   snapshots:

@@ -6,6 +6,7 @@
 name: unfinished-snapshot-keeps-its-space
 description: A member whose disk fills up during a snapshot becomes ready again without more space.
 cluster:
+  failover: {crashes-reported: 0%}
   replicas: 3
   snapshots:
     entries: 30

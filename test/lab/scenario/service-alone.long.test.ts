@@ -111,7 +111,7 @@ it.each([
   ['heap: 32MiB, disks: [2MiB]', '', 'only without `workload.service.disks`'],
   ['heap: 1GiB', '', 'at most 128MiB'],
   ['', 'cluster: {apply-latency: 5ms}', 'only with `workload.service.machine`'],
-  ['', 'cluster: {failover: {}}', 'only without `workload.service.alone`'],
+  ['', 'cluster: {failover: {disabled: 50%}}', 'only without `workload.service.alone`'],
   ['', 'network: {regions: [[n1, n2], [n2]]}', 'each in one region'],
 ])('a service with {%s} and {%s} is refused', (service, rest, message) => {
   expect(() => parseScenario(textOf(service, `duration: 1s\n${rest}`))).toThrow(message);
