@@ -13,6 +13,7 @@ cluster:
 workload:
   clients: 5
   operations-per-second: 100
+  outside: all
 
 duration: 1m
 

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { Fault } from '../scenario/scenario.ts';
+import type { BegunStep, Fault } from '../scenario/scenario.ts';
 
 /** A fault that has been injected. */
 export interface ActiveFault {
@@ -7,6 +7,8 @@ export interface ActiveFault {
    * A short description of the fault for the run's report, for example `partition: n2 cut off from n1, n3`.
    */
   readonly what: string;
+  /** The links that a partition or a network fault affects. */
+  readonly links?: BegunStep['links'];
   /** Ends the fault. Does nothing for an instantaneous fault. */
   heal(): void;
   /** Returns why the fault has changed nothing so far, or null if it has taken effect. */

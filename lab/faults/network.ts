@@ -20,9 +20,10 @@ export function injectPartition(
   const { flap } = fault;
   const { what, links } = partitionByShape(fault, targets, world, random);
   const whyNoEffect = unlessAny(watch(links, world, 'link-blocked'), 'nothing was sent over these links');
-  if (flap === undefined) return { what, whyNoEffect, heal: world.cut(links) };
+  if (flap === undefined) return { what, links, whyNoEffect, heal: world.cut(links) };
   return {
     what: `${what}, flapping every ${flap.fromMs}..${flap.toMs} ms`,
+    links,
     whyNoEffect,
     heal: world.flap(links, flap),
   };
@@ -150,6 +151,7 @@ export function injectNetworkFault(
   if (applied.length === 0) return { what: describe(hidden), heal, whyNoEffect: () => HIDDEN_BY_TCP };
   return {
     what: describe(applied),
+    links,
     heal,
     whyNoEffect: unlessAny(
       effectsOf(fault).flatMap((effect) => watch(links, world, effect)),

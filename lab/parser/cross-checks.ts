@@ -27,7 +27,8 @@ export function crossChecks(scenario: PartialScenario): Contradiction[] {
   ];
 }
 
-function checkElectionTimeout({ electionTimeout, heartbeatMs, latency }: PartialScenario): Contradiction[] {
+function checkElectionTimeout(scenario: PartialScenario): Contradiction[] {
+  const { electionTimeout, heartbeatMs, latency } = scenario;
   if (electionTimeout === null) return [];
   const { fromMs, toMs } = electionTimeout;
   // The election timeout must be a range. If all replicas use the same timeout, candidates split the vote
@@ -55,7 +56,27 @@ function checkElectionTimeout({ electionTimeout, heartbeatMs, latency }: Partial
         `${shortest} and no leader is ever elected`,
     });
   }
-  return found;
+  return found.length > 0 ? found : checkRoundTrip(scenario);
+}
+
+/**
+ * A leader steps down unless a quorum has answered a heartbeat within the shortest election timeout (dissertation 6.2).
+ * If even the fastest answer to its next heartbeat comes too late, leaders depose themselves without any fault.
+ */
+function checkRoundTrip(scenario: PartialScenario): Contradiction[] {
+  const { electionTimeout, heartbeatMs, latency, replicas, written, isForProgram } = scenario;
+  if (electionTimeout === null || heartbeatMs === null || latency === null || (replicas ?? 1) === 1)
+    return [];
+  // A result of `parseScenario` can go to `serviceUnderFaults`, whose application replaces the default timeouts.
+  const hasOwnTimeouts =
+    isForProgram ?? !('election-timeout' in written.cluster || 'heartbeat' in written.cluster);
+  const neededMs = 2 * latency.fromMs + heartbeatMs;
+  if (hasOwnTimeouts || neededMs <= electionTimeout.fromMs) return [];
+  const expected =
+    `a one-way latency of at most ${formatDuration(Math.floor((electionTimeout.fromMs - heartbeatMs) / 2))}, or a longer \`cluster.election-timeout\`; a round trip ` +
+    `plus the heartbeat (${formatDuration(heartbeatMs)}) takes ${formatDuration(neededMs)}, which must fit into the shortest election ` +
+    `timeout (${formatDuration(electionTimeout.fromMs)}), or no leader stays`;
+  return [{ path: ['network', 'latency'], expected }];
 }
 
 /**

@@ -48,11 +48,19 @@ export function parseScenario(
   return readScenario(document, problems, { file });
 }
 
-/** Like `parseScenario`, for a scenario that will run a user's program. Its steps may name any group. */
-export function parseForProgram({ text, file }: { readonly text: string; readonly file: string }): Scenario {
+/** Like `parseScenario`, for a caller that knows whether the scenario will run a user's program. */
+export function parseForRun({
+  text,
+  file,
+  isForProgram,
+}: {
+  readonly text: string;
+  readonly file: string;
+  readonly isForProgram: boolean;
+}): Scenario {
   const { document, problems } = readYaml(text);
   if (document === null) throw new ScenarioError(file, problems);
-  return readScenario(document, problems, { file, isForProgram: true });
+  return readScenario(document, problems, { file, isForProgram });
 }
 
 /**
@@ -71,7 +79,7 @@ function readScenario(
   problems: ScenarioProblem[],
   source: { readonly file: string; readonly isForProgram?: boolean },
 ): Scenario {
-  const { file, isForProgram = false } = source;
+  const { file, isForProgram } = source;
   const checked = scenarioSchema.safeParse(document.value);
   const issues = checked.success ? [] : flattenIssues(checked.error.issues);
   const quoted = issues.filter((issue) => isQuotedNumber(document.value, issue));

@@ -359,7 +359,7 @@ export const sections = {
     'new-leader-within': duration({ positive: true })
       .optional()
       .describe(
-        'The maximum time from a fault that separates the leader from the majority until the majority has a leader in a higher term.',
+        'The maximum time from a fault that stops the leader, or separates it from a majority, until that majority has a leader in a higher term.',
       ),
     'step-down-within': duration({ positive: true })
       .optional()

@@ -1,14 +1,16 @@
 import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/tooling/quantities.ts';
 import type { RunResult } from '../world/results/run-result.ts';
+import { remarksOf } from './omissions.ts';
 import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
 import {
   formatVerdict,
-  omitMiddle,
   operationsLine,
   operationsName,
+  remarkRows,
   row,
   testOutputLines,
+  timeoutLines,
   titleOf,
 } from './terminal.ts';
 
@@ -55,11 +57,14 @@ export function formatAggregate(
       spreadOf(results.flatMap((result) => result.longestCommitStallMs ?? [])),
       style,
     ),
-    ...row('longest unavailable', spreadOf(results.map((result) => result.longestUnavailableMs)), style),
+    ...row(
+      'longest unavailable',
+      [...spreadOf(results.map((result) => result.longestUnavailableMs)), ...timeoutLines(results)],
+      style,
+    ),
     ...row('ran', [ranLine(results, tookMs)], style),
-    ...row('notes', omitMiddle([...new Set(results.flatMap(({ notes = [] }) => notes))]), style),
+    ...remarkRows(remarksOf(results), style),
     ...(worst === undefined ? row('test output', outputOfSeed(first), style) : []),
-    ...row('not supported', [...new Set(results.flatMap(({ notExpressed = [] }) => notExpressed))], style),
     ...row(
       'files kept in',
       results.flatMap(({ kept }) => kept ?? []),
@@ -80,7 +85,10 @@ export function formatAggregate(
   ].join('\n');
 }
 
-/** Formats the runs of one scenario as one line of a table, whose column of names is `nameWidth` wide. */
+/**
+ * Formats the runs of one scenario as one line of a table, whose column of names is `nameWidth` wide. Any remarks follow
+ * that line.
+ */
 export function formatBriefly(results: readonly RunResult[], nameWidth: number, style: Style): string {
   const stallMs = results.reduce((most, result) => Math.max(most, result.longestCommitStallMs ?? 0), 0);
   const ineffective = countWithoutEffect(results);
@@ -88,13 +96,14 @@ export function formatBriefly(results: readonly RunResult[], nameWidth: number, 
     total(results, ({ injections }) => injections.length),
     'fault',
   );
-  return [
+  const line = [
     titleOf(results, style),
     style.strong((results[0]?.scenario ?? '').padEnd(nameWidth)),
     ...(results.length > 1 ? [seedsLine(results)] : []),
     `could not commit for ${formatMoment(stallMs).padStart(8)}`,
     ineffective === 0 ? faults : `${faults}, and ${formatCount(ineffective)} that had no effect`,
   ].join('  ');
+  return [line, ...remarkRows(remarksOf(results), style)].join('\n');
 }
 
 function countWithoutEffect(results: readonly RunResult[]): number {

@@ -1,4 +1,5 @@
 import type { RunResult } from '../world/results/run-result.ts';
+import { byScenario, labelledLines, omissionRemarks, type Remark, runRemarks } from './omissions.ts';
 import { rerunCommand } from './replay.ts';
 
 export interface JunitSuite {
@@ -11,6 +12,8 @@ export interface JunitCase {
   readonly wallMs: number;
   /** Null if the case passed. */
   readonly failure: { readonly type: string; readonly message: string; readonly details: string } | null;
+  /** The lines of the case's `system-out`. */
+  readonly output?: readonly string[];
 }
 
 /**
@@ -18,29 +21,29 @@ export interface JunitCase {
  * suite is named after its scenario, and also after its file if another file has a scenario of the same name.
  */
 export function formatResultsJunit(results: readonly RunResult[]): string {
-  const files = new Map<string, { scenario: string; cases: JunitCase[] }>();
-  for (const run of results) {
-    const suite = files.get(run.file) ?? { scenario: run.scenario, cases: [] };
-    suite.cases.push(caseOf(run));
-    files.set(run.file, suite);
-  }
-  const names = [...files.values()].map(({ scenario }) => scenario);
+  const scenarios = byScenario(results);
+  const names = scenarios.map(([{ scenario }]) => scenario);
   return formatJunit(
-    [...files].map(([file, { scenario, cases }]) => ({
-      name: names.indexOf(scenario) === names.lastIndexOf(scenario) ? scenario : `${scenario} (${file})`,
-      cases,
-    })),
+    scenarios.map((runs) => {
+      const [{ scenario, file }] = runs;
+      // Not every CI server shows the output of a suite, so each case repeats what no run has exercised.
+      const omitted = omissionRemarks(runs);
+      return {
+        name: names.indexOf(scenario) === names.lastIndexOf(scenario) ? scenario : `${scenario} (${file})`,
+        cases: runs.map((run) => caseOf(run, omitted)),
+      };
+    }),
   );
 }
 
-function caseOf(run: RunResult): JunitCase {
+function caseOf(run: RunResult, omitted: readonly Remark[]): JunitCase {
   const { violation, trace, seed, wallMs } = run;
   const failure = violation && {
     type: violation.checker,
     message: violation.message,
     details: [violation.message, ...trace, `To reproduce: ${rerunCommand(run)}`].join('\n'),
   };
-  return { name: `seed ${seed}`, wallMs, failure };
+  return { name: `seed ${seed}`, wallMs, failure, output: labelledLines([...omitted, ...runRemarks([run])]) };
 }
 
 /**
@@ -56,13 +59,8 @@ export function formatJunit(suites: readonly JunitSuite[]): string {
     for (let number = 2; taken.has(names); number += 1) names = namesWith(` (${number})`);
     taken.add(names);
     const head = `    <testcase ${names} time="${secondsOf([one])}"`;
-    if (one.failure === null) return [`${head}/>`];
-    const { type, message, details } = one.failure;
-    return [
-      `${head}>`,
-      `      <failure type="${escapeXml(type)}" message="${escapeXml(message)}">${escapeXml(details)}</failure>`,
-      '    </testcase>',
-    ];
+    const children = childrenOf(one).map((child) => `      ${child}`);
+    return children.length === 0 ? [`${head}/>`] : [`${head}>`, ...children, '    </testcase>'];
   };
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
@@ -75,6 +73,16 @@ export function formatJunit(suites: readonly JunitSuite[]): string {
     '</testsuites>',
     '',
   ].join('\n');
+}
+
+function childrenOf({ failure, output = [] }: JunitCase): string[] {
+  const children = output.length === 0 ? [] : [`<system-out>${escapeXml(output.join('\n'))}</system-out>`];
+  if (failure === null) return children;
+  const { type, message, details } = failure;
+  return [
+    `<failure type="${escapeXml(type)}" message="${escapeXml(message)}">${escapeXml(details)}</failure>`,
+    ...children,
+  ];
 }
 
 function totalsOf(cases: readonly JunitCase[]): string {

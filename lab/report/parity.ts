@@ -1,7 +1,9 @@
 import { formatMoment } from '../../src/tooling/quantities.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { wasMachineTooBusy } from './machine-too-busy.ts';
+import { remarksOf } from './omissions.ts';
 import type { Style } from './style.ts';
+import { timeoutLines } from './terminal.ts';
 
 /** The results of one scenario in the simulator and on real processes. */
 export interface ParityResult {
@@ -31,7 +33,10 @@ export function formatPair(pair: ParityResult, style: Style): string {
     ...lines.map(
       (line) => `  ${line.map((cell, at) => (at === 0 ? cell.padEnd(10) : cell.padStart(13))).join('')}`,
     ),
-    ...(processes.notExpressed ?? []).map((what) => `  not supported: ${what}`),
+    ...timeoutLines([simulated]).map((line) => `  unavailable: ${line}`),
+    ...remarksOf([simulated, processes]).flatMap(([label, remarks]) =>
+      remarks.map((one) => `  ${label}: ${one}`),
+    ),
     ...violations.map((message) => `  ${style.bad(message)}`),
     ...(processes.kept ? [`  files kept in ${processes.kept}`] : []),
     '',

@@ -1,6 +1,8 @@
 import { formatDuration } from '../../src/tooling/durations.ts';
 import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/tooling/quantities.ts';
+import { TIMEOUT_ADVICE } from '../workload/plain-clients.ts';
 import type { Injection, RunResult } from '../world/results/run-result.ts';
+import { type Remark, runRemarks } from './omissions.ts';
 import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
 
@@ -43,14 +45,14 @@ export function formatVerdict(result: RunResult, style: Style): string {
       'longest unavailable',
       [
         `${formatMoment(result.longestUnavailableMs)} for ${result.probes ? "the lab's probes" : 'clients, including their timeouts'}`,
+        ...timeoutLines([result]),
       ],
       style,
     ),
     ...row('checkers', [checkersLine(result)], style),
     ...row('not checked', namesInLines(result.notChecked ?? []), style),
     ...row('ran', [ranLine(result)], style),
-    ...row('notes', omitMiddle([...(result.notes ?? [])]), style),
-    ...row('not supported', result.notExpressed ?? [], style),
+    ...remarkRows(runRemarks([result]), style),
     ...row('files kept in', result.kept ? [result.kept] : [], style),
     ...(result.world === undefined ? row('digest', [result.digest], style) : []),
     ...row('test output', testOutputLines(result), style),
@@ -80,6 +82,19 @@ function formatViolation(result: RunResult, style: Style): string[] {
     ...row('found by', [`${violation.checker}, at ${formatMoment(violation.atMs)}`], style),
     ...(property === undefined ? [] : row('property', [property], style)),
   ];
+}
+
+/** Says if the clients' timeout decided the longest unavailability of any of the runs. */
+export function timeoutLines(results: readonly RunResult[]): string[] {
+  const count = results.filter(({ longestUnavailableIsTimeout }) => longestUnavailableIsTimeout).length;
+  if (count === 0) return [];
+  return [
+    count === results.length ? TIMEOUT_ADVICE : `with ${formatCounted(count, 'seed')}, ${TIMEOUT_ADVICE}`,
+  ];
+}
+
+export function remarkRows(remarks: readonly Remark[], style: Style): string[] {
+  return remarks.flatMap(([label, lines]) => row(label, omitMiddle([...lines]), style));
 }
 
 export function testOutputLines({ testOutput }: RunResult): readonly string[] {

@@ -247,6 +247,13 @@ export interface FiredStep {
   readonly atMs: number;
 }
 
+/** A timeline step whose fault has begun, and may have ended. */
+export interface BegunStep extends FiredStep {
+  /** The links that a partition or a network fault affects, one for each direction. */
+  readonly links: readonly { readonly from: NodeId; readonly to: NodeId }[];
+  readonly healedAtMs: number | null;
+}
+
 /** The events on a replica that a timeline step can wait for, with `when`, before it injects its fault. */
 export type TriggerName =
   | 'leader-elected'

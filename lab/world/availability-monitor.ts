@@ -5,14 +5,17 @@ import { recoveryAfter, unansweredSince } from '../checkers/liveness/recovery.ts
 import {
   findUnserved,
   findUnstableLeadership,
+  type Interval,
   isQuorumEnough,
-  isServiceExpected,
+  longestWaitMs,
+  type ServiceBounds,
   ServiceObligations,
   serviceChecker,
+  whyServiceIsNotOwed,
 } from '../checkers/liveness/service-obligations.ts';
-import { findUnsettled } from '../checkers/liveness/settling.ts';
-import type { FiredStep } from '../scenario/scenario.ts';
-import { longestOutage } from '../workload/availability.ts';
+import { findUnsettled, settledPeriods, settlingChecker } from '../checkers/liveness/settling.ts';
+import type { BegunStep, FiredStep } from '../scenario/scenario.ts';
+import { longestOutage, outages } from '../workload/availability.ts';
 import {
   hasExternalClients,
   isExternal,
@@ -20,8 +23,12 @@ import {
   noticesWithinMs,
 } from '../workload/external-clients.ts';
 import type { Operation } from '../workload/history.ts';
+import { endedWithTimeout, TIMEOUT_ADVICE } from '../workload/plain-clients.ts';
 import { allAgree, describeMembers } from './agreement.ts';
 import { findHealthyQuorum } from './healthy-quorum.ts';
+import { excuseOutage, LONG_OUTAGE_MS } from './results/excused-outages.ts';
+import type { ExcusedOutage, Injection } from './results/run-result.ts';
+import { SlowLinks } from './slow-links.ts';
 import type { Driver, GroupUnderTest } from './stage.ts';
 
 /** When the faults of a run started and ended. These times are the same for all Raft groups in the run. */
@@ -31,26 +38,40 @@ export interface FaultTimes {
   /** The end of the scenario's fault timeline, when all faults that were still active were healed. */
   readonly untilMs: number;
   readonly nowMs: number;
+  /** The longest time in which the group could not commit, if that was measured. */
+  readonly stallMs?: number;
 }
 
 /** Checks that one Raft group serves its clients, both during faults and after them. */
 export class AvailabilityMonitor {
   readonly #group: GroupUnderTest;
   readonly #obligations = new ServiceObligations();
+  readonly #slowLinks: SlowLinks;
   readonly #owesService: boolean;
   readonly #bounds: LeadershipBounds;
   readonly #clientMachines: readonly string[];
   #hasClients = true;
+  #pausedAtMs = Number.POSITIVE_INFINITY;
+  #hasSettledPeriod = false;
 
   constructor(
     group: GroupUnderTest,
     schedule: (delayMs: number, label: string, callback: () => void) => void,
+    begun: () => readonly BegunStep[],
   ) {
+    const { scenario, replicas } = group;
     this.#group = group;
-    this.#owesService = isServiceExpected(group.scenario);
-    this.#clientMachines = machinesOfClients(group.scenario.workload, group.replicas.machineIds);
-    const found = (violation: Violation): void => group.found(violation);
-    this.#bounds = new LeadershipBounds(group.replicas, group.scenario.expect, schedule, found);
+    this.#slowLinks = new SlowLinks(scenario, begun);
+    this.#owesService = whyServiceIsNotOwed(scenario) === null;
+    this.#clientMachines = machinesOfClients(scenario.workload, replicas.machineIds);
+    const onViolation = (violation: Violation): void => group.found(violation);
+    this.#bounds = new LeadershipBounds({
+      leaders: replicas,
+      expect: scenario.expect,
+      schedule,
+      begun,
+      onViolation,
+    });
   }
 
   onInject(fired: FiredStep): void {
@@ -59,7 +80,8 @@ export class AvailabilityMonitor {
 
   /** Whether the run gave this monitor no occasion to check the named property. */
   hasSkipped(property: string): boolean {
-    return property === serviceChecker ? !this.#owesService : this.#bounds.unchecked.has(property);
+    if (property === serviceChecker) return !this.#slowLinks.obligations.hasApplied;
+    return property === settlingChecker ? !this.#hasSettledPeriod : this.#bounds.unchecked.has(property);
   }
 
   /**
@@ -70,18 +92,21 @@ export class AvailabilityMonitor {
   sampleQuorum(nowMs: number): void {
     const { replicas, scenario } = this.#group;
     if (!this.#owesService || !this.#hasClients || !isQuorumEnough(scenario, this.#operations)) return;
-    this.#obligations.recordQuorum(nowMs, findHealthyQuorum(replicas, this.#clientMachines));
+    const quorum = findHealthyQuorum(replicas, this.#clientMachines);
+    this.#obligations.recordQuorum(nowMs, quorum);
+    this.#slowLinks.sample(nowMs, quorum, replicas, this.#clientMachines);
   }
 
   /** Suspends the obligation to serve until the next sample. */
   onClientsPaused(nowMs: number): void {
-    this.#obligations.recordQuorum(nowMs, null);
+    this.#pausedAtMs = nowMs;
+    this.#endObligations(nowMs);
   }
 
   /** Ends the obligation to serve. The remaining calls go to chosen replicas, which may be down. */
   onClientsStopped(nowMs: number): void {
     this.#hasClients = false;
-    this.#obligations.recordQuorum(nowMs, null);
+    this.#endObligations(nowMs);
   }
 
   /** Returns null if the group has a leader, and otherwise a message that says it has none. */
@@ -142,17 +167,59 @@ export class AvailabilityMonitor {
 
   /**
    * Runs the availability checks that need the complete history of client operations, at the end of the run.
+   *
+   * @returns The reason why the run is undecided, or null. The caller reports it last, because any violation takes precedence.
    */
-  runFinalChecks(injected: FaultTimes): void {
+  runFinalChecks(injected: FaultTimes): Violation | null {
     const disruptions = this.#group.drivers.flatMap(({ disruptedAtMs = [] }) => disruptedAtMs);
     const changedAtMs = [...injected.changedAtMs, ...disruptions];
     const faultTimes = { ...injected, changedAtMs };
     const violation =
       this.#findUnavailable(faultTimes) ??
-      this.#findUnserved(faultTimes) ??
+      this.#findUnserved(this.#obligations, faultTimes) ??
       this.#findUnsettled(faultTimes) ??
       this.#findOverloadNotRefused(faultTimes);
     if (violation !== null) this.#group.found(violation);
+    const overSlowLinks = this.#findUnserved(this.#slowLinks.obligations, faultTimes);
+    return overSlowLinks && this.#slowLinks.explain(overSlowLinks);
+  }
+
+  /** Whether the clients' timeout decided the longest outage, and not the `stallMs` in which the group could not commit. */
+  isOutageTimeout({ nowMs, stallMs }: Pick<FaultTimes, 'nowMs' | 'stallMs'>): boolean {
+    const { workload, cluster } = this.#group.scenario;
+    const outage = longestOutage(this.#operations, nowMs);
+    return (
+      outage !== null &&
+      stallMs !== undefined &&
+      outage.durationMs > stallMs + cluster.heartbeatMs &&
+      endedWithTimeout(outage, this.#operations, workload)
+    );
+  }
+
+  /** Returns the long outages with their excuses. Call it after the final checks have passed. */
+  excusedOutages(nowMs: number, injections: readonly Injection[]): ExcusedOutage[] {
+    const longMs = Math.min(LONG_OUTAGE_MS, longestWaitMs(this.#serviceBounds));
+    return outages(this.#operations, nowMs)
+      .map(({ fromMs, toMs }) => ({
+        fromMs,
+        toMs: fromMs < this.#pausedAtMs ? Math.min(toMs, this.#pausedAtMs) : toMs,
+      }))
+      .filter(({ fromMs, toMs }) => toMs - fromMs > longMs)
+      .map((outage) => excuseOutage(outage, this.#whyExcused(outage), injections));
+  }
+
+  #whyExcused(outage: Interval): string {
+    const { scenario } = this.#group;
+    const always = whyServiceIsNotOwed(scenario);
+    if (always !== null) return `no outage is judged, because ${always}`;
+    if (this.#slowLinks.obligations.owedMs(outage) > (outage.toMs - outage.fromMs) / 2)
+      return `clients may wait ${longestWaitMs(this.#serviceBounds)} ms after each change of the faults`;
+    return 'no majority was healthy, and connected by links that were fast, unlimited and lost at most 10%';
+  }
+
+  #endObligations(nowMs: number): void {
+    this.#obligations.recordQuorum(nowMs, null);
+    this.#slowLinks.obligations.recordQuorum(nowMs, null);
   }
 
   #askDrivers(question: keyof Driver & `why${string}`): string | null {
@@ -173,34 +240,43 @@ export class AvailabilityMonitor {
     return unansweredSince(this.#operations, healedAtMs).filter((client) => isExternal(client, workload));
   }
 
-  #findUnavailable({ nowMs }: FaultTimes): Violation | null {
+  #findUnavailable(times: FaultTimes): Violation | null {
     const bound = this.#group.scenario.expect.unavailableAtMostMs;
-    const outage = longestOutage(this.#operations, nowMs);
+    const outage = longestOutage(this.#operations, times.nowMs);
     if (bound === null || outage === null || outage.durationMs <= bound) return null;
     const message =
       `clients waited ${outage.durationMs} ms with nothing acknowledged, from ${outage.fromMs} ms ` +
-      `to ${outage.toMs} ms; at most ${bound} ms were allowed`;
+      `to ${outage.toMs} ms; at most ${bound} ms were allowed${this.isOutageTimeout(times) ? `, but ${TIMEOUT_ADVICE}` : ''}`;
     return { checker: 'unavailable-at-most', message, atMs: outage.toMs, withinMs: bound };
   }
 
-  #findUnserved({ changedAtMs, untilMs }: FaultTimes): Violation | null {
+  get #serviceBounds(): ServiceBounds {
+    const { cluster, workload, network } = this.#group.scenario;
+    // A lookup that began while a peer was down cannot be cancelled, and delays the connection after the peer is back.
+    const lookupMs = network.tcp?.dnsTimeoutMs ?? 0;
+    return {
+      electionTimeoutMs: cluster.electionTimeout.toMs,
+      clientTimeoutMs: workload.timeoutMs,
+      noticesWithinMs: (this.#clientMachines.length > 0 ? noticesWithinMs : 0) + lookupMs,
+    };
+  }
+
+  #findUnserved(obligations: ServiceObligations, { changedAtMs, untilMs }: FaultTimes): Violation | null {
     const { scenario, replicas } = this.#group;
-    if (!this.#owesService) return null;
-    const { cluster, workload } = scenario;
-    const bounds = { electionTimeoutMs: cluster.electionTimeout.toMs, clientTimeoutMs: workload.timeoutMs };
-    const { leaderships, machineIds } = replicas;
-    const areExternal = machinesOfClients(workload, machineIds).length > 0;
+    const bounds = this.#serviceBounds;
     // If the workload makes fewer than one operation per second, do not check how long clients waited for
     // service. They are then idle for longer than they wait, so their waits do not measure an outage.
     const wait =
-      workload.operationsPerSecond < 1
+      scenario.workload.operationsPerSecond < 1
         ? null
-        : this.#obligations.longestWait(this.#operations, changedAtMs, untilMs);
-    // A lookup that began while a peer was down cannot be cancelled, and delays the connection after the peer is back.
-    const lookupMs = scenario.network.tcp?.dnsTimeoutMs ?? 0;
+        : obligations.longestWait(this.#operations, changedAtMs, untilMs);
     return (
-      findUnserved(wait, { ...bounds, noticesWithinMs: (areExternal ? noticesWithinMs : 0) + lookupMs }) ??
-      findUnstableLeadership(this.#obligations, leaderships, changedAtMs, { ...bounds, untilMs })
+      findUnserved(wait, bounds) ??
+      findUnstableLeadership(obligations, replicas.leaderships, changedAtMs, {
+        ...bounds,
+        noticesWithinMs: 0,
+        untilMs,
+      })
     );
   }
 
@@ -215,6 +291,7 @@ export class AvailabilityMonitor {
       untilMs,
     };
     const bounds = { withinMs: expect.settlesWithinMs, unservedAtMostMs: cluster.electionTimeout.toMs };
+    this.#hasSettledPeriod = settledPeriods(faultTimes, bounds.withinMs).length > 0;
     return findUnsettled(faultTimes, bounds);
   }
 

@@ -19,6 +19,7 @@ import {
   settledConfiguration,
 } from './admin-calls.ts';
 import { GroupView } from './group-view.ts';
+import { LATENCIES_PER_TIMEOUT } from './healthy-quorum.ts';
 import { addUntilHealed } from './holds.ts';
 import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
 import { Operator } from './operator.ts';
@@ -215,8 +216,11 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    * Whether the links between two machines are healthy in both directions. The latency each way may be at
    * most a quarter of the election timeout, which leaves time for a request, its response and one retry.
    */
-  areConnected(one: NodeId, other: NodeId): boolean {
-    const latencyMaxMs = this.#options.scenario.cluster.electionTimeout.fromMs / 4;
+  areConnected(one: NodeId, other: NodeId, toleratedMs = 0): boolean {
+    const latencyMaxMs = Math.max(
+      toleratedMs,
+      this.#options.scenario.cluster.electionTimeout.fromMs / LATENCIES_PER_TIMEOUT,
+    );
     const { links } = this.#options;
     return (
       links.isHealthy({ from: one, to: other }, latencyMaxMs) &&

@@ -10,6 +10,29 @@ import { Cluster } from './cluster.ts';
 export const staleRead = 'stale-read';
 export const eventsAtMost = 'events-at-most';
 
+/** The checkers behind the keys of `expect`. `log-bounded` checks `log-at-most` and `disk-at-most`. */
+export const checkersOfExpect: readonly string[] = [
+  'new-leader-within',
+  'step-down-within',
+  'recovery-within',
+  'unavailable-at-most',
+  'settles-within',
+  'storage-reopened',
+  'steps-aside',
+  'damage-repaired',
+  'stale-read',
+  'snapshot-resumed',
+  'memory-bounded',
+  'telemetry',
+  'overload-refused',
+  'rate-recovers',
+  'majority-serves-within',
+  'refusals-have-causes',
+  'membership-within',
+  'events-at-most',
+  'log-bounded',
+];
+
 /** Maps the name of each property to its description, or to false if the scenario does not check it. */
 export type Properties = Readonly<Record<string, string | false>>;
 

@@ -2,6 +2,9 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Configuration, Member } from '../../src/raft/membership/configuration.ts';
 import { identityKey, isQuorum } from '../checkers/raft/quorums.ts';
 
+/** A link counts as connected only if its one-way latency fits this often into the shortest election timeout. */
+export const LATENCIES_PER_TIMEOUT = 4;
+
 /** The health of a cluster's members and links, as seen by an outside observer. */
 export interface ClusterHealth {
   /**
@@ -24,8 +27,12 @@ export interface ClusterHealth {
    * because such a leader may wait ten election timeouts before it transfers leadership.
    */
   readonly leaderAppliesSlowly: boolean;
-  /** Whether messages pass in both directions between the two machines, with low latency and little loss. */
-  areConnected(one: NodeId, other: NodeId): boolean;
+  /**
+   * Whether messages pass in both directions between the two machines, with low latency and little loss.
+   *
+   * @param toleratedMs - A latency that counts as low, even if it exceeds the usual limit.
+   */
+  areConnected(one: NodeId, other: NodeId, toleratedMs?: number): boolean;
 }
 
 /**
@@ -46,13 +53,24 @@ export function findHealthyQuorum(
 ): string | null {
   if (cluster.leaderAppliesSlowly) return null;
   const found = findHealthyMembers(cluster, { clientMachines });
-  return found && `${found.quorum.map(identityKey).join(' ')} of ${found.healthy.map(identityKey).join(' ')}`;
+  return found && describeQuorum(found);
+}
+
+export interface HealthyMembers {
+  readonly quorum: readonly Member[];
+  readonly healthy: readonly Member[];
+}
+
+export function describeQuorum({ quorum, healthy }: HealthyMembers): string {
+  return `${quorum.map(identityKey).join(' ')} of ${healthy.map(identityKey).join(' ')}`;
 }
 
 interface Search {
   readonly clientMachines?: readonly NodeId[];
   /** Replaces the cluster's own test. */
   readonly isHealthy?: ClusterHealth['isHealthy'];
+  /** Replaces the cluster's own test. */
+  readonly areConnected?: ClusterHealth['areConnected'];
   /** The member whose quorum is preferred. */
   readonly first?: NodeId | null;
 }
@@ -60,8 +78,13 @@ interface Search {
 /** Like `findHealthyQuorum`, but returns the members, and does so even if the leader is slow. */
 export function findHealthyMembers(
   cluster: ClusterHealth,
-  { clientMachines = [], isHealthy = (member) => cluster.isHealthy(member), first: preferred }: Search,
-): { readonly quorum: readonly Member[]; readonly healthy: readonly Member[] } | null {
+  {
+    clientMachines = [],
+    isHealthy = (member) => cluster.isHealthy(member),
+    areConnected = (one, other) => cluster.areConnected(one, other),
+    first: preferred,
+  }: Search,
+): HealthyMembers | null {
   const { configurations } = cluster;
   const latest = configurations.at(-1);
   if (latest === undefined) return null;
@@ -74,7 +97,7 @@ export function findHealthyMembers(
   // Two members can communicate only if they are connected and know each other's current address. A replica
   // that missed a member's change of address still uses the old one.
   const canCommunicate = (one: Member, other: Member): boolean =>
-    cluster.areConnected(one.id, other.id) &&
+    areConnected(one.id, other.id) &&
     cluster.knowsAddressOf(one.id, other) &&
     cluster.knowsAddressOf(other.id, one);
   for (const first of healthy.toSorted((a, b) => Number(b.id === preferred) - Number(a.id === preferred))) {
@@ -88,9 +111,9 @@ export function findHealthyMembers(
       if (!configurations.every((configuration) => isQuorum(configuration, identities))) continue;
     }
     const isReached = (clientMachine: NodeId): boolean =>
-      group.every(({ id }) => id === clientMachine || cluster.areConnected(clientMachine, id));
+      group.every(({ id }) => id === clientMachine || areConnected(clientMachine, id));
     if (clientMachines.length > 0 && !clientMachines.some(isReached)) continue;
-    const isConnected = ({ id }: Member): boolean => group.some((one) => cluster.areConnected(one.id, id));
+    const isConnected = ({ id }: Member): boolean => group.some((one) => areConnected(one.id, id));
     if (latest.learners.filter((learner) => !isConnected(learner)).length > group.length) continue;
     return { quorum: group, healthy };
   }

@@ -10,9 +10,10 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { longestOutage } from '../workload/availability.ts';
 import type { Operation, OperationCounts } from '../workload/history.ts';
 import { latenciesOf } from '../workload/latencies.ts';
+import { achievedRate } from '../workload/plain-clients.ts';
 import { AvailabilityMonitor } from './availability-monitor.ts';
 import { blameDrift } from './blame-drift.ts';
-import { expectationsOf, staleRead } from './expectations.ts';
+import { eventsAtMost, expectationsOf, staleRead } from './expectations.ts';
 import { CommitStalls } from './results/commit-stalls.ts';
 import { type Injection, type RunResult, verdictOf } from './results/run-result.ts';
 import type { GroupUnderTest, Stage, StageHooks } from './stage.ts';
@@ -118,7 +119,9 @@ export class ScenarioRun<AnyStage extends Stage> {
       found: (violation) => stage.found(violation),
     };
     this.#groups = [first, ...stage.otherGroups];
-    this.#monitors = this.#groups.map((group) => new AvailabilityMonitor(group, schedule));
+    this.#monitors = this.#groups.map(
+      (group) => new AvailabilityMonitor(group, schedule, () => this.#timeline.begun),
+    );
     this.#timeline = new Timeline({
       world: cluster,
       random: stage.timelineRandom,
@@ -267,11 +270,14 @@ export class ScenarioRun<AnyStage extends Stage> {
       untilMs: this.#loadEndedAt,
       nowMs: this.#nowMs,
     };
-    for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
-    const vacuous = this.#findVacuousRun();
+    const stallMs = this.#stalls.longestMs(endedAtMs);
+    const doubts = this.#monitors.map((one, at) =>
+      one.runFinalChecks(at === 0 ? { ...evidence, stallMs } : evidence),
+    );
+    const doubt = doubts.find((one) => one !== null) ?? this.#findVacuousRun();
     await stage.checkIdleCluster?.();
     this.#isComplete = stage.violation === null;
-    if (vacuous !== null) stage.found(vacuous);
+    if (doubt !== null) stage.found(doubt);
   }
 
   /**
@@ -333,7 +339,8 @@ export class ScenarioRun<AnyStage extends Stage> {
     const isChecked = (name: string): boolean =>
       this.#isComplete &&
       (examined?.has(name) === true ||
-        (tested.some((one) => one.name === name) &&
+        (name !== eventsAtMost &&
+          tested.some((one) => one.name === name) &&
           this.#monitors.some((monitor) => !monitor.hasSkipped(name))));
     return expectationsOf(this.#scenario, features).map((one) => ({
       ...one,
@@ -341,9 +348,33 @@ export class ScenarioRun<AnyStage extends Stage> {
     }));
   }
 
+  /** The figures of the first group's outages and rate. */
+  get #availability(): Pick<Outcome, Extract<keyof Outcome, `longest${string}`> | 'excusedOutages' | 'rate'> {
+    const { clients, violation } = this.stage;
+    const { operations } = clients.history;
+    const { workload, durationMs } = this.#scenario;
+    const monitor = this.#monitors[0] as AvailabilityMonitor;
+    const nowMs = this.#nowMs;
+    const stallMs = this.#stalls.longestMs(nowMs);
+    const excused = violation === null ? monitor.excusedOutages(nowMs, this.#timeline.injections) : [];
+    const load = {
+      fromMs: this.#loadBeganAt,
+      toMs: Math.min(this.#loadBeganAt + durationMs, this.#loadEndedAt),
+    };
+    return {
+      longestCommitStallMs: stallMs,
+      longestUnavailableMs: longestOutage(operations, nowMs)?.durationMs ?? 0,
+      ...(monitor.isOutageTimeout({ nowMs, stallMs }) && { longestUnavailableIsTimeout: true }),
+      ...(excused.length > 0 && { excusedOutages: excused }),
+      ...(load.toMs > load.fromMs && {
+        rate: { planned: workload.operationsPerSecond, achieved: achievedRate(operations, workload, load) },
+      }),
+    };
+  }
+
   /** The part of the run's result that is common to simulated and real-process runs. */
   get outcome(): Outcome {
-    const { clients, cluster, violation } = this.stage;
+    const { cluster, violation } = this.stage;
     const results = [...this.stage.results, ...this.#judgeExpectations()];
     const histories = this.#groups.map((group) => group.clients.history);
     const counts = histories.map((history) => history.counts());
@@ -363,12 +394,13 @@ export class ScenarioRun<AnyStage extends Stage> {
         unknown: sum('unknown') + sum('running'),
       },
       latencies: latenciesOf(histories.flatMap(({ operations }) => operations)),
-      longestCommitStallMs: this.#stalls.longestMs(this.#nowMs),
-      longestUnavailableMs: longestOutage(clients.history.operations, this.#nowMs)?.durationMs ?? 0,
+      ...this.#availability,
       checkers: results.flatMap(({ passed, ...one }) => (passed === null ? [] : [{ ...one, passed }])),
       notChecked: results.filter(({ passed }) => passed === null).map(({ name }) => name),
       violation: violation && { ...violation, sentence: violation.message },
       shown: this.#shown,
+      // The violation of an inconclusive run names only the first of these.
+      ...(this.#missed.length > 1 && { notes: [...new Set(this.#missed.map(({ message }) => message))] }),
     };
   }
 }

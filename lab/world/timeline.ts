@@ -8,7 +8,7 @@ import { resolveChange } from '../faults/selectors.ts';
 import { bindTriggerReplica, triggerOf } from '../faults/trigger.ts';
 import type { ResolvedChange, World } from '../faults/world.ts';
 import { needsProcess, whyEndsByItself } from '../scenario/fault-traits.ts';
-import type { Fault, FiredStep, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
+import type { BegunStep, Fault, FiredStep, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
 import type { Injection } from './results/run-result.ts';
 
 /**
@@ -25,6 +25,7 @@ const BURST_LEAD_MAX_MS = 5;
 
 interface InjectedFault {
   readonly step: TimelineStep;
+  readonly links?: BegunStep['links'];
   injection: Injection;
   /** Ends the fault. Null if there is nothing left to heal. */
   heal: (() => void) | null;
@@ -85,6 +86,17 @@ export class Timeline {
   /** The steps of the scenario that caused `injections`. */
   get effectiveSteps(): TimelineStep[] {
     return this.#effective.map(({ step }) => step);
+  }
+
+  /** All steps that have begun, in order, whether or not they have taken effect. */
+  get begun(): BegunStep[] {
+    return this.#injections.map(({ step, links = [], injection: { on, atMs, healedAtMs } }) => ({
+      step,
+      on,
+      links,
+      atMs,
+      healedAtMs,
+    }));
   }
 
   /** The faults, and the parts of faults, that have started but have changed nothing so far. */
@@ -201,10 +213,17 @@ export class Timeline {
         const { on } = targets;
         const atMs = nowMs();
         this.#options.onInject({ step, on, atMs });
-        const { what, heal, whyNoEffect, ineffectivePart } = injectFault(fault, targets, world, random);
+        const {
+          what,
+          links = [],
+          heal,
+          whyNoEffect,
+          ineffectivePart,
+        } = injectFault(fault, targets, world, random);
         const momentary = whyEndsByItself(fault) !== null;
         const injected: InjectedFault = {
           step,
+          links,
           injection: { atMs, healedAtMs: null, what, on },
           heal: momentary ? null : heal,
           ineffectivePart,
@@ -326,7 +345,7 @@ export class Timeline {
   }
 
   #record(injected: InjectedFault): void {
-    injected.injection = { ...injected.injection, writtenAtMs: injected.step.atMs };
+    injected.injection = { ...injected.injection, writtenAtMs: injected.step.atMs, line: injected.step.line };
     this.#injections.push(injected);
     this.#options.onInjection?.(injected.injection);
   }

@@ -1,4 +1,4 @@
-import { parseForProgram, parseScenario } from '../../../lab/parser/parse.ts';
+import { parseForRun } from '../../../lab/parser/parse.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';
@@ -14,9 +14,9 @@ export function loadScenario(
   problems: string[],
   { app, command }: { readonly app?: string | undefined; readonly command?: string | undefined } = {},
 ): Scenario | null {
-  const parse = (app ?? command) === undefined ? parseScenario : parseForProgram;
+  const isForProgram = (app ?? command) !== undefined;
   try {
-    return parse({ text: readScenarioText(fileOrName, env), file: fileOrName });
+    return parseForRun({ text: readScenarioText(fileOrName, env), file: fileOrName, isForProgram });
   } catch (error) {
     if (!(error instanceof ScenarioError) && !(error instanceof FileRefused)) throw error;
     problems.push(...error.message.split('\n'));

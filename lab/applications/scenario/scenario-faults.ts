@@ -15,6 +15,10 @@ export const APPLICATION_CHECKER = 'application';
 export const APPLICATION_PROPERTY =
   'The application throws no unexpected error, returns when asked to, and passes its `check`.';
 
+/** The aimed faults of an application have no reports of crashes, and its timeline runs on the same network. */
+const FAILOVER_NOTE =
+  'a simulated application fails over by timeout, whereas real members replace a killed leader at once: measure that with `--command`';
+
 /** Injects the timeline of a scenario into one run of an application, in place of the faults of a plan. */
 export class ScenarioFaults {
   readonly subjectRun: SubjectRun;
@@ -50,6 +54,10 @@ export class ScenarioFaults {
         injection.healedAtMs === null ? this.#onBegun(step, injection) : this.#onHealed(injection),
       properties: { [APPLICATION_CHECKER]: APPLICATION_PROPERTY },
     });
+    if (
+      scenario.timeline.some(({ fault }) => fault.kind === 'wipe' || (fault.kind === 'crash' && !fault.power))
+    )
+      this.subjectRun.notes.push(FAILOVER_NOTE);
   }
 
   readonly observe: Observer = (observation, group) => {

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Expectations, Fault, FiredStep } from '../../scenario/scenario.ts';
+import type { BegunStep, Expectations, Fault, FiredStep } from '../../scenario/scenario.ts';
 import type { Violation } from '../checker.ts';
 
 /** The leadership information that `LeadershipBounds` needs from the cluster. */
@@ -11,105 +11,139 @@ export interface Leaders {
   readonly leaderships: readonly { readonly replica: NodeId; readonly term: number }[];
 }
 
-type Schedule = (delayMs: number, label: string, callback: () => void) => void;
+export interface LeadershipBoundsOptions {
+  readonly leaders: Leaders;
+  readonly expect: Expectations;
+  readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
+  readonly begun: () => readonly BegunStep[];
+  readonly onViolation: (violation: Violation) => void;
+}
+
+/** What the faults did in the time that a bound allows. */
+interface Period {
+  /** The effects that lasted for the whole period. */
+  readonly throughout: Effects;
+  /** The effects that applied at any time in it. */
+  readonly atAnyTime: Effects;
+}
+
+interface Effects {
+  isDisabled(id: NodeId): boolean;
+  /** Whether no message passes in at least one direction. */
+  areSeparated(one: NodeId, other: NodeId): boolean;
+}
 
 /**
- * Checks how quickly a cluster reacts when a fault disables its leader: the other replicas must elect a new
- * leader, and a partitioned leader must step down, each within the scenario's time limit. Faults that end
- * before the limit, or that leave no majority, are not checked.
+ * Checks how quickly a cluster reacts when it loses its leader: a majority must elect a new one, and a leader that is
+ * cut off from its quorum must step down, each within the scenario's time limit.
+ *
+ * A bound is judged when its time is up, by the links that were cut and the replicas that were disabled. Equal faults
+ * are therefore checked equally, whichever side their steps name, and however many steps they take. A bound is not
+ * checked if the leader was back before the limit, or if the faults left no majority that could elect.
  */
 export class LeadershipBounds {
   static readonly newLeader = 'new-leader-within';
   static readonly stepDown = 'step-down-within';
   /** The names of the bounds that no fault has tested yet. */
   readonly unchecked = new Set<string>([LeadershipBounds.newLeader, LeadershipBounds.stepDown]);
-  readonly #leaders: Leaders;
-  readonly #expect: Expectations;
-  readonly #schedule: Schedule;
-  readonly #onViolation: (violation: Violation) => void;
+  readonly #options: LeadershipBoundsOptions;
 
-  constructor(
-    leaders: Leaders,
-    expect: Expectations,
-    schedule: Schedule,
-    onViolation: (violation: Violation) => void,
-  ) {
-    this.#leaders = leaders;
-    this.#expect = expect;
-    this.#schedule = schedule;
-    this.#onViolation = onViolation;
+  constructor(options: LeadershipBoundsOptions) {
+    this.#options = options;
   }
 
-  /**
-   * If the fault will disable the leader, schedules checks that a new leader is elected in time and, for a
-   * partition, that the old one steps down in time. Call it just before the fault is injected.
-   */
-  onInject({ step, on, atMs }: FiredStep): void {
-    const leader = this.#leaders.leader();
-    if (leader === null || !(on.includes(leader) || 'groups' in step.fault)) return;
-    const others = largestSideWithout(leader, this.#leaders.replicas, step.fault, on);
-    if (2 * others.length <= this.#leaders.replicas.length) return;
-    const { fault } = step;
-    const { kind } = fault;
-    if (!disablesLeader(fault)) return;
+  /** Schedules the checks of the bounds. Call it just before the fault is injected, while the leader still runs. */
+  onInject(fired: FiredStep): void {
+    const { leaders, expect } = this.#options;
+    const { step, atMs } = fired;
+    const leader = leaders.leader();
+    if (leader === null || !(cutsLinks(step.fault) || disablesReplicas(step.fault))) return;
+    const term = leaders.termLedBy(leader);
+    const followers = leaders.replicas.filter((id) => id !== leader);
+    const voters = leaders.replicas.length;
+    const isMajority = (count: number): boolean => 2 * count > voters;
 
-    const term = this.#leaders.termLedBy(leader);
-    const lasts = (boundMs: number): boolean => step.forMs === null || step.forMs > boundMs;
-    const { newLeaderWithinMs, stepDownWithinMs } = this.#expect;
-    if (newLeaderWithinMs !== null && lasts(newLeaderWithinMs)) {
-      this.#schedule(newLeaderWithinMs, LeadershipBounds.newLeader, () => {
-        this.unchecked.delete(LeadershipBounds.newLeader);
-        const elected = this.#leaders.leaderships.some((l) => l.term > term && others.includes(l.replica));
-        if (elected) return;
-        this.#onViolation({
-          checker: LeadershipBounds.newLeader,
-          message:
-            `${leader}, leader of term ${term}, was disabled by a fault at ${atMs} ms, and within ` +
-            `${newLeaderWithinMs} ms none of ${others.join(', ')} led a later term`,
-          atMs: atMs + newLeaderWithinMs,
-          withinMs: newLeaderWithinMs,
-        });
-      });
-    }
-    if (stepDownWithinMs !== null && lasts(stepDownWithinMs) && kind === 'partition') {
-      this.#schedule(stepDownWithinMs, LeadershipBounds.stepDown, () => {
-        this.unchecked.delete(LeadershipBounds.stepDown);
-        if (this.#leaders.termLedBy(leader) !== term) return;
-        this.#onViolation({
-          checker: LeadershipBounds.stepDown,
-          message:
-            `${leader} was partitioned from the majority at ${atMs} ms and ${stepDownWithinMs} ms later ` +
-            `it still leads term ${term}`,
-          atMs: atMs + stepDownWithinMs,
-          withinMs: stepDownWithinMs,
-        });
-      });
-    }
+    this.#check(LeadershipBounds.newLeader, expect.newLeaderWithinMs, fired, leader, (period, withinMs) => {
+      const electors = findElectors(leader, followers, period);
+      if (!isMajority(electors.length)) return undefined;
+      const isSuccessor = (id: NodeId): boolean => id !== leader && !period.throughout.isDisabled(id);
+      if (leaders.leaderships.some((one) => one.term > term && isSuccessor(one.replica))) return null;
+      return (
+        `${leader}, leader of term ${term}, was disabled by a fault at ${atMs} ms, and within ` +
+        `${withinMs} ms none of ${electors.join(', ')} led a later term`
+      );
+    });
+    if (!cutsLinks(step.fault)) return;
+    this.#check(LeadershipBounds.stepDown, expect.stepDownWithinMs, fired, leader, (period, withinMs) => {
+      const separated = followers.filter((id) => period.throughout.areSeparated(leader, id));
+      if (isMajority(voters - separated.length) || period.atAnyTime.isDisabled(leader)) return undefined;
+      if (leaders.termLedBy(leader) !== term) return null;
+      return `${leader} was partitioned from the majority at ${atMs} ms and ${withinMs} ms later it still leads term ${term}`;
+    });
+  }
+
+  /** @param judge - Returns the violation's message, null if the bound held, or undefined if it did not apply. */
+  #check(
+    checker: string,
+    withinMs: number | null,
+    { step, atMs }: FiredStep,
+    leader: NodeId,
+    judge: (period: Period, withinMs: number) => string | null | undefined,
+  ): void {
+    if (withinMs === null || (step.forMs !== null && step.forMs <= withinMs)) return;
+    const { schedule, begun, onViolation } = this.#options;
+    schedule(withinMs, checker, () => {
+      const overlapping = begun().filter(({ healedAtMs }) => healedAtMs === null || healedAtMs > atMs);
+      const lasting = overlapping.filter((one) => one.atMs <= atMs && one.healedAtMs === null);
+      if (!lasting.some((one) => one.step === step && affects(one, leader))) return;
+      const message = judge({ throughout: effectsOf(lasting), atAnyTime: effectsOf(overlapping) }, withinMs);
+      if (message === undefined) return;
+      this.unchecked.delete(checker);
+      if (message !== null) onViolation({ checker, message, atMs: atMs + withinMs, withinMs });
+    });
   }
 }
 
-/**
- * Returns whether the fault makes it impossible for a leader to continue. A leader that can still reach some
- * peers may continue; a leader whose disk hangs or is full cannot.
- */
-function disablesLeader(fault: Fault): boolean {
-  switch (fault.kind) {
-    case 'partition':
-      return fault.shape === 'cut-off' && fault.from === null && fault.flap === undefined;
-    case 'disk':
-      return fault.how === 'hangs' || (fault.how === 'fills' && fault.bytesLeft === 0);
-    default:
-      return ['crash', 'close', 'pause', 'suspend', 'wipe'].includes(fault.kind);
-  }
+/** Returns the largest set of followers that have lost the leader, and that run and reach each other. */
+function findElectors(leader: NodeId, followers: readonly NodeId[], period: Period): readonly NodeId[] {
+  const { throughout, atAnyTime } = period;
+  const candidates = followers.filter(
+    (id) =>
+      !atAnyTime.isDisabled(id) && (throughout.isDisabled(leader) || throughout.areSeparated(leader, id)),
+  );
+  const largestOf = ([first, ...rest]: readonly NodeId[]): readonly NodeId[] => {
+    if (first === undefined) return [];
+    const reached = rest.filter((id) => !atAnyTime.areSeparated(first, id));
+    const withFirst = [first, ...largestOf(reached)];
+    const without = reached.length === rest.length ? [] : largestOf(rest);
+    return without.length > withFirst.length ? without : withFirst;
+  };
+  return largestOf(candidates);
 }
 
-type Side = readonly NodeId[];
+function effectsOf(steps: readonly BegunStep[]): Effects {
+  const disabled = steps.flatMap(({ step, on }) => (disablesReplicas(step.fault) ? on : []));
+  const cut = steps.flatMap(({ step, links }) => (cutsLinks(step.fault) ? links : []));
+  return {
+    isDisabled: (id) => disabled.includes(id),
+    areSeparated: (one, other) =>
+      cut.some(({ from, to }) => (from === one && to === other) || (from === other && to === one)),
+  };
+}
 
-/** Returns the largest set of voters that a fault leaves connected to each other, but separates from the leader. */
-function largestSideWithout(leader: NodeId, voters: Side, fault: Fault, on: Side): Side {
-  const groups = 'groups' in fault ? (fault.groups ?? []) : [];
-  const sides = [...groups, voters.filter((id) => !on.includes(id))]
-    .filter((side) => !side.includes(leader))
-    .map((side) => side.filter((id) => voters.includes(id)));
-  return sides.reduce<Side>((largest, side) => (side.length > largest.length ? side : largest), []);
+function affects({ step, on, links }: BegunStep, id: NodeId): boolean {
+  return cutsLinks(step.fault) ? links.some(({ from, to }) => from === id || to === id) : on.includes(id);
+}
+
+/** Whether no message crosses the fault's links while it lasts. */
+function cutsLinks(fault: Fault): boolean {
+  return fault.kind === 'partition'
+    ? fault.flap === undefined
+    : fault.kind === 'network' && fault.lossPerMille === 1000;
+}
+
+/** Whether the fault's replicas can neither lead nor vote. */
+function disablesReplicas(fault: Fault): boolean {
+  if (fault.kind === 'disk') return fault.how === 'hangs' || (fault.how === 'fills' && fault.bytesLeft === 0);
+  return ['crash', 'close', 'pause', 'suspend', 'wipe'].includes(fault.kind);
 }

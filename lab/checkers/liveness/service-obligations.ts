@@ -32,26 +32,30 @@ export const serviceChecker = 'serves-while-it-can';
  * remaining replica. The limit is three times that sum, plus the time that clients need to detect that a
  * machine has lost power.
  */
-function longestWaitMs({ clientTimeoutMs, electionTimeoutMs, noticesWithinMs = 0 }: ServiceBounds): number {
+export function longestWaitMs({
+  clientTimeoutMs,
+  electionTimeoutMs,
+  noticesWithinMs = 0,
+}: ServiceBounds): number {
   return 3 * (clientTimeoutMs + electionTimeoutMs) + noticesWithinMs;
 }
 
 /**
- * Returns whether a scenario can be expected to serve clients whenever it has a quorum. Apart from faults,
- * its disks and state machines must be fast enough for the workload. No responses may be dropped, because a
- * client whose response is lost appears unserved. The entry cache must be enabled, because without it a
- * leader whose disk hangs cannot bring its successor up to date (docs/internals/decisions/0009).
+ * Returns null if a scenario can be expected to serve clients whenever it has a quorum, and otherwise the reason why it
+ * cannot. Apart from faults, its disks and state machines must be fast enough for the workload. No responses may be
+ * dropped, because a client whose response is lost appears unserved. The entry cache must be enabled, because without it
+ * a leader whose disk hangs cannot bring its successor up to date (docs/internals/decisions/0009).
  */
-export function isServiceExpected({ cluster, disk, workload }: Scenario): boolean {
-  const applyMs = slowestApplyMs(cluster);
-  return (
-    // The clients of a service also wait for its deploys and its write lock.
-    workload.service?.alone !== true &&
-    workload.lostAnswersPerMille === 0 &&
-    cluster.limits.cacheBytes > 0 &&
-    disk.latency.toMs * 10 <= cluster.electionTimeout.fromMs &&
-    applyMs * workload.operationsPerSecond <= 500
-  );
+export function whyServiceIsNotOwed({ cluster, disk, workload }: Scenario): string | null {
+  if (workload.service?.alone === true)
+    return "a service's clients also wait for its deploys and its write lock";
+  if (workload.lostAnswersPerMille > 0) return '`workload.lost-answers` makes served clients wait';
+  if (cluster.limits.cacheBytes === 0) return '`cluster.limits.cache` is 0';
+  if (disk.latency.toMs * 10 > cluster.electionTimeout.fromMs)
+    return '`disk.latency` exceeds a tenth of the shortest election timeout';
+  if (slowestApplyMs(cluster) * workload.operationsPerSecond > 500)
+    return 'applying the workload takes more than half of the time';
+  return null;
 }
 
 /**
@@ -86,6 +90,17 @@ export class ServiceObligations {
     this.#endInterval(atMs);
     this.#quorum = quorum;
     this.#sinceMs = atMs;
+  }
+
+  /** Whether a quorum has been required to serve at any time. */
+  get hasApplied(): boolean {
+    return this.#intervals.length > 0 || this.#quorum !== null;
+  }
+
+  /** Returns for how much of an interval a quorum was required to serve. Call it after `longestWait`. */
+  owedMs({ fromMs, toMs }: Interval): number {
+    const overlaps = this.#intervals.map((one) => Math.min(one.toMs, toMs) - Math.max(one.fromMs, fromMs));
+    return overlaps.reduce((sum, overlapMs) => sum + Math.max(0, overlapMs), 0);
   }
 
   /**

@@ -38,12 +38,8 @@ export interface SettlingBounds {
 export function findUnsettled(evidence: SettlingEvidence, bounds: SettlingBounds): Violation | null {
   const { leaderships, operations, untilMs } = evidence;
   const { withinMs, unservedAtMostMs } = bounds;
-  const changes = [...evidence.changedAtMs, untilMs].sort((a, b) => a - b);
   const gaps = outages(operations, untilMs);
-  for (const [position, atMs] of changes.entries()) {
-    const fromMs = atMs + withinMs;
-    const toMs = changes[position + 1] ?? untilMs;
-    if (fromMs >= toMs) continue;
+  for (const { atMs, fromMs, toMs } of settledPeriods(evidence, withinMs)) {
     const late = leaderships.find((one) => one.atMs > fromMs && one.atMs < toMs);
     const since = `${ms(atMs)} ms, when a fault last started or ended`;
     if (late !== undefined) {
@@ -61,6 +57,17 @@ export function findUnsettled(evidence: SettlingEvidence, bounds: SettlingBounds
     }
   }
   return null;
+}
+
+/** Returns the periods in which leadership must have settled, each with the time of the change before it. */
+export function settledPeriods(
+  { changedAtMs, untilMs }: Pick<SettlingEvidence, 'changedAtMs' | 'untilMs'>,
+  withinMs: number,
+): (Interval & { readonly atMs: number })[] {
+  const changes = [...changedAtMs, untilMs].sort((a, b) => a - b);
+  return changes
+    .map((atMs, position) => ({ atMs, fromMs: atMs + withinMs, toMs: changes[position + 1] ?? untilMs }))
+    .filter(({ fromMs, toMs }) => fromMs < toMs);
 }
 
 export const settlingChecker = 'settles-within';

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { members } from '../../../src/raft/membership/configuration.ts';
-import { isQuorumEnough, isServiceExpected } from '../../checkers/liveness/service-obligations.ts';
+import { isQuorumEnough, whyServiceIsNotOwed } from '../../checkers/liveness/service-obligations.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { findHealthyQuorum } from '../../world/healthy-quorum.ts';
 import type { Caller } from './caller.ts';
@@ -41,7 +41,8 @@ export class OwnCallers {
     const replica = caller.anyMember();
     const kind = caller.pick(['read', 'write'] as const);
     const duty = this.#dutyOf(replica);
-    if (duty === null || this.#probed.has(replica) || !isServiceExpected(caller.options.scenario)) return;
+    if (duty === null || this.#probed.has(replica) || whyServiceIsNotOwed(caller.options.scenario) !== null)
+      return;
     caller.examines('serves-own-callers');
     this.#probed.add(replica);
     const sinceMs = caller.nowMs;

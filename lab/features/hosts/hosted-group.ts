@@ -40,8 +40,8 @@ export class HostedGroup<Command, Result, Query, Answer> extends GroupView imple
     return machine.address === address && machine.healthyIncarnationIn(this.name) === incarnation;
   }
 
-  areConnected(one: NodeId, other: NodeId): boolean {
-    return this.#cluster.areConnected(one, other);
+  areConnected(one: NodeId, other: NodeId, toleratedMs?: number): boolean {
+    return this.#cluster.areConnected(one, other, toleratedMs);
   }
 
   /** Returns a view of the machine that exposes this group's replica. */

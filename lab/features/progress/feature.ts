@@ -3,6 +3,7 @@ import type { Contradiction, PartialScenario } from '../../scenario/checks/parti
 import type { Feature } from '../contract.ts';
 import { withLastingFaults } from './generate.ts';
 import { withLastingLinks } from './generate-links.ts';
+import { majorityServes } from './lasting-faults.ts';
 import { SimulatedProgress } from './simulated-progress.ts';
 
 /** `expect.majority-serves-within` and `expect.refusals-have-causes`. See docs/internals/progress.md. */
@@ -15,14 +16,20 @@ export const progressFeature: Feature = {
   excludes: ['coordination'],
   situations: {
     'lab/features/progress/lasting-faults.js': {
-      'a majority serves every call while a fault stays': 'this.#run.examined.add(serviceChecker);',
+      'a majority serves every call while a fault stays':
+        'this.#run.examined.add(serviceChecker).add(majorityServes);',
     },
     'src/node/requests/proposals/proposal-gate.js': {
       'a leader that is behind holds commands back': 'if (admitted < count)',
       'a member holds one of its own commands': 'this.#parts.queue.held.add(proposal);',
     },
   },
-  properties: ({ expect }) => ({ [refusalsChecker]: expect.refusalsHaveCauses === true && refusalsProperty }),
+  properties: ({ expect }) => ({
+    [refusalsChecker]: expect.refusalsHaveCauses === true && refusalsProperty,
+    [majorityServes]:
+      expect.majorityServesWithinMs !== undefined &&
+      `Within ${expect.majorityServesWithinMs} ms, a healthy majority serves every call beside the faults that stay.`,
+  }),
   notOnProcesses: ({ expect }) => ({
     '`expect.majority-serves-within`: it is not checked': expect.majorityServesWithinMs !== undefined,
     '`expect.refusals-have-causes`: it is not checked': expect.refusalsHaveCauses === true,

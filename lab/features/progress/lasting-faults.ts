@@ -10,6 +10,9 @@ import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import type { ObservedReplicas } from '../../world/stage.ts';
 import { SteadyMajority } from '../../world/steady-majority.ts';
 
+/** A violation of this expectation is reported as one of `serviceChecker`. */
+export const majorityServes = 'majority-serves-within';
+
 /** The check gives up once there has been no healthy majority for this many election timeouts, plus the time of a restart. */
 const ABSENT_TIMEOUTS_MAX = 3;
 const RESTART_MS = 1000;
@@ -96,7 +99,7 @@ export class LastingFaults {
         break;
       }
     } while (!judge.onRoundEnded(this.#nowMs, this.#hasFittestLeaders(members)));
-    this.#run.examined.add(serviceChecker);
+    this.#run.examined.add(serviceChecker).add(majorityServes);
     return true;
   }
 

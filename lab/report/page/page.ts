@@ -5,8 +5,9 @@ import { packageFolder } from '../../../src/tooling/package.ts';
 import { formatCount, formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
+import { byScenario, labelledLines, remarksOf, runRemarks } from '../omissions.ts';
 import { rerunCommand } from '../replay.ts';
-import { operationsLine, repeatsTestOutput, testOutputLines } from '../terminal.ts';
+import { operationsLine, repeatsTestOutput, testOutputLines, timeoutLines } from '../terminal.ts';
 import { callsMarkup } from './calls-markup.ts';
 import { evidenceMarkup } from './evidence-markup.ts';
 import { element, escapeHtml } from './markup.ts';
@@ -50,7 +51,11 @@ function renderRun({ result, recording }: RecordedRun): string {
   return `<main>
 <h1>${escapeHtml(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>
 ${renderViolation(result, timeline)}
-<p>${result.probes ? "The lab's probes" : 'Operations'}: ${escapeHtml(operationsLine(result.operations))}. ${describeStall(result)}The longest unavailability was ${formatMoment(result.longestUnavailableMs)}. To reproduce: <code>${escapeHtml(again)}</code></p>
+<p>${result.probes ? "The lab's probes" : 'Operations'}: ${escapeHtml(operationsLine(result.operations))}. ${describeStall(result)}The longest unavailability was ${formatMoment(result.longestUnavailableMs)}${escapeHtml(
+    timeoutLines([result])
+      .map((line) => ` (${line})`)
+      .join(''),
+  )}. To reproduce: <code>${escapeHtml(again)}</code></p>
 ${renderOmissions(result)}${renderTestOutput(result)}${renderApplication(recording)}${renderEvents(result, timeline)}
 <section id="run" tabindex="0" aria-label="Timeline of the run. Arrow keys pan, plus and minus zoom, and comma and full stop go to the previous and next step.">
 <p class="tools">${buttons}</p>
@@ -182,12 +187,16 @@ function describeStall({ longestCommitStallMs: ms }: RunResult): string {
 }
 
 /** Renders the faults and checkers that the run did not exercise, and its notes. */
-function renderOmissions({ withoutEffect = [], notChecked = [], notes = [] }: RunResult): string {
+function renderOmissions(result: RunResult): string {
+  const { withoutEffect = [], notChecked = [] } = result;
   const lines = withoutEffect.map(
     ({ atMs, what, why }) => `Had no effect at ${formatMoment(atMs)}: ${what}, but ${why}.`,
   );
   if (notChecked.length > 0) lines.push(`Not checked: ${notChecked.join(', ')}.`);
-  lines.push(...notes.map((note) => `Note: ${note}`));
+  return renderParagraphs([...lines, ...labelledLines(runRemarks([result]))]);
+}
+
+function renderParagraphs(lines: readonly string[]): string {
   return lines.map((line) => element('p', {}, escapeHtml(line))).join('');
 }
 
@@ -216,7 +225,13 @@ function renderRunTable(results: readonly RunResult[], recorded: RunResult | nul
     element('tr', {}, ...headingsOf(results).map((head) => element('th', { scope: 'col' }, head))),
     ...rows,
   );
-  return element('section', { class: 'runs', tabindex: 0, 'aria-label': 'All runs' }, table);
+  const remarks = byScenario(results).flatMap((runs) =>
+    labelledLines(remarksOf(runs)).map((line) => `${runs[0].scenario}: ${line}`),
+  );
+  return (
+    element('section', { class: 'runs', tabindex: 0, 'aria-label': 'All runs' }, table) +
+    renderParagraphs(remarks)
+  );
 }
 
 /**

@@ -15,8 +15,11 @@ export type RepeatedStep = TimelineStep & { readonly everyMs: number; readonly t
 export interface PartialScenario {
   /** The sections as they are written in the file. A feature reads its own settings from them. */
   readonly written: Readonly<Record<'cluster' | 'network' | 'workload', Readonly<Record<string, unknown>>>>;
-  /** Whether the scenario will run a user's program, whose groups are known only once it has started. */
-  readonly isForProgram?: boolean;
+  /**
+   * Whether the scenario will run a user's program, which has its own timeouts, and whose groups are known only once it
+   * has started. Undefined if the parser's caller does not know.
+   */
+  readonly isForProgram?: boolean | undefined;
   readonly replicas: number | null;
   readonly spares: number | null;
   readonly groups: number | null;

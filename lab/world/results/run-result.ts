@@ -19,7 +19,7 @@ export interface RunResult {
    * The features of the scenario that could not be reproduced on real processes, each described in a phrase.
    */
   readonly notExpressed?: readonly string[];
-  /** Remarks on a run of the user's own code that do not affect its verdict, such as an instance that exited. */
+  /** Remarks that do not affect the verdict, such as that an instance of the user's program exited. */
   readonly notes?: readonly string[];
   /**
    * The command line that repeats the run. If absent, `kontiki run` with the scenario's file and seed repeats
@@ -58,6 +58,12 @@ export interface RunResult {
   readonly longestCommitStallMs?: number;
   /** The longest time in which clients waited and no operation was acknowledged. */
   readonly longestUnavailableMs: number;
+  /** Set if the cluster could serve sooner, and the timeout of the lab's plain clients decided `longestUnavailableMs`. */
+  readonly longestUnavailableIsTimeout?: true;
+  /** The long outages that the checks allowed. Absent if there were none. */
+  readonly excusedOutages?: readonly ExcusedOutage[];
+  /** The operations a second that the workload asked of the first group's clients, and those that were acknowledged. */
+  readonly rate?: { readonly planned: number; readonly achieved: number };
   /**
    * Set for a run of the user's own code in which `operations`, `latencies` and the outages describe the lab's probes, and not
    * the calls of that code. `outage` is the period that `longestUnavailableMs` measures.
@@ -87,6 +93,12 @@ export interface RunResult {
   readonly trace: readonly string[];
 }
 
+export interface ExcusedOutage {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly excuse: string;
+}
+
 export interface ResourceSample {
   readonly atMs: number;
   readonly replica: NodeId;
@@ -105,6 +117,8 @@ export interface Injection {
    * leader. Absent in results from older versions.
    */
   readonly writtenAtMs?: number;
+  /** The line of the fault's step in the scenario file. Absent in results from older versions. */
+  readonly line?: number;
   /** When the fault was healed. Null if it ended by itself, or was still active at the end of the run. */
   readonly healedAtMs: number | null;
   /** A short description of the injected fault, for example `partition: n2 cut off from n1, n3`. */

@@ -36,7 +36,7 @@ const SLICE_US = 50_000;
 /** A simulated cluster with its clients and checkers, running in virtual time. */
 export class CheckedCluster implements Stage {
   readonly repairedAtMs: number[] = [];
-  readonly examined = new Set<string>();
+  readonly examined = new Set<string>([eventsAtMost]);
   readonly simulation: Simulation;
   readonly cluster: KvCluster;
   readonly features: readonly SimulatedFeature[];

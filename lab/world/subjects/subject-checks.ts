@@ -4,15 +4,16 @@ import { DamageRepaired } from '../../checkers/durability/damage-repaired.ts';
 import { LeadershipBounds } from '../../checkers/liveness/leadership-bounds.ts';
 import { LowDiskSpace } from '../../checkers/liveness/low-disk-space.ts';
 import { recoveryAfter } from '../../checkers/liveness/recovery.ts';
-import { findUnsettled } from '../../checkers/liveness/settling.ts';
+import { findUnsettled, settledPeriods, settlingChecker } from '../../checkers/liveness/settling.ts';
 import { SnapshotResumed } from '../../checkers/liveness/snapshot-resumed.ts';
 import { StorageReopened } from '../../checkers/liveness/storage-reopened.ts';
 import { vacuousRunChecker } from '../../checkers/liveness/vacuous-run.ts';
 import { failsWrites, fillsDisk } from '../../scenario/fault-traits.ts';
-import type { FiredStep, Scenario } from '../../scenario/scenario.ts';
-import { longestOutage, type Outage } from '../../workload/availability.ts';
+import type { BegunStep, FiredStep, Scenario } from '../../scenario/scenario.ts';
+import { longestOutage, type Outage, outages } from '../../workload/availability.ts';
 import { expectationsOf } from '../expectations.ts';
-import type { Injection } from '../results/run-result.ts';
+import { excuseOutage, LONG_OUTAGE_MS } from '../results/excused-outages.ts';
+import type { ExcusedOutage, Injection } from '../results/run-result.ts';
 import type { TimelineOptions } from '../timeline.ts';
 import { expectationsIn } from './limits.ts';
 import type { Probe, ProbedCluster } from './probe.ts';
@@ -21,6 +22,7 @@ interface SubjectChecksOptions extends Pick<TimelineOptions, 'schedule' | 'nowMs
   readonly scenario: Scenario;
   readonly cluster: ProbedCluster;
   readonly probe: Probe;
+  readonly begun: () => readonly BegunStep[];
   readonly found: (violation: Violation) => void;
 }
 
@@ -33,6 +35,7 @@ export class SubjectChecks {
   readonly #bounds: LeadershipBounds[] = [];
   /** The periods in which `steps-aside` expects the cluster to refuse writes, and so the probe. */
   readonly #readOnly: { readonly fromMs: number; readonly toMs: number }[] = [];
+  #hasSettledPeriod = false;
 
   constructor(options: SubjectChecksOptions) {
     const { expect, cluster } = options.scenario;
@@ -54,16 +57,23 @@ export class SubjectChecks {
   hasSkipped(name: string): boolean {
     if (name === LeadershipBounds.newLeader || name === LeadershipBounds.stepDown)
       return this.#bounds.every(({ unchecked }) => unchecked.has(name));
+    if (name === settlingChecker) return !this.#hasSettledPeriod;
     return this.#checkers.results().some((one) => one.name === name && one.passed === null);
   }
 
   onInject(fired: FiredStep): void {
-    const { scenario, cluster, schedule } = this.#options;
+    const { scenario, cluster, schedule, begun } = this.#options;
     if (failsWrites(fired.step.fault)) this.#storageReopened.onInject(fired.on);
     if (fillsDisk(fired.step.fault)) this.#onDisksFilled(fired);
     for (const [group, view] of this.#bounds.length === 0 ? cluster.groups : [])
       this.#bounds.push(
-        new LeadershipBounds(view, scenario.expect, schedule, (one) => this.#report(one, group)),
+        new LeadershipBounds({
+          leaders: view,
+          expect: scenario.expect,
+          schedule,
+          begun,
+          onViolation: (one) => this.#report(one, group),
+        }),
       );
     for (const bounds of this.#bounds) bounds.onInject(fired);
   }
@@ -92,7 +102,7 @@ export class SubjectChecks {
     excused = this.#readOnly,
   ): (Outage & { readonly group: string }) | undefined {
     const { cluster, probe } = this.#options;
-    const outages = [...cluster.groups.keys()].flatMap((group) => {
+    const longest = [...cluster.groups.keys()].flatMap((group) => {
       const counted = probe
         .operationsOf(group)
         .filter(
@@ -103,7 +113,21 @@ export class SubjectChecks {
       const outage = longestOutage(counted, untilMs);
       return outage === null ? [] : { ...outage, group };
     });
-    return outages.sort((a, b) => b.durationMs - a.durationMs)[0];
+    return longest.sort((a, b) => b.durationMs - a.durationMs)[0];
+  }
+
+  /** Returns the long outages of a run that has passed. A subject owes no service during faults, unless `expect` says so. */
+  excusedOutages(untilMs: number, injections: readonly Injection[]): ExcusedOutage[] {
+    const { scenario, cluster, probe } = this.#options;
+    const why =
+      scenario.expect.unavailableAtMostMs === null
+        ? 'only `expect.unavailable-at-most` limits the outages of your own code'
+        : '`expect` allows it';
+    return [...cluster.groups.keys()].flatMap((group) =>
+      outages(probe.operationsOf(group), untilMs)
+        .filter(({ durationMs }) => durationMs > LONG_OUTAGE_MS)
+        .map((outage) => excuseOutage(outage, this.#prefixOf(group) + why, injections)),
+    );
   }
 
   /** `untilMs` is the end of the timeline. */
@@ -119,6 +143,7 @@ export class SubjectChecks {
     if (settlesWithinMs === null) return;
     const changedAtMs = injections.flatMap(({ atMs, healedAtMs }) => [atMs, healedAtMs ?? atMs]);
     const bounds = { withinMs: settlesWithinMs, unservedAtMostMs: scenario.cluster.electionTimeout.toMs };
+    this.#hasSettledPeriod = settledPeriods({ changedAtMs, untilMs }, settlesWithinMs).length > 0;
     for (const [group, { leaderships }] of cluster.groups) {
       const evidence = { changedAtMs, leaderships, operations: probe.operationsOf(group), untilMs };
       this.#report(findUnsettled(evidence, bounds), group);
@@ -136,8 +161,11 @@ export class SubjectChecks {
   }
 
   #report(violation: Violation | null, group?: string): void {
-    const { cluster, found } = this.#options;
-    const prefix = group !== undefined && cluster.groups.size > 1 ? `in group ${group}, ` : '';
-    if (violation !== null) found({ ...violation, message: prefix + violation.message });
+    if (violation !== null)
+      this.#options.found({ ...violation, message: this.#prefixOf(group) + violation.message });
+  }
+
+  #prefixOf(group: string | undefined): string {
+    return group !== undefined && this.#options.cluster.groups.size > 1 ? `in group ${group}, ` : '';
   }
 }

@@ -58,6 +58,7 @@ export class SubjectRun {
       schedule,
       nowMs,
       probe: this.probe,
+      begun: () => this.timeline.begun,
       found: (one) => this.found(one),
     });
     this.#properties = new Map([...Object.entries(properties), ...this.#checks.properties]);
@@ -68,7 +69,11 @@ export class SubjectRun {
         this.#checks.onInject(fired);
         options.onInject?.(fired);
       },
-      onMissed: ({ line }, why) => this.doubt(`the fault on line ${line} ${why}`),
+      onMissed: ({ line }, why) => {
+        const missed = `the fault on line ${line} ${why}`;
+        if (this.#doubt === null) this.doubt(missed);
+        else this.notes.push(missed);
+      },
     });
   }
 
@@ -194,6 +199,7 @@ export class SubjectRun {
     const hasVerdict = (name: string): boolean =>
       name === violation?.checker || !(this.isViolated || isSkipped(name));
     const outage = this.#checks.longestOutage(untilMs);
+    const excused = violation === null ? this.#checks.excusedOutages(untilMs, timeline.injections) : [];
     return {
       scenario: scenario.name,
       file: scenario.file,
@@ -205,6 +211,7 @@ export class SubjectRun {
       latencies: latenciesOf(history.operations),
       longestCommitStallMs: this.#checks.longestOutage(untilMs, [])?.durationMs ?? 0,
       longestUnavailableMs: outage?.durationMs ?? 0,
+      ...(excused.length > 0 && { excusedOutages: excused }),
       probes: { outage: outage === undefined ? null : { fromMs: outage.fromMs, toMs: outage.toMs } },
       checkers: [...this.#properties]
         .filter(([name]) => hasVerdict(name))

@@ -346,3 +346,26 @@ describe('a violation found by the fuzzer', () => {
     expect(toYaml(only?.candidate.document as ScenarioDocument)).toContain('crash');
   });
 });
+
+it('a generated scenario fails over by timeout unless it has drawn failover, also from its saved file', () => {
+  const document = {
+    name: 'plain',
+    cluster: { replicas: 3 },
+    network: {},
+    disk: {},
+    workload: {},
+    duration: 1,
+    timeline: [],
+    expect: {},
+  };
+  const drawn = { ...document, cluster: { replicas: 3, failover: {} } };
+  const reported = (one) =>
+    [readDocument(one), parseScenario(toYaml(one))].map(
+      ({ cluster }) => cluster.failover.crashesReportedPerMille,
+    );
+  expect([reported(document), reported(drawn)]).toEqual([
+    [0, 0],
+    [1000, 1000],
+  ]);
+  expect(parseScenario(toYaml(document, 'processes')).cluster.failover).toBeUndefined();
+});

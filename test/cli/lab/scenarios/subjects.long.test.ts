@@ -1,7 +1,7 @@
 import { fc, parseScenario, serviceUnderFaults, underFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
 import { runCommand } from '../../../../cli/lab/scenarios/run.ts';
-import { parseForProgram } from '../../../../lab/parser/parse.ts';
+import { parseForRun } from '../../../../lab/parser/parse.ts';
 import { findUnsupported, groupsIn } from '../../../../lab/world/subjects/limits.ts';
 import { typeScriptHint } from '../../../../src/tooling/typescript-hint.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
@@ -81,7 +81,7 @@ it('only a scenario for a program may name a group of its own', () => {
     text: 'duration: 5s\ntimeline: [{at: 1s, for: 1s, crash: leader of Orders}]',
     file: 'a.yaml',
   };
-  expect(parseForProgram(source).timeline.flatMap(groupsIn)).toEqual(['Orders']);
+  expect(parseForRun({ ...source, isForProgram: true }).timeline.flatMap(groupsIn)).toEqual(['Orders']);
   expect(() => parseScenario(source)).toThrow('when `--app` or `--command` runs your program');
 });
 

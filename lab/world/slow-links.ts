@@ -1,0 +1,111 @@
+import type { NodeId } from '../../src/raft/identity.ts';
+import { formatDuration } from '../../src/tooling/durations.ts';
+import type { Violation } from '../checkers/checker.ts';
+import { ServiceObligations } from '../checkers/liveness/service-obligations.ts';
+import type { BegunStep, Scenario, TimelineStep } from '../scenario/scenario.ts';
+import {
+  type ClusterHealth,
+  describeQuorum,
+  findHealthyMembers,
+  LATENCIES_PER_TIMEOUT,
+} from './healthy-quorum.ts';
+
+interface SlowLink {
+  readonly one: NodeId;
+  readonly other: NodeId;
+  readonly latencyMs: number;
+}
+
+/** An advised election timeout is a multiple of this. */
+const ADVICE_STEP_MS = 50;
+
+/**
+ * Tracks when a cluster would owe service if its permanently slow links counted as connected.
+ *
+ * A link that is too slow for the election timeout counts as cut, which rightly excuses an outage during a fault. If the
+ * link is always that slow, it is the network on which the cluster is meant to run, and an outage shows that the timeout
+ * does not fit. That is no bug of the replicas, but it is not a pass either.
+ */
+export class SlowLinks {
+  readonly obligations = new ServiceObligations();
+  readonly #scenario: Scenario;
+  readonly #begun: () => readonly BegunStep[];
+  /** The permanent latencies that are too high for the election timeout, lowest first. */
+  readonly #latenciesMs: readonly number[];
+  /** The slowest link that the quorum needed, at each change. */
+  readonly #needed: (SlowLink & { readonly atMs: number })[] = [];
+
+  constructor(scenario: Scenario, begun: () => readonly BegunStep[]) {
+    const { network, timeline, cluster } = scenario;
+    this.#scenario = scenario;
+    this.#begun = begun;
+    this.#latenciesMs = [
+      ...new Set([network.latency.toMs, ...timeline.flatMap((step) => permanentLatencyMs(step) ?? [])]),
+    ]
+      .filter((latencyMs) => latencyMs * LATENCIES_PER_TIMEOUT > cluster.electionTimeout.fromMs)
+      .sort((a, b) => a - b);
+  }
+
+  /** Records the quorum that needs no slow link, or else the one whose slowest link is the fastest. */
+  sample(
+    atMs: number,
+    quorum: string | null,
+    cluster: ClusterHealth,
+    clientMachines: readonly NodeId[],
+  ): void {
+    this.obligations.recordQuorum(atMs, quorum ?? this.#findQuorum(atMs, cluster, clientMachines));
+  }
+
+  /** Turns a violation of `obligations` into the reason why the run is undecided. */
+  explain(violation: Violation): Violation | null {
+    const link = this.#needed.findLast(({ atMs }) => atMs <= violation.atMs);
+    if (link === undefined) return null;
+    const { one, other, latencyMs } = link;
+    const fromMs = Math.ceil((latencyMs * LATENCIES_PER_TIMEOUT) / ADVICE_STEP_MS) * ADVICE_STEP_MS;
+    const message =
+      `the run is inconclusive: the link between ${one} and ${other} always takes up to ${latencyMs} ms each way, which is too slow for ` +
+      `an election timeout from ${this.#scenario.cluster.electionTimeout.fromMs} ms. If that link counts as connected, ${violation.message}. ` +
+      `Set \`cluster.election-timeout\` to ${formatDuration(fromMs)}..${formatDuration(2 * fromMs)} or more`;
+    return { ...violation, message, undecided: true };
+  }
+
+  #findQuorum(atMs: number, cluster: ClusterHealth, clientMachines: readonly NodeId[]): string | null {
+    if (this.#latenciesMs.length === 0 || cluster.leaderAppliesSlowly) return null;
+    const steps = this.#begun().filter(({ step }) => permanentLatencyMs(step) !== null);
+    const linkOf = (one: NodeId, other: NodeId): SlowLink => ({
+      one,
+      other,
+      latencyMs: Math.max(this.#latencyMs(steps, one, other), this.#latencyMs(steps, other, one)),
+    });
+    for (const limitMs of this.#latenciesMs) {
+      const areConnected = (one: NodeId, other: NodeId): boolean =>
+        cluster.areConnected(one, other, Math.min(limitMs, linkOf(one, other).latencyMs));
+      const found = findHealthyMembers(cluster, { clientMachines, areConnected });
+      if (found === null) continue;
+      const ids = found.quorum.map(({ id }) => id);
+      const [slowest] = [...ids, ...clientMachines]
+        .flatMap((one) => ids.filter((other) => other !== one).map((other) => linkOf(one, other)))
+        .filter(({ one, other }) => areConnected(one, other) && !cluster.areConnected(one, other))
+        .sort((a, b) => b.latencyMs - a.latencyMs);
+      const last = this.#needed.at(-1);
+      if (slowest && (last?.one !== slowest.one || last.other !== slowest.other))
+        this.#needed.push({ ...slowest, atMs });
+      return describeQuorum(found);
+    }
+    return null;
+  }
+
+  /** If steps overlap on a link, the latest wins. */
+  #latencyMs(permanent: readonly BegunStep[], from: NodeId, to: NodeId): number {
+    const last = permanent.findLast(({ links }) =>
+      links.some((link) => link.from === from && link.to === to),
+    );
+    return (last && permanentLatencyMs(last.step)) ?? this.#scenario.network.latency.toMs;
+  }
+}
+
+/** Returns the longest latency that the step sets for the whole run, or null if it sets none. */
+function permanentLatencyMs({ atMs, forMs, when, fault }: TimelineStep): number | null {
+  const isPermanent = atMs === 0 && forMs === null && when === undefined;
+  return isPermanent && fault.kind === 'network' ? (fault.latency?.toMs ?? null) : null;
+}
