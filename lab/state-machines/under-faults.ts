@@ -2,6 +2,7 @@ import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
 import { defaultSeed, SEEDS } from '../default-seed.ts';
+import { withFailoverByTimeout } from '../features/failover/settings.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { QueryErrors } from './calls/query-errors.ts';
 import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
@@ -132,7 +133,8 @@ class Trials {
       queries: (queries ?? noArguments) as unknown as fc.Arbitrary<unknown> | null,
       replicas,
       families: faults,
-      scenario,
+      scenario:
+        scenario && this.#replay?.simulatedAs === '0.9.0' ? withFailoverByTimeout(scenario) : scenario,
     };
     this.#standalone = new StandalonePhase(this.#search, this.#time, (replay) => this.#completed(replay));
     this.#seed = options.seed ?? defaultSeed();

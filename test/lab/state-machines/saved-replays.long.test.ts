@@ -23,3 +23,25 @@ it('the sequences that continue after the clusters are those for which the time 
   expect(await replayed(library, lab, { ...given, replay: undefined, seed: 3, runs: 0 })).toEqual(expected);
   expect(remainingMs).toHaveReturnedWith(0);
 });
+
+it("a string of 0.9.0 fails over by timeout in the user's scenario, and a later one at once", async () => {
+  const commandsOf = (replay) =>
+    lab
+      .underFaults({
+        stateMachine: () => ({
+          apply(amount, { term, index }) {
+            if (term > 2 && index > 42) throw new Error('a later leader');
+            return amount;
+          },
+          query() {},
+        }),
+        commands: lab.fc.nat(5),
+        scenario: lab.parseScenario('{duration: 2s, timeline: [{at: 500ms, for: 1s, crash: leader}]}'),
+        timeMs: 600_000,
+        replay,
+      })
+      .catch(({ message }) => message.match(/(?<=^ +\d+\. )\d$/gm).join(''));
+  const listedIn090 = '4425141442021115215303102422222142042343';
+  expect(await commandsOf('cluster:1/c1:1')).toBe(listedIn090);
+  expect(await commandsOf('cluster:1/c1:1#00000000')).not.toBe(listedIn090);
+});
