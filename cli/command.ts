@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { type IgnoredOptions, warnOfIgnoredOptions } from './ignored-options.ts';
 
 /**
  * The syntax and help of a subcommand. Definitions are plain data, kept apart from the code that runs them, so
@@ -18,6 +19,8 @@ export interface CommandDefinition {
   readonly allowsUnknownOptions?: true;
   /** Whether the last value of a repeated option counts, so that a caller can override a script's options. */
   readonly lastValueWins?: true;
+  /** The options that have no effect in some mode of the command. Each causes a warning if it is given there. */
+  readonly ignores?: readonly IgnoredOptions[];
   /** The help text that follows the list of options. */
   readonly help?: string;
 }
@@ -82,9 +85,19 @@ export function addCommand<Definition extends CommandDefinition>(
       if ([command.processedArgs[at]].flat().includes(''))
         command.error(`found an empty argument for the ${argument.name()} of ${definition.name}. ${UNSET}`);
     }
+    warnOfIgnoredOptions(definition.ignores ?? [], (name) => isGiven(command, name), {
+      printError: (text) => command.configureOutput().writeErr?.(text),
+    });
     const positionals = command.registeredArguments.map((one, at) => [one.name(), command.processedArgs[at]]);
     return action({ ...command.opts(), ...Object.fromEntries(positionals) });
   });
+}
+
+/** Returns whether the user has typed an option, such as `--out`. Its default does not count. */
+function isGiven(command: Command, name: string): boolean {
+  return command.options.some(
+    (option) => option.long === name && command.getOptionValueSource(option.attributeName()) === 'cli',
+  );
 }
 
 /** Adds a command that only has subcommands, such as `member`. Add it before them. */

@@ -11,6 +11,7 @@ import {
 import { type CliEnvironment, messageOf } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { FailureOutput } from './failure-output.ts';
+import { warnOfIgnored } from './ignored-options.ts';
 import { explore } from './lab/exploring/commands.ts';
 import { fuzz, merge, soak, zoo } from './lab/fuzzing/commands.ts';
 import { list, parity, replay, run, schema } from './lab/scenarios/commands.ts';
@@ -193,6 +194,7 @@ export function defineProgram(
   program.commandsGroup('Help:');
   addCommand(program, help, async ({ command, all }) => {
     if (all) program.configureHelp(fullHelp);
+    if (all && command.length > 0) warnOfIgnored('--all', 'with the name of a command', env);
     printHelp(program, command);
   });
   add(completion, async () => {

@@ -17,6 +17,11 @@ export const explore = {
     '--mutant <name>': 'search or replay in a copy of this build that has a bug from `kontiki zoo`',
     '--zoo': 'check that each scope finds the planted bugs that it is meant to find',
   },
+  ignores: [
+    { options: ['--time', '--states', '--out'], with: '--list' },
+    { options: ['--time', '--states', '--out'], with: '--replay' },
+    { options: ['--out'], with: '--zoo' },
+  ],
   help: `
 A scope is a cluster of three or four Raft cores in a prepared state, with
 budgets for what may happen to it. The search tries every order of messages,

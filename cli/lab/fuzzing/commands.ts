@@ -14,7 +14,7 @@ export const fuzz = {
     '--shard <i/n>': 'run part i of a campaign split across n machines, such as 1/4',
     '--focus <feature>': 'run only small, short scenarios with this feature, such as sessions or tcp',
     '--situations': 'list how many runs reached each situation',
-    '--out <dir>': { help: 'directory for failing scenarios', default: 'scenarios/found' },
+    '--out <dir>': { help: 'directory for failures', default: 'scenarios/found' },
     '--json <file>': 'also write the result as JSON, for `kontiki merge`',
     '--fail-fast': 'stop at the first violation',
     '--no-shrink': 'save failing scenarios as they were generated',
@@ -22,11 +22,15 @@ export const fuzz = {
       'fuzz your own state machine: a module whose default export is the options of `underFaults`',
     '--no-guided': 'has no effect; accepted for compatibility',
   },
+  ignores: [{ options: ['--no-guided'] }, { options: ['--fail-fast'], with: '--machine' }],
   help: `
 Generates clusters of 1 to 5 replicas with random clients and faults of every
 kind, and runs them in the simulator. Each kind of violation is reported once,
 with its scenario shrunk as far as possible. Ctrl-C stops fuzzing and saves the
 failures found so far. A run that does not end is reported as a livelock.
+
+With --machine, the first failure ends the search. It is saved as a module that
+repeats only that failure when you pass it as --machine.
 
   kontiki fuzz --time 10m
   kontiki fuzz --focus persistence --situations
@@ -82,6 +86,7 @@ export const zoo = {
     '--no-guided': 'has no effect; accepted for compatibility',
     '--no-shrink': 'do not shrink the scenario that caught a mutant',
   },
+  ignores: [{ options: ['--no-guided'] }],
   help: `
 This command tests the lab, while \`kontiki fuzz\` tests the library.
 

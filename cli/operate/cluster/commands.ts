@@ -23,6 +23,7 @@ export const status = {
     ...service,
     ...connectionParameters,
   },
+  ignores: [{ options: ['--interval'], without: '--watch' }],
   help: `
 Asks every member, so it also works without a quorum. LAG is the number of
 committed entries that a member has not applied. VERSION is the active version
@@ -253,6 +254,10 @@ export const upgrade = {
     '--command-format <n>': 'activate a command format of sqlDatabase; needs no version',
     ...connectionParameters,
   },
+  ignores: [
+    { options: ['--stamps'], with: '--journal' },
+    { options: ['--stamps'], with: '--command-format' },
+  ],
   help: `
   kontiki upgrade 2 --group machine --dry-run
 

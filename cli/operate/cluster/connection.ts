@@ -31,6 +31,9 @@ export const connectionParameters = {
   '--json': 'print the result or the error as JSON',
 } as const;
 
+/** The connection options that serve only to reach the members. A command that reads a backup ignores them. */
+export const networkOptions = ['--endpoints', '--ca', '--cert', '--key', '--config', '--timeout'] as const;
+
 /** The paragraph of `--help` for the commands that find a standalone member. */
 export const standaloneHelp = `
 Without endpoints or a config file, it uses the standalone member of start() that

@@ -69,6 +69,7 @@ export const hostsRelease = {
   name: 'hosts release',
   description: 'Let a drained host have replicas and leaders again.',
   parameters: { '<host>': 'id of the host', ...operationParameters },
+  ignores: [{ options: ['--concurrency'] }],
   help: `
   kontiki hosts release h2
 ${operationHelp}`,

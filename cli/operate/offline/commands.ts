@@ -212,6 +212,7 @@ export const quarantine = {
     '--force': 'delete even if the member has not rejoined its cluster yet',
     '--json': 'print the result as JSON',
   },
+  ignores: [{ options: ['--force'], without: '--delete' }],
   help: `
 A member keeps the data that it cannot use, because it is damaged, rolled back
 or replaced, and fetches a good copy from the others. It never deletes such a

@@ -1,5 +1,10 @@
 import type { CommandDefinition } from '../../command.ts';
-import { connectionHelp, connectionParameters, standaloneHelp } from '../cluster/connection.ts';
+import {
+  connectionHelp,
+  connectionParameters,
+  networkOptions,
+  standaloneHelp,
+} from '../cluster/connection.ts';
 
 export const rows = {
   name: 'rows',
@@ -17,6 +22,7 @@ export const rows = {
     '--confirm <phrase>': 'make the correction for which this phrase was printed',
     ...connectionParameters,
   },
+  ignores: [{ options: networkOptions, with: '--backup' }],
   help: `
 It needs the admin right, and \`replicate: 'writes'\`. A terminal gets a table.
 A pipe, a file or --json gets one row per line, which put takes back exactly.

@@ -1,5 +1,5 @@
 import type { CommandDefinition } from '../../command.ts';
-import { connectionHelp, connectionParameters } from '../cluster/connection.ts';
+import { connectionHelp, connectionParameters, networkOptions } from '../cluster/connection.ts';
 
 const driver = {
   '--driver <module>': {
@@ -84,6 +84,7 @@ export const sqlExport = {
     ...driver,
     ...connectionParameters,
   },
+  ignores: [{ options: [...networkOptions, '--group', '--cluster-id'], with: '--backup' }],
   help: `
 The file has none of Kontiki's tables. Without --backup, the command takes a
 backup through the admin API, and keeps it beside the file until it is done.

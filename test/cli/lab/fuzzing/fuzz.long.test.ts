@@ -57,11 +57,15 @@ it('`kontiki fuzz --focus` lists the situations of the feature, and recording th
   expect(probed?.digest).toBe((await runCandidate({ scenario, seed: 1 })).digest);
 });
 
-it('`--no-guided` is accepted by `kontiki fuzz` and `kontiki zoo`, and changes nothing', async () => {
+it('`--no-guided` is accepted by `kontiki fuzz` and `kontiki zoo`, and only causes a warning', async () => {
   const fuzz = ['fuzz', '--runs', '1', '--seed', '5', '--jobs', '1', '--out', temporaryFolder()];
   for (const args of [fuzz, ['zoo', 'no-such-mutant']]) {
     const { code, out, err } = await kontiki(...args);
-    expect(await kontiki(...args, '--no-guided')).toMatchObject({ code, out, err });
+    expect(await kontiki(...args, '--no-guided')).toMatchObject({
+      code,
+      out,
+      err: `Warning: --no-guided has no effect on this command.\n${err}`,
+    });
   }
 });
 
@@ -75,7 +79,7 @@ it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuse
     const stateMachine = () => ({ total: 0, apply(n) { return (this.total += n) * Math.random(); }, query() { return this.total; } });
     export default { stateMachine, commands: fc.integer() };`,
   );
-  const { code, out } = await kontiki('fuzz', '--machine', file, '--time', '2s');
+  const { code, out } = await kontiki('fuzz', '--machine', file, '--time', '2s', '--out', folder);
   expect(code).toBe(exitCode.violation);
   expect(out).toContain('calls Math.random()');
   const other = await kontiki('fuzz', '--machine', join(folder, 'none.mjs'));
