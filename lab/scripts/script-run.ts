@@ -8,6 +8,7 @@ import { FaultFound, ruleOf, StateMachineAtFault } from '../state-machines/fault
 import { print, printBriefly, printedAsCall } from '../state-machines/instance/print.ts';
 import type { Subject } from '../state-machines/instance/subject.ts';
 import { blameOutsideState } from '../state-machines/outside-state.ts';
+import { describeWritten } from '../state-machines/written-rows.ts';
 import type { Injection } from '../world/results/run-result.ts';
 import type { ShownCall } from '../world/results/shown-call.ts';
 import { SimulatedClock } from '../world/simulated/engine/clock.ts';
@@ -144,7 +145,11 @@ export class ScriptRun {
       const fault = blameOutsideState(this.#subject, error.fault);
       const { kind, message } = fault;
       this.#thread.fail({
-        message: `this rule was violated: ${ruleOf(fault)}\n  ${abbreviate(message)}`,
+        message: [
+          `this rule was violated: ${ruleOf(fault)}`,
+          `  ${abbreviate(message)}`,
+          ...describeWritten(fault),
+        ].join('\n'),
         cause: new StateMachineAtFault(abbreviate(message), kind),
         site: this.#thread.site,
       });

@@ -3,6 +3,7 @@ import { describeStep } from './cluster/rollout.ts';
 import { type Fault, RULE_HEADING, ruleOf } from './fault.ts';
 import { printBriefly } from './instance/print.ts';
 import type { StandaloneFailure } from './standalone/search-standalone.ts';
+import { describeWritten } from './written-rows.ts';
 
 /** The number of command sequences and clusters that were tried before a failure was found. */
 export interface Effort {
@@ -93,6 +94,7 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
   const tried = [`${sequences} sequences of commands`, ...(clusters === 0 ? [] : [`${clusters} clusters`])];
   const times = shrinks === null ? '' : `, shrunk ${shrinks} times`;
   const [shrinking] = /\/[^#]*/.exec(replay) ?? [];
+  const written = describeWritten(fault);
   return [
     `${RULE_HEADING}${ruleOf(fault)}`,
     `  ${abbreviate(fault.message)}`,
@@ -100,6 +102,7 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
     where,
     ...(lines.length === 0 ? ['(none)'] : lines).map((line) => `  ${line}`),
     '',
+    ...(written.length === 0 ? [] : [...written, '']),
     ...(lines.length > LINES_OF_SMALL_CASE
       ? [
           `A replay with a larger \`timeMs\` may find a smaller case, if you remove ${shrinking} from its string.`,
@@ -107,6 +110,11 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
       : []),
     `Found after ${tried.join(' and ')}${times}. To reproduce: underFaults({ ..., replay: '${replay}' })`,
   ].join('\n');
+}
+
+/** Returns the replay string with which the message of a failure ends. */
+export function replayIn({ message }: { readonly message: string }): string {
+  return /'([^']*)' \}\)$/.exec(message)?.[1] ?? '';
 }
 
 /**

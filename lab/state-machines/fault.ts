@@ -8,6 +8,8 @@ export interface Fault {
   readonly steps?: readonly string[];
   /** The difference that a check has seen, without the cause that `message` gives for it. */
   readonly symptom?: string;
+  /** The rows that the step before a broken invariant has changed in a definition's tables. */
+  readonly written?: { readonly step: string; readonly rows: readonly string[] };
 }
 
 export type FaultKind = keyof typeof rules;

@@ -3,12 +3,18 @@ import { EXPIRY_TIMER } from '../../src/definition/idempotency.ts';
 import { FaultFound } from './fault.ts';
 import { describeDate } from './instance/handler-date.ts';
 import { printBriefly } from './instance/print.ts';
+import type { Subject } from './instance/subject.ts';
+import type { UntypedStateMachine } from './instance/untyped-machine.ts';
+import { NO_ROWS, type WrittenRows, watchRows } from './written-rows.ts';
 
 const UNNUMBERED = '  ';
 
 /** The commands, timers and activations of one run, as its failure lists them. Only the commands have numbers. */
 export class StepList {
   commandCount = 0;
+  /** The rows that have changed since the last step began. */
+  writtenRows: WrittenRows = NO_ROWS;
+  readonly #machine: (() => UntypedStateMachine) | undefined;
   readonly #isDefined: boolean;
   /** Printing a step costs more than taking it, and only a failure needs the text. */
   readonly #steps: {
@@ -17,7 +23,13 @@ export class StepList {
     dateMs?: number | undefined;
   }[] = [];
 
-  constructor({ isDefined }: { readonly isDefined: boolean }) {
+  /** @param machine - Returns the state machine that takes the steps, if each is added just before it is taken. */
+  constructor(
+    { isDefined, omitsStacks }: Pick<Subject, 'isDefined' | 'omitsStacks'>,
+    machine?: () => UntypedStateMachine,
+  ) {
+    // A case that fails without stacks runs again with them, so the first run need not pay for the copies of the tables.
+    this.#machine = omitsStacks ? undefined : machine;
     this.#isDefined = isDefined;
   }
 
@@ -35,15 +47,20 @@ export class StepList {
 
   addCommand(command: unknown, suffix = ''): void {
     this.commandCount += 1;
-    this.#steps.push({ label: `${this.commandCount}.`, describe: () => printBriefly(command) + suffix });
+    this.#add(`${this.commandCount}.`, () => printBriefly(command) + suffix);
   }
 
   addTimer(name: string, suffix = ''): void {
-    this.#steps.push({ label: UNNUMBERED, describe: () => this.#describeTimer(name) + suffix });
+    this.#add(UNNUMBERED, () => this.#describeTimer(name) + suffix);
   }
 
   addActivation(version: number): void {
-    this.#steps.push({ label: UNNUMBERED, describe: () => `the activation of version ${version}` });
+    this.#add(UNNUMBERED, () => `the activation of version ${version}`);
+  }
+
+  #add(label: string, describe: () => string): void {
+    this.#steps.push({ label, describe });
+    if (this.#machine !== undefined) this.writtenRows = watchRows(this.#machine());
   }
 
   /** Notes a date that the handler of the last step has read. The failure shows the first. */

@@ -23,6 +23,7 @@ import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machi
 import { StepList } from '../step-list.ts';
 import { checkTables } from '../writes/faults.ts';
 import { invariantVersion } from '../writes/invariant-version.ts';
+import { failInvariant, type WrittenRows, watchRows } from '../written-rows.ts';
 import { type Call, hasReceived, textOf } from './calls.ts';
 import { HandlerDates } from './handler-dates.ts';
 import { operationOf, TIMER_OPERATION, userBytes } from './sent-command.ts';
@@ -233,6 +234,7 @@ export class LogWitness {
         continue;
       }
       await this.#matchQueries(instance, queries, position, entry.atMs);
+      const writtenRows = watchRows(instance.machine);
       if ('activation' in entry)
         await instance.activate(entry.activation, { index: entry.index, term: entry.term });
       else if ('record' in entry) await instance.applyTimeRecord(entry, entry.record);
@@ -241,7 +243,7 @@ export class LogWitness {
         checkAgainstModel?.(userBytes(entry.bytes), text);
         position += 1;
       }
-      await this.#checkState(instance, entry.index);
+      await this.#checkState(instance, entry.index, writtenRows);
     }
     await this.#matchQueries(instance, queries, position, Number.POSITIVE_INFINITY);
     this.#subject.uses.endCase();
@@ -252,14 +254,15 @@ export class LogWitness {
    * Checks the states that the replicas cannot show. A persistent state can be read only between batches, and the previous
    * definition may lack the tables that the invariant reads.
    */
-  async #checkState(instance: Instance, index: Index): Promise<void> {
+  async #checkState(instance: Instance, index: Index, writtenRows: WrittenRows): Promise<void> {
     const { isPersistent, logsWrites, versions } = this.#subject;
     if (logsWrites) checkTables(this.#subject, instance);
     const since = logsWrites ? invariantVersion(instance.machine) : versions.after;
     if (!(isPersistent || logsWrites) || this.versionAt(index) < since) return;
     const broken = await this.#subject.awaitInvariant(this.dated(instance.machine, index));
-    if (broken !== null)
-      fail('invariant', `${broken}, after ${this.stepsUpTo(index).last}, at entry ${index}`);
+    if (broken === null) return;
+    const step = this.stepsUpTo(index).last;
+    failInvariant(`${broken}, after ${step}, at entry ${index}`, step, writtenRows());
   }
 
   /**

@@ -9,7 +9,7 @@ import type { SimulatedCluster } from '../../world/simulated/cluster.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { askNode } from '../../world/subjects/questions.ts';
 import { MAIN_GROUP, SubjectRun } from '../../world/subjects/subject-run.ts';
-import { type Fault, RULE_HEADING, ruleOf, type StateMachineAtFault } from '../fault.ts';
+import { type Fault, RULE_HEADING, ruleOf } from '../fault.ts';
 import { realNow } from '../real-clock.ts';
 import type { SentCommand } from './sent-command.ts';
 
@@ -84,7 +84,7 @@ export class ScenarioPlay {
     if (fault !== null)
       this.run.found({
         checker: MACHINE_CHECKER,
-        message: `${fault.message} (the rule: ${ruleOf(fault)})`,
+        message: `${fault.message} (the rule: ${ruleOf(fault)})${fault.written ? `. That step wrote ${fault.written.rows.join('; ')}` : ''}`,
       });
     return {
       ...this.run.outcome,
@@ -103,7 +103,7 @@ export class ScenarioPlay {
 export function resultWithoutCluster(
   { name, file }: Scenario,
   seed: number,
-  error: StateMachineAtFault,
+  error: { readonly message: string },
 ): RunResult {
   const [message = '', ...trace] = error.message.split('\n').filter((line) => line.trim() !== '');
   return {

@@ -15,6 +15,7 @@ import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
 import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { atSiteOf } from '../nondeterminism/call-site.ts';
+import { failInvariant, NO_ROWS, type WrittenRows, watchRows } from '../written-rows.ts';
 import { type Call, shownCall } from './calls.ts';
 import { Clients, type Step } from './clients.ts';
 import { checkFinalState } from './final-state.ts';
@@ -52,6 +53,8 @@ export const CONVERGES_WITHIN_MS = 30_000;
 export class WitnessedCluster {
   readonly witness: LogWitness;
   readonly #subject: Subject;
+  /** For each replica, the rows that have changed since its last entry or restore. */
+  readonly #writtenRows = new Map<NodeId, WrittenRows>();
   readonly #scenario: Scenario;
   readonly simulation: Simulation;
   readonly world: SimulatedCluster<SentCommand, unknown, unknown, unknown>;
@@ -269,7 +272,7 @@ export class WitnessedCluster {
         atMs,
         this.rollout.codeOf(replica),
       );
-      this.#checkInvariant(replica, observation.entry.index);
+      this.#checkInvariant(replica, observation.entry.index, this.#writtenRows.get(replica));
     } else if (observation.kind === 'restored') this.#checkInvariant(replica, observation.meta.index);
     else if (observation.kind === 'alarm') {
       // Different snapshot bytes raise an alarm too, but they are allowed.
@@ -283,14 +286,17 @@ export class WitnessedCluster {
     }
   }
 
-  #checkInvariant(replica: NodeId, index: number): void {
+  /** @param writtenRows - Describes the entry at `index`, if the replica has just applied it. */
+  #checkInvariant(replica: NodeId, index: number, writtenRows = NO_ROWS): void {
     const { machine, code } = this.#machines.running.get(replica) ?? {};
+    if (machine !== undefined) this.#writtenRows.set(replica, watchRows(machine));
     // The invariant describes the new code at its latest version.
     if (machine === undefined || code === 'previous' || this.#subject.isPersistent) return;
     if (this.witness.versionAt(index) < this.#subject.versions.after) return;
     const broken = this.#subject.checkInvariant(this.witness.dated(machine, index));
-    if (broken !== null)
-      fail('invariant', `${broken}, on ${replica}, after ${this.witness.stepsUpTo(index).last}`);
+    if (broken === null) return;
+    const step = this.witness.stepsUpTo(index).last;
+    failInvariant(`${broken}, on ${replica}, after ${step}`, step, writtenRows());
   }
 
   /** Records a failure. Only the first one is kept. */

@@ -6,6 +6,7 @@ import { describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { StepList } from '../step-list.ts';
+import { failInvariant } from '../written-rows.ts';
 import { encode } from './trial.ts';
 
 interface FirstRunOptions {
@@ -13,6 +14,12 @@ interface FirstRunOptions {
   readonly version?: number;
   /** Whether the invariant is evaluated before each timer, to find the step that breaks it. Default: `seeksCulprit`. */
   readonly findsCulprit?: boolean;
+}
+
+/** The step to blame for a broken invariant, and the rows that it has written. */
+interface Culprit {
+  readonly step: string;
+  readonly rows: readonly string[];
 }
 
 /**
@@ -29,7 +36,7 @@ export class FirstRun {
   readonly #positions: number[] = [];
   #drawn = 0;
   /** The step since which the invariant is broken, if a timer has followed it. */
-  #culprit: string | null = null;
+  #culprit: Culprit | null = null;
 
   constructor(
     subject: Subject,
@@ -37,11 +44,11 @@ export class FirstRun {
   ) {
     const onTimer = (name: string): void => {
       if (findsCulprit && !subject.isPersistent && this.instance.isLatest)
-        this.#culprit = subject.checkInvariant(this.instance) === null ? null : this.culprit;
+        this.#culprit = subject.checkInvariant(this.instance) === null ? null : this.#blame();
       this.steps.addTimer(name);
     };
     this.#subject = subject;
-    this.steps = new StepList(subject);
+    this.steps = new StepList(subject, () => this.instance.machine);
     // The invariant must run outside the instance's environment, where its use of the clock would count as the timer's.
     this.instance = new Instance(subject, 1, {
       version,
@@ -50,9 +57,18 @@ export class FirstRun {
     });
   }
 
-  /** The step to blame if the invariant is broken now. */
-  get culprit(): string {
-    return this.#culprit ?? this.steps.last;
+  /**
+   * Reports that the invariant is broken now.
+   *
+   * @param after - Default: the step to blame.
+   */
+  failInvariant(broken: string, after?: string): never {
+    const { step, rows } = this.#blame();
+    failInvariant(`${broken}, after ${after ?? step}`, step, rows);
+  }
+
+  #blame(): Culprit {
+    return this.#culprit ?? { step: this.steps.last, rows: this.steps.writtenRows() };
   }
 
   /** Returns how many of the first `drawn` commands were not skipped. */

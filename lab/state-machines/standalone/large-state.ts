@@ -105,7 +105,7 @@ export class LargeStateRun {
   async #checkInvariant(): Promise<void> {
     await this.#original.ready;
     const broken = await this.#subject.awaitInvariant(this.#original);
-    if (broken !== null) fail('invariant', `${broken}, after ${this.#run.commands.length} commands`);
+    if (broken !== null) this.#run.failInvariant(broken, `${this.#run.commands.length} commands`);
   }
 
   /** Returns a second instance, which has applied the same commands with the same results. */

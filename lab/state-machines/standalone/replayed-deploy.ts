@@ -1,6 +1,5 @@
 // Checks the deploy of a definition whose commands are replayed. Its calls depend on the version, through the schemas of
 // old callers and the functions of inputs, so each part resolves them again.
-import { fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
 import { FirstRun } from './first-run.ts';
 import type { Trial } from './trial.ts';
@@ -29,7 +28,7 @@ export function checkActivation(
   const { instance, steps } = run;
   const check = (): Promise<void> => {
     const broken = instance.isLatest ? subject.checkInvariant(instance) : null;
-    if (broken !== null) fail('invariant', `${broken}, after ${run.culprit}`);
+    if (broken !== null) run.failInvariant(broken);
     return instance.tryQueries(queries);
   };
   return steps.explain(async () => {

@@ -93,7 +93,7 @@ async function runReference(subject: Subject, run: FirstRun, drawn: readonly unk
     if (broken === null) continue;
     const field = outcome.kind === 'refusal' ? await findPartialChange(subject, before, bytes) : null;
     if (field !== null) failPartialChange(subject, bytes, field);
-    fail('invariant', `${broken}, after ${run.culprit}`);
+    run.failInvariant(broken);
   }
   subject.externalState.constants.review();
   return { commands, outcomes, instance, state: subject.stateOf(instance.machine) };

@@ -11,6 +11,7 @@ import type { Code, Subject } from '../instance/subject.ts';
 import { STEPS_MS } from '../instance/timed-driver.ts';
 import { encode } from '../standalone/trial.ts';
 import { StepList } from '../step-list.ts';
+import { failInvariant } from '../written-rows.ts';
 import { checkTables, handlerFault } from './faults.ts';
 import { handlerEnvironment } from './handler-environment.ts';
 import { invariantVersion } from './invariant-version.ts';
@@ -59,7 +60,7 @@ export class StandaloneLog {
     this.#subject = subject;
     this.#version = version;
     this.#queries = queries;
-    this.#steps = new StepList(subject);
+    this.#steps = new StepList(subject, () => this.current.machine);
     this.#hasBothCodes = codes.length > 1;
     this.#checksEveryEntry = checksEveryEntry;
     const onDate = (dateMs: number): void => {
@@ -166,11 +167,9 @@ export class StandaloneLog {
     const steps = this.#steps;
     if (steps.isEmpty || this.#version < invariantVersion(this.current.machine)) return;
     const broken = this.#subject.checkInvariant(this.current);
-    if (broken !== null)
-      fail(
-        'invariant',
-        `${broken}, after ${this.#checksEveryEntry ? steps.last : `${steps.commandCount} commands`}`,
-      );
+    if (broken === null) return;
+    const after = this.#checksEveryEntry ? steps.last : `${steps.commandCount} commands`;
+    failInvariant(`${broken}, after ${after}`, steps.last, steps.writtenRows());
   }
 
   async #tryQueries(): Promise<void> {
