@@ -5,7 +5,13 @@ import { defaultSeed, SEEDS } from '../default-seed.ts';
 import { withFailoverByTimeout } from '../features/failover/settings.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { QueryErrors } from './calls/query-errors.ts';
-import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
+import {
+  type ClusterOutcome,
+  type ClusterTrial,
+  playClusterTrial,
+  runClusterTrial,
+  type TimeBudget,
+} from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
 import type { ScenarioPlayOptions } from './cluster/scenario-play.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial, shrunkBy } from './cluster/search-clusters.ts';
@@ -15,7 +21,7 @@ import { type Fault, StateMachineAtFault } from './fault.ts';
 import { fingerprintOf } from './fingerprint.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
 import { examineNewInstances } from './instance/new-instances.ts';
-import { QueryWaits, Subject } from './instance/subject.ts';
+import { QueryWaits, Subject, type Traits } from './instance/subject.ts';
 import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
 import {
   type AnyStateMachine,
@@ -37,7 +43,7 @@ import {
   withFingerprint,
   withShrunkCommands,
 } from './replay.ts';
-import { repeatShrunk, searchStandalone } from './standalone/search-standalone.ts';
+import { faultOf, firstTrial, repeatShrunk, searchStandalone } from './standalone/search-standalone.ts';
 import { StandalonePhase } from './standalone/standalone-phase.ts';
 import { CLUSTERS_UNTIL, FIRST_CLUSTER_UNTIL, SHRINK_UNTIL, TimeShares } from './time-shares.ts';
 import { validateOptions } from './validate-options.ts';
@@ -86,13 +92,35 @@ export function fuzzMachine(options: UnderFaultsOptions<AnyStateMachine>): Promi
  * Runs the `scenario` of the options once, for `kontiki run --machine`. No limit on real time applies, so a seed always
  * gives the same result.
  *
+ * @param traits - If set, `searchWithoutCluster` has passed, and only the cluster runs.
  * @throws StateMachineAtFault if the state machine fails even without a cluster.
  */
 export function playOnMachine(
-  { replay: _ignored, ...withoutReplay }: UnderFaultsOptions<AnyStateMachine>,
+  options: UnderFaultsOptions<AnyStateMachine>,
   playOptions: ScenarioPlayOptions,
+  traits?: Traits,
 ): Promise<RunResult> {
-  return withTrials({ ...withoutReplay, timeMs: 2 ** 30 }, (trials) => trials.play(playOptions));
+  return withTrials(forScenario(options), (trials) => trials.play(playOptions, traits));
+}
+
+/** The message of the failure that a search has found, or else what it has learned. */
+export type SearchOutcome = { readonly message: string } | { readonly traits: Traits };
+
+/** Runs the part of `playOnMachine` that comes before the cluster. */
+export async function searchWithoutCluster(
+  options: UnderFaultsOptions<AnyStateMachine>,
+  seed: number,
+): Promise<SearchOutcome> {
+  try {
+    return { traits: await withTrials(forScenario(options), (trials) => trials.searchBeforePlay(seed)) };
+  } catch (error) {
+    if (error instanceof StateMachineAtFault) return { message: error.message };
+    throw error;
+  }
+}
+
+function forScenario(options: UnderFaultsOptions<AnyStateMachine>): object {
+  return { ...options, replay: undefined, timeMs: 2 ** 30 };
 }
 
 async function withTrials<Result>(given: object, work: (trials: Trials) => Promise<Result>): Promise<Result> {
@@ -164,10 +192,19 @@ class Trials {
     return all.length === 0 ? report : { ...report, warnings: all };
   }
 
-  play(options: ScenarioPlayOptions): Promise<RunResult> {
+  async searchBeforePlay(seed: number): Promise<Traits> {
     const subject = this.#subject;
+    await this.#allowingWaits(() =>
+      this.#standalone.run(seed, subject.hasFiles ? sequencesMin(true) : SEQUENCES),
+    );
+    return subject.traits;
+  }
+
+  play(options: ScenarioPlayOptions, traits?: Traits): Promise<RunResult> {
+    const subject = this.#subject;
+    if (traits !== undefined) subject.adopt(traits);
     return this.#allowingWaits(async () => {
-      await this.#standalone.run(options.seed, subject.hasFiles ? sequencesMin(true) : SEQUENCES);
+      if (traits === undefined) await this.searchBeforePlay(options.seed);
       const result = await playClusterTrial(subject, generateTrial(this.#search, options.seed), options);
       return {
         ...result,
@@ -255,7 +292,7 @@ class Trials {
   async #replayCluster({ seed, endsAfterMs, choices, shrunk }: ClusterReplay): Promise<void> {
     if (choices !== null) {
       const trial = shrunkBy({ ...generateTrial(this.#search, seed), endsAfterMs }, choices);
-      const outcome = await runClusterTrial(this.#subject, trial);
+      const outcome = await this.#outcomeOf(trial);
       if (outcome.fault !== null) {
         this.#inClusters.clusters += 1;
         this.#throwForCluster(outcome, choices);
@@ -271,8 +308,7 @@ class Trials {
   ): Promise<void> {
     const isReplay = this.#replay !== null;
     const isFirst = this.#inClusters.clusters === 0;
-    const outcome = await runClusterTrial(
-      this.#subject,
+    const outcome = await this.#outcomeOf(
       { ...generateTrial(this.#search, seed), endsAfterMs },
       {
         mayContinue: () => isReplay || !isFirst || this.#time.remainingMs(FIRST_CLUSTER_UNTIL) > 0,
@@ -284,6 +320,20 @@ class Trials {
     this.#inClusters.commands += outcome.commands.length;
     this.#inClusters.faults += outcome.injections.length;
     if (outcome.fault !== null) await this.#shrinkAndThrow(outcome, shrunk);
+  }
+
+  /**
+   * Runs a cluster. A replay has skipped the searches that find the fields that may differ between replicas, such as a count of
+   * snapshots. If its replicas differ, the first test case looks for such fields, and the cluster runs again without them.
+   */
+  async #outcomeOf(trial: ClusterTrial, time?: TimeBudget): Promise<ClusterOutcome> {
+    const subject = this.#subject;
+    const outcome = await runClusterTrial(subject, trial, time);
+    if (this.#replay === null || subject.isDefined || outcome.fault?.kind !== 'replicas-differ')
+      return outcome;
+    const known = subject.traits.ignoredFields.length;
+    await faultOf(subject, firstTrial(this.#search, trial.seed));
+    return subject.traits.ignoredFields.length === known ? outcome : runClusterTrial(subject, trial, time);
   }
 
   /**

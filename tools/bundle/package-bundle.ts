@@ -15,6 +15,7 @@ const PROGRAMS = [
   'src/sqlite/database/writer-process.js',
   'cli/run-in-process.js',
   'cli/lab/scenarios/run-thread.js',
+  'cli/lab/scenarios/machine-search-program.js',
   'lab/commands/preload/agent.js',
   'lab/world/processes/replica-program.js',
   ...readdirSync('lab/features')

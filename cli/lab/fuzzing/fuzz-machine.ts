@@ -9,33 +9,31 @@ import { isDefinition } from '../../../src/node/base/defined-hooks.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { warnOfIgnored } from '../../ignored-options.ts';
 import { ProgressLine } from '../../progress-line.ts';
+import { fuzz } from './commands.ts';
 import { type FuzzArguments, readFuzzRequest } from './fuzz-request.ts';
+import { saveMachineFailure } from './machine-failure-file.ts';
 
 const PROGRESS_INTERVAL_MS = 100;
 
 /**
  * `kontiki fuzz --machine`: tests the user's state machine with random commands and faults (`underFaults`)
- * for the requested time.
+ * for the requested time, and saves its failure. If the module has a `replay`, only that case runs.
  */
 export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
   const request = readFuzzRequest(args, env, problems);
-  const options = await load(args.machine ?? '');
+  const module = args.machine ?? '';
+  const options = await load(module);
   if (typeof options === 'string') problems.push(options);
-  for (const option of ['jobs', 'shard'] as const) {
-    if (args[option] === undefined) continue;
-    problems.push(
-      `--${option}: cannot be combined with --machine, which runs in one thread; start several processes with different --seed values instead`,
-    );
-  }
-  for (const option of ['json', 'focus', 'situations'] as const)
-    if (args[option] !== undefined) problems.push(`--${option}: cannot be combined with --machine`);
-  if (args.shrink === false) problems.push('--no-shrink: cannot be combined with --machine');
+  problems.push(...findConflicts(args));
   if (typeof options === 'string' || problems.length > 0) return refuse(env, 'fuzz', problems);
   const { timeMs, runs } = request;
   const seed = args.seed === undefined ? (options.seed ?? request.seed) : request.seed;
-  env.printError(`fuzzing the state machine in ${args.machine}, seed ${seed}\n`);
+  const isReplay = options.replay !== undefined;
+  if (isReplay) announceReplay(args, env);
+  else env.printError(`fuzzing the state machine in ${module}, seed ${seed}\n`);
   const progressLine = new ProgressLine(env);
   const beganAt = env.now();
   let started = 0;
@@ -74,10 +72,32 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
     }
     if (!(error instanceof StateMachineAtFault)) throw error;
     env.print(`${error.message}\n`);
+    if (!isReplay) saveMachineFailure(error, { module, seed }, args.out, env);
     return exitCode.violation;
   } finally {
     clearInterval(progressTimer);
   }
+}
+
+function findConflicts(args: FuzzArguments): string[] {
+  const given = (...names: (keyof FuzzArguments)[]): string[] =>
+    names.filter((name) => args[name] !== undefined);
+  return [
+    ...given('jobs', 'shard').map(
+      (name) =>
+        `--${name}: cannot be combined with --machine, which runs in one thread; start several processes with different --seed values instead`,
+    ),
+    ...[...given('json', 'focus', 'situations'), ...(args.shrink === false ? ['no-shrink'] : [])].map(
+      (name) => `--${name}: cannot be combined with --machine`,
+    ),
+  ];
+}
+
+function announceReplay({ machine, seed, runs, out }: FuzzArguments, env: CliEnvironment): void {
+  const folder = out === fuzz.parameters['--out <dir>'].default ? undefined : out;
+  for (const [name, value] of Object.entries({ seed, runs, out: folder }))
+    if (value !== undefined) warnOfIgnored(`--${name}`, 'with a module that has a `replay`', env);
+  env.printError(`replaying the failure in ${machine}\n`);
 }
 
 /** Imports the `underFaults` options from a module. Returns an error message if the module cannot be used. */

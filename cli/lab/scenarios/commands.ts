@@ -83,7 +83,8 @@ export const replay = {
   help: `
 Prints one line per event, with its time and replica, followed by the resulting
 changes to that replica's state. Ends with the final state of each replica.
-With --app, it prints the application's calls instead.
+With --app, it prints the application's calls instead. With --machine, it runs
+only the case that fails, which may need no cluster, so you can log or debug it.
 
   kontiki replay partition-leader --seed 7 --from 4s --until 5s
 

@@ -1,14 +1,16 @@
 import type { ShownRun } from '../../../lab/applications/scenario/play-on-application.ts';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
 import { describeChanges, parseStateParts } from '../../../lab/report/state-parts.ts';
+import { failedWithoutCluster } from '../../../lab/report/without-cluster.ts';
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { describeObservation } from '../../../lab/world/results/describe-observation.ts';
-import type { Injection } from '../../../lab/world/results/run-result.ts';
+import type { Injection, RunResult } from '../../../lab/world/results/run-result.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { describeState } from '../../../src/raft/describe.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse, untilInterrupted } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { warnOfIgnored } from '../../ignored-options.ts';
 import { durationOption, invalidOption } from '../../option-values.ts';
 import type { replay } from './commands.ts';
 import { loadScenario } from './load-scenario.ts';
@@ -36,7 +38,7 @@ export async function replayCommand(
   if (scenario === null || seed === null || problems.length > 0) return refuse(env, 'replay', problems);
   const printer = new StepPrinter((text) => env.print(text), fromMs, untilMs);
   return untilInterrupted(env, async (signal) => {
-    const result = await (subject?.runner ?? runScenario)(scenario, {
+    const result = await (subject?.replayer ?? subject?.runner ?? runScenario)(scenario, {
       seed,
       tellsSteps: false,
       signal,
@@ -44,6 +46,8 @@ export async function replayCommand(
       onInjection: (injection) => printer.printFault(injection),
       ...(untilMs === undefined ? {} : { untilMs }),
     });
+    if (failedWithoutCluster(result))
+      return printWithoutCluster(result, { from: fromMs > 0, until: untilMs !== undefined }, env);
     const { violation } = result;
     if (subject?.show === undefined) printer.printStates();
     else printer.printCalls(await subject.show(result), result.injections);
@@ -54,6 +58,18 @@ export async function replayCommand(
     if (subject === null || !(error instanceof InvalidOptions)) throw error;
     return refuse(env, 'replay', error.problems);
   });
+}
+
+/** @param limits - Whether each option that limits the time was given. */
+function printWithoutCluster(
+  { violation, trace, notes = [] }: RunResult,
+  limits: Readonly<Record<'from' | 'until', boolean>>,
+  env: CliEnvironment,
+): ExitCode {
+  for (const [name, isGiven] of Object.entries(limits))
+    if (isGiven) warnOfIgnored(`--${name}`, 'on a failure without a cluster', env);
+  env.print(`${[violation?.message, ...trace, ...notes.map((note) => `Note: ${note}`)].join('\n')}\n`);
+  return exitCode.ok;
 }
 
 class StepPrinter {

@@ -20,8 +20,9 @@ import { findUnsupported } from '../../../lab/world/subjects/limits.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { typeScriptHint } from '../../../src/tooling/typescript-hint.ts';
 import { messageOf } from '../../environment.ts';
+import { replayOnMachine } from './machine-replay.ts';
 import { type RunArguments, subjectsIn } from './run-request.ts';
-import { type ChosenWorld, validateToxiproxy } from './world.ts';
+import { type ChosenWorld, type Runner, validateToxiproxy } from './world.ts';
 
 type SubjectArguments = Omit<RunArguments, 'scenarios'>;
 
@@ -76,19 +77,22 @@ async function machineWorld(file: string, problems: string[]): Promise<ChosenWor
   const options = ['--machine', file];
   const given = await loadOptions<UnderFaultsOptions<AnyStateMachine>>('--machine', file, problems);
   if (given === null) return null;
+  const runner: Runner = async (scenario, playOptions) => {
+    const result = await playOnMachine({ ...given, scenario }, playOptions).catch((error: unknown) => {
+      if (error instanceof StateMachineAtFault)
+        return resultWithoutCluster(scenario, playOptions.seed, error);
+      throw error;
+    });
+    return { ...result, again: replayCommand(result, options) };
+  };
   return {
     time: 'virtual',
     runsUserCode: true,
     options,
     mismatches: (scenario) => findUnsupported(scenario, 'state machine'),
-    async runner(scenario, playOptions) {
-      const result = await playOnMachine({ ...given, scenario }, playOptions).catch((error: unknown) => {
-        if (error instanceof StateMachineAtFault)
-          return resultWithoutCluster(scenario, playOptions.seed, error);
-        throw error;
-      });
-      return { ...result, again: replayCommand(result, options) };
-    },
+    runner,
+    replayer: async (scenario, playOptions) =>
+      (await replayOnMachine(file, given, scenario, playOptions)) ?? runner(scenario, playOptions),
   };
 }
 

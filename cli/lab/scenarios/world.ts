@@ -25,6 +25,8 @@ export type Runner = (
 /** Where scenarios run: in the simulator, or on real processes on this machine. */
 export interface ChosenWorld {
   readonly runner: Runner;
+  /** Takes the place of `runner` for `kontiki replay`. It leaves out the searches that come before the run. */
+  readonly replayer?: Runner;
   readonly time: 'virtual' | 'real';
   readonly runsUserCode?: true;
   /**

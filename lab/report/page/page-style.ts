@@ -40,4 +40,5 @@ caption { text-align: left; color: var(--faint); } mark { background: var(--faul
 .logs small { display: block; color: var(--faint); } .logs .differs { background: var(--fault-back); outline: 2px solid var(--fault); }
 .steps { list-style: none; padding: 0; } .steps button { all: unset; cursor: pointer; white-space: pre-wrap; } .steps button:focus-visible { outline: 3px solid var(--fault); }
 .steps [aria-current] { background: var(--fault-back); font-weight: 600; } pre { overflow-x: auto; background: var(--field); padding: 1rem; }
+pre.wrapped { white-space: pre-wrap; overflow-wrap: anywhere; }
 `;

@@ -8,6 +8,7 @@ import { wasMachineTooBusy } from '../machine-too-busy.ts';
 import { byScenario, labelledLines, remarksOf, runRemarks } from '../omissions.ts';
 import { rerunCommand } from '../replay.ts';
 import { operationsLine, repeatsTestOutput, testOutputLines, timeoutLines } from '../terminal.ts';
+import { failedWithoutCluster } from '../without-cluster.ts';
 import { callsMarkup } from './calls-markup.ts';
 import { evidenceMarkup } from './evidence-markup.ts';
 import { element, escapeHtml } from './markup.ts';
@@ -15,6 +16,7 @@ import { buildPageData } from './page-data.ts';
 import { pageStyle } from './page-style.ts';
 import type { RunRecording } from './run-recording.ts';
 import type { TimelineData } from './timeline.ts';
+import { withoutClusterMarkup } from './without-cluster-markup.ts';
 
 export interface RecordedRun {
   readonly result: RunResult;
@@ -46,10 +48,18 @@ ${recorded === null ? '' : renderRun(recorded)}
 }
 
 function renderRun({ result, recording }: RecordedRun): string {
-  const { timeline, operationLines, blocks } = buildPageData(result, recording);
   const again = rerunCommand(result);
+  const heading = `<h1>${escapeHtml(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>`;
+  if (failedWithoutCluster(result))
+    return `<main>
+${heading}
+${withoutClusterMarkup(result)}
+<p>To run it again: <code>${escapeHtml(again)}</code></p>
+${renderOmissions(result)}
+</main>`;
+  const { timeline, operationLines, blocks } = buildPageData(result, recording);
   return `<main>
-<h1>${escapeHtml(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>
+${heading}
 ${renderViolation(result, timeline)}
 <p>${result.probes ? "The lab's probes" : 'Operations'}: ${escapeHtml(operationsLine(result.operations))}. ${describeStall(result)}The longest unavailability was ${formatMoment(result.longestUnavailableMs)}${escapeHtml(
     timeoutLines([result])

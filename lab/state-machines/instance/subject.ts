@@ -35,6 +35,13 @@ export class QueryWaits extends Error {
   }
 }
 
+/** The facts about a state machine that the cases without a cluster find, and that the checks of a cluster need. */
+export interface Traits {
+  readonly queriesWait: boolean | null;
+  readonly hasSimulatedDates: boolean;
+  readonly ignoredFields: readonly string[];
+}
+
 /** The state machine under test: how to create instances of it, and which properties they must satisfy. */
 export class Subject {
   readonly codec: CommandCodec<unknown>;
@@ -167,6 +174,18 @@ export class Subject {
    */
   get outlivesOldCallers(): boolean {
     return !this.logsWrites && this.versions.before < this.versions.after;
+  }
+
+  get traits(): Traits {
+    const { queriesWait, hasSimulatedDates } = this;
+    return { queriesWait, hasSimulatedDates, ignoredFields: [...this.#ignoredFields] };
+  }
+
+  /** Takes over the traits from a search in another process. */
+  adopt({ queriesWait, hasSimulatedDates, ignoredFields }: Traits): void {
+    this.queriesWait = queriesWait;
+    this.hasSimulatedDates = hasSimulatedDates;
+    for (const field of ignoredFields) this.ignoreField(field);
   }
 
   readonly onSimulatedDate = (): void => {

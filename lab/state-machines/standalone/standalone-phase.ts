@@ -119,19 +119,20 @@ export class StandalonePhase {
     if (found !== null) this.#reportDrawn(found);
   }
 
-  /** Runs one test case, and shrinks it if it fails: as `shrunk` records, or else by a search. */
+  /** Runs one test case, and shrinks it if it fails. If the smaller case that `shrunk` records still fails, only that runs. */
   async #check(
     trial: Trial,
     seed: number,
     drawn: string,
     shrunk: ShrunkCommands | null = null,
   ): Promise<void> {
+    const examples = [trial];
+    const repeated = shrunk && (await repeatShrunk(this.#search, { ...shrunk, seed, examples }));
+    if (repeated !== null) this.#report(repeated, withShrunkCommands(drawn, repeated));
     const fault = await faultOf(this.#search.subject, trial);
     if (fault === null) return;
     const timeMs = this.#time.remainingMs(SHRINK_UNTIL) / 2;
-    const examples = [trial];
     const found =
-      (shrunk && (await repeatShrunk(this.#search, { ...shrunk, seed, examples }))) ??
       (await searchStandalone(this.#search, { seed, runsMax: 1, timeMs, examples })).found ??
       unshrunk(fault, trial, seed);
     this.#report(found, withShrunkCommands(drawn, found));

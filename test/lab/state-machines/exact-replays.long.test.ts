@@ -1,3 +1,4 @@
+import { text } from 'node:stream/consumers';
 import { cell, defineStateMachine } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -85,4 +86,24 @@ it('the replay of a drawn sequence runs it even if no time is left', async () =>
 
 it('a replay whose shrunk case no longer exists runs the drawn one', async () => {
   expect(await test({ limit: 900 }, { replay: 'long:1/p0:99999:1.t0', timeMs: 1 })).toContain('threw');
+});
+
+it("a cluster's replay ignores a field that only counts a replica's snapshots, as the whole test does", async () => {
+  class Counter {
+    total = 0;
+    snapshots = 0;
+    apply(amount: number) {
+      this.total += amount;
+    }
+    query() {}
+    snapshot() {
+      this.snapshots += 1;
+      return [Buffer.from(String(this.total))];
+    }
+    async restore(chunks) {
+      this.total = Number(await text(chunks));
+    }
+  }
+  const options = { stateMachine: () => new Counter(), commands: fc.nat(5), replay: 'cluster:1', timeMs: 1 };
+  expect(await underFaults(options)).toMatchObject({ clusters: 1 });
 });
