@@ -69,6 +69,7 @@ export class ScriptRun {
       scenario,
       seed,
       steps,
+      setsDatesBack: true,
       mayQueriesWait: true,
       observe: (observation) => this.#observe(observation),
       onSimulationFailed: ({ during, cause }) => {
@@ -100,7 +101,8 @@ export class ScriptRun {
   }
 
   get failure(): Failure | null {
-    return this.#thread.failure;
+    const { failure } = this.#thread;
+    return failure && this.cluster.clocks.explain(failure);
   }
 
   get calls(): ShownCall[] {

@@ -155,14 +155,16 @@ class Trials {
     subject.queryErrors = new QueryErrors(subject);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = machine.query.length === 0 ? fc.constant(undefined) : null;
+    const isOldReplay = this.#replay?.simulatedAs === '0.9.0';
+    const hasOwnFaults = scenario !== null || options.faults !== undefined;
     this.#search = {
       subject: this.#subject,
       commands: proposable(commands as unknown as fc.Arbitrary<unknown>, subject.codec),
       queries: (queries ?? noArguments) as unknown as fc.Arbitrary<unknown> | null,
       replicas,
       families: faults,
-      scenario:
-        scenario && this.#replay?.simulatedAs === '0.9.0' ? withFailoverByTimeout(scenario) : scenario,
+      scenario: scenario && isOldReplay ? withFailoverByTimeout(scenario) : scenario,
+      setsDatesBack: hasOwnFaults && !isOldReplay,
     };
     this.#standalone = new StandalonePhase(this.#search, this.#time, (replay) => this.#completed(replay));
     this.#seed = options.seed ?? defaultSeed();

@@ -67,3 +67,9 @@ it('a script with late answers watches a query through a crash', async () => {
 it("underFaults fires a migration's timer", async () => {
   expect(await tests.convertsEveryOrder()).toMatchObject({ seed: 1, clusters: 1 });
 });
+
+it('a saved replay string repeats its failure under a clock fault', async () => {
+  await expect(tests.replaysPostdatedTicket()).rejects.toThrow(
+    /the ticket is postdated.* 0\.355 s {2}clock: n1 backwards by 1521 ms\n.*replay: 'cluster:1\/c2:1:1'/s,
+  );
+});

@@ -14,6 +14,7 @@ export interface ClusterTrial {
   readonly scenario: Scenario;
   readonly seed: number;
   readonly steps: readonly Step[];
+  readonly setsDatesBack: boolean;
   /**
    * Stops the clients and faults this long after they start, overriding the scenario. Null uses the
    * scenario's full duration.
@@ -79,7 +80,7 @@ export async function runClusterTrial(
   try {
     await run.run();
   } catch (error) {
-    if (error instanceof FaultFound) fault = error.fault;
+    if (error instanceof FaultFound) fault = run.cluster.clocks.explain(error.fault);
     else if (error instanceof OutOfTime) isAborted = true;
     else throw error;
   } finally {
@@ -106,7 +107,7 @@ export async function playClusterTrial(
     return result.violation !== null || run.cluster.witness.hasAccepted ? result : asUndecided(result);
   } catch (error) {
     if (!(error instanceof FaultFound)) throw error;
-    return play.resultOf(blameOutsideState(subject, error.fault));
+    return play.resultOf(run.cluster.clocks.explain(blameOutsideState(subject, error.fault)));
   } finally {
     options.onCalls?.(run.cluster.shownCalls);
     await run.cluster.release();
@@ -137,7 +138,7 @@ class ClusterRun {
 
   constructor(
     subject: Subject,
-    { scenario, seed, steps, endsAfterMs }: ClusterTrial,
+    { scenario, seed, steps, setsDatesBack, endsAfterMs }: ClusterTrial,
     time: TimeBudget,
     playOptions?: ScenarioPlayOptions,
   ) {
@@ -149,6 +150,7 @@ class ClusterRun {
       scenario,
       seed,
       steps,
+      setsDatesBack,
       observe: (observation) => (this.play ?? this.#timeline).observe(observation),
       onViolation: (violation) => this.play?.run.found(violation),
       afterSlice: () => {

@@ -3,7 +3,6 @@ import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { SimulatedClock } from '../../world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { type Fault, failWaiting } from '../fault.ts';
 import { type Environment, randomFraction, withEnvironment } from '../instance/environment.ts';
@@ -12,22 +11,19 @@ import { printBriefly, printedAsCall } from '../instance/print.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 import { limitedYields } from '../instance/yields.ts';
+import { advancingClocks } from '../nondeterminism/advancing-clock.ts';
 import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { handlerEnvironment } from '../writes/handler-environment.ts';
 import type { LeaderSurroundings } from '../writes/leader-hooks.ts';
 import type { HandlerStep } from './handler-dates.ts';
 import type { LogWitness } from './log-witness.ts';
 import type { Caller, RealCalls } from './real-calls.ts';
+import type { ReplicaClocks } from './replica-clocks.ts';
 import { ReplicaFiles } from './replica-files.ts';
 import { ReplicaMachine } from './replica-machine.ts';
 import type { SentCommand } from './sent-command.ts';
 
-/**
- * The minimum amount by which the simulated time advances each time the user's state machine reads the clock.
- * Without it, code that busy-waits on the clock would loop forever.
- */
 const CLOCK_READ_MS = 0.01;
-const EPOCH_MS = 1_767_222_000_000;
 
 /** The simulated computer on which a replica runs. */
 interface Host {
@@ -55,6 +51,7 @@ export class ReplicaMachines {
   readonly #simulation: Simulation;
   readonly #realCalls: RealCalls;
   readonly #witness: LogWitness;
+  readonly #clocks: ReplicaClocks;
   readonly #recordFault: (fault: Fault) => void;
   readonly #files = new Map<NodeId, ReplicaFiles>();
 
@@ -63,12 +60,14 @@ export class ReplicaMachines {
     simulation: Simulation,
     realCalls: RealCalls,
     witness: LogWitness,
+    clocks: ReplicaClocks,
     recordFault: (fault: Fault) => void,
   ) {
     this.#subject = subject;
     this.#simulation = simulation;
     this.#realCalls = realCalls;
     this.#witness = witness;
+    this.#clocks = clocks;
     this.#recordFault = recordFault;
   }
 
@@ -100,6 +99,7 @@ export class ReplicaMachines {
         const onDate = this.#witness.dates.begin(step, meta.index, meta.stamp.time);
         const stamp = watchedStamp(meta.stamp, (dateMs) => {
           this.#subject.onSimulatedDate();
+          this.#clocks.onRead(name, host.clock);
           onDate(dateMs);
         });
         return { ...meta, stamp };
@@ -192,16 +192,17 @@ export class ReplicaMachines {
 
   #asLeader({ name, clock }: Host, code: Code): LeaderSurroundings {
     const random = this.#simulation.random.stream(`handlers of ${name} at ${this.#simulation.nowUs}`);
-    // The handlers' `Date` must agree with their stamps.
-    const { wall } = clock.forProcess(new SimulatedProcess(this.#simulation, `handlers of ${name}`));
     const { dates } = this.#witness;
     let onDateOfStep: OnDate = () => {};
-    const onDate: OnDate = (dateMs) => onDateOfStep(dateMs);
+    const onDate: OnDate = (dateMs) => {
+      this.#clocks.onRead(name, clock);
+      onDateOfStep(dateMs);
+    };
     return {
       code,
-      environment: handlerEnvironment(random, wall, onDate),
+      environment: handlerEnvironment(random, this.#clocks.shown(clock), onDate),
       onStep: (step, index) => {
-        onDateOfStep = dates.begin(step, index, wall());
+        onDateOfStep = dates.begin(step, index, clock.wallMs);
       },
       onDate,
       onFault: (fault, step) => this.#onFailed(fault, step),
@@ -210,12 +211,9 @@ export class ReplicaMachines {
 
   #environmentOf({ name, clock }: Host): Environment {
     const random = this.#simulation.random.stream(`chance of ${name} at ${this.#simulation.nowUs}`);
-    let latestMs = 0;
+    const onRead = (): void => this.#clocks.onRead(name, clock);
     return {
-      now: () => {
-        latestMs = Math.max(latestMs + CLOCK_READ_MS, EPOCH_MS + clock.localUs / 1000);
-        return latestMs;
-      },
+      ...advancingClocks(this.#clocks.shown(clock), { readMs: CLOCK_READ_MS, fromMs: 0, onRead }),
       random: () => randomFraction(random),
       onUse: () => {},
     };

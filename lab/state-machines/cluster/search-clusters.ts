@@ -18,6 +18,8 @@ export interface ClusterSearch extends StandaloneSearch {
   readonly families: readonly FaultFamily[];
   /** The user's scenario, to run instead of random faults. Null if none was given. */
   readonly scenario: Scenario | null;
+  /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
+  readonly setsDatesBack: boolean;
 }
 
 /**
@@ -49,7 +51,8 @@ export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial
       search.subject.isPersistent,
     );
   const timeline = [...faults, ...generateRollout(random.stream('rollout'), search.subject, scenario)];
-  return { scenario: { ...scenario, timeline }, seed, steps, endsAfterMs: null };
+  const { setsDatesBack } = search;
+  return { scenario: { ...scenario, timeline }, seed, steps, setsDatesBack, endsAfterMs: null };
 }
 
 export function generateSteps(search: StandaloneSearch, seed: number, random: SimulatedRandom): Step[] {

@@ -21,6 +21,7 @@ import { Clients, type Step } from './clients.ts';
 import { checkFinalState } from './final-state.ts';
 import { LogWitness } from './log-witness.ts';
 import { type Caller, RealCalls } from './real-calls.ts';
+import { ReplicaClocks } from './replica-clocks.ts';
 import { ReplicaMachines } from './replica-machines.ts';
 import { Rollout } from './rollout.ts';
 import { type SentCommand, sentCommandCodec } from './sent-command.ts';
@@ -30,6 +31,8 @@ export interface WitnessedClusterOptions {
   readonly seed: number;
   /** The commands and queries of the lab's own clients. */
   readonly steps: readonly Step[];
+  /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
+  readonly setsDatesBack: boolean;
   /** Set for a run that cannot be started again when the first query turns out to wait. */
   readonly mayQueriesWait?: boolean;
   readonly observe: (observation: WorldObservation) => void;
@@ -52,6 +55,7 @@ export const CONVERGES_WITHIN_MS = 30_000;
  */
 export class WitnessedCluster {
   readonly witness: LogWitness;
+  readonly clocks: ReplicaClocks;
   readonly #subject: Subject;
   /** For each replica, the rows that have changed since its last entry or restore. */
   readonly #writtenRows = new Map<NodeId, WrittenRows>();
@@ -75,8 +79,14 @@ export class WitnessedCluster {
     this.simulation = new Simulation({ seed });
     const simulation = this.simulation;
     this.#realCalls = new RealCalls(simulation);
-    this.#machines = new ReplicaMachines(subject, simulation, this.#realCalls, this.witness, (fault) =>
-      this.#recordFault(fault),
+    this.clocks = new ReplicaClocks(options.setsDatesBack);
+    this.#machines = new ReplicaMachines(
+      subject,
+      simulation,
+      this.#realCalls,
+      this.witness,
+      this.clocks,
+      (fault) => this.#recordFault(fault),
     );
     this.#machines.mayQueriesWait = mayQueriesWait;
     this.rollout = new Rollout(

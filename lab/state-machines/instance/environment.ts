@@ -10,6 +10,8 @@ import { clearedTimers, interceptYields, type OnYield } from './yields.ts';
 export interface Environment {
   /** Returns the time in milliseconds since the Unix epoch. */
   readonly now: () => number;
+  /** Returns the time of `performance.now`. Default: `now`. */
+  readonly monotonicNow?: () => number;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
   /** Called on each use of something that can differ between two servers. */
@@ -111,7 +113,7 @@ function replaceGlobals(): () => void {
   globalThis.Date = replicaDate;
   before.Date.prototype.constructor = replicaDate;
   Math.random = simulated('Math.random()', ({ random }) => random(), before.random);
-  performance.now = simulated('performance.now()', ({ now }) => now(), clock);
+  performance.now = simulated('performance.now()', ({ now, monotonicNow = now }) => monotonicNow(), clock);
   crypto.randomUUID = simulated('crypto.randomUUID()', uuidOf, ids);
   return () => {
     stopObserving();

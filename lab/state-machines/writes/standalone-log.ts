@@ -9,6 +9,7 @@ import { Instance, NEW_YEAR_2026 } from '../instance/instance.ts';
 import { findQueryDifference } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { STEPS_MS } from '../instance/timed-driver.ts';
+import { forwardOnly } from '../nondeterminism/advancing-clock.ts';
 import { encode } from '../standalone/trial.ts';
 import { StepList } from '../step-list.ts';
 import { failInvariant } from '../written-rows.ts';
@@ -67,8 +68,9 @@ export class StandaloneLog {
       this.#seenMs = dateMs;
       this.#steps.noteDate(dateMs);
     };
+    const wall = forwardOnly(() => this.#wallMs);
     this.#environment = {
-      ...handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), () => this.#wallMs, onDate),
+      ...handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), wall, onDate),
       omitsStacks: subject.omitsStacks,
     };
     this.#use(codes.map((code) => this.#newInstance(1, code)));

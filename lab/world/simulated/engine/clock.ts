@@ -32,6 +32,7 @@ export class SimulatedClock {
   #ratePerMille = 1000;
   #rateOverrides: { readonly perMille: number }[] = [];
   #wallOffsetUs = 0;
+  #setBackUs = 0;
   #suspendedAtUs = 0;
   readonly #suspensions = new Holds(() => {
     this.#anchorTrueUs = this.#simulation.nowUs;
@@ -67,6 +68,11 @@ export class SimulatedClock {
     return this.#epochMs + (this.localUs - this.#originUs + this.#wallOffsetUs) / 1000;
   }
 
+  /** The sum of the steps by which the wall clock has been set back. */
+  get setBackMs(): number {
+    return this.#setBackUs / 1000;
+  }
+
   get ratePerMille(): number {
     return this.#ratePerMille;
   }
@@ -86,6 +92,7 @@ export class SimulatedClock {
       throw new RangeError(`a clock jump must be an integer number of microseconds, got ${byUs}`);
     this.#anchor();
     this.#anchorLocalUs += byUs;
+    this.#setBackUs += Math.max(0, -byUs);
     this.#rearm();
   }
 
@@ -113,6 +120,7 @@ export class SimulatedClock {
     if (!Number.isSafeInteger(byUs))
       throw new RangeError(`a clock jump must be an integer number of microseconds, got ${byUs}`);
     this.#wallOffsetUs += byUs;
+    this.#setBackUs += Math.max(0, -byUs);
   }
 
   /**

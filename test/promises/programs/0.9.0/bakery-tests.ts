@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { defineStateMachine, table } from 'kontiki';
 import { type DefinitionSimulateOptions, fc, type SimulateReport, simulate, underFaults } from 'kontiki/lab';
 import { bakery, deployed } from './bakery.ts';
 
@@ -32,4 +33,26 @@ export const convertsEveryOrder = () =>
     seed: 1,
     runs: 1,
     timeMs: 500,
+  });
+
+const queue = defineStateMachine({
+  replicate: 'writes',
+  tables: { tickets: table((ticket: { number: number }) => ticket.number) },
+  commands: {
+    draw(db, _input: undefined, { stamp }) {
+      const number = Date.now();
+      if (number - stamp.time > 1000) throw new Error('the ticket is postdated');
+      db.tickets.put({ number });
+    },
+  },
+  queries: {},
+});
+
+/** 0.9.0 printed this string. The failure needs its simulation, in which a handler's date never goes back. */
+export const replaysPostdatedTicket = () =>
+  underFaults({
+    stateMachine: queue,
+    commands: { draw: fc.constant(undefined) },
+    faults: ['clock'],
+    replay: 'cluster:1/c2:1:1',
   });
