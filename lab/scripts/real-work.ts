@@ -53,7 +53,7 @@ export class RealWork {
   }
 
   /** Runs the script with a simulated clock, timers and random numbers. */
-  watch<Result>(sources: Pick<Environment, 'now' | 'random'>, script: () => Result): Result {
+  watch<Result>(sources: Pick<Environment, 'now' | 'random' | 'substitute'>, script: () => Result): Result {
     this.#hook.enable();
     const { isAnswered, timerClock } = this.#listeners;
     const timers = {

@@ -13,6 +13,7 @@ import { atLineOf, captureStack, lineOf, ownLineOf } from '../applications/sandb
 import { exitFromLoop, StepLimit, silence } from '../applications/sandbox/step-limit.ts';
 import type { TimerClock } from '../applications/sandbox/timers.ts';
 import { isInEndedEnvironment, randomFraction } from '../state-machines/instance/environment.ts';
+import { seededSources } from '../state-machines/nondeterminism/seeded-sources.ts';
 import { realNow } from '../state-machines/real-clock.ts';
 import type { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import type { Simulation } from '../world/simulated/engine/simulation.ts';
@@ -153,11 +154,14 @@ export class ScriptThread {
       readMs = Math.max(readMs + CLOCK_READ_MS, clock.wallMs);
       return readMs;
     };
+    const startedAt = clock.wallMs;
+    // With a stream of its own, `node:crypto` does not change the values that a seed gives to `Math.random`.
+    const substitute = seededSources(random.stream('crypto'), () => now() - startedAt);
     simulation.schedule(0, 'the script starts', () => {
       this.#state = 'running';
       this.#wake();
       this.#realWork
-        .watch({ now, random: () => randomFraction(random) }, async () => script())
+        .watch({ now, random: () => randomFraction(random), substitute }, async () => script())
         .then(
           () => {
             if (this.#checkWoken()) this.#state = 'ended';
