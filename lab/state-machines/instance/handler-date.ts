@@ -18,10 +18,10 @@ export type OnDate = (dateMs: number) => void;
 const { random } = Math;
 
 /** Calls a function of the test with a clock that stands at `dateMs`, or with the real one if that is null. */
-export function atDate<T>(dateMs: number | null, call: () => T, onRead?: () => void): T {
+export function atDate<T>(dateMs: number | null, call: () => T, onRead?: OnDate): T {
   if (dateMs === null) return call();
   const now = (): number => {
-    onRead?.();
+    onRead?.(dateMs);
     return dateMs;
   };
   return withEnvironment({ now, random, onUse: () => {} }, call);
@@ -43,4 +43,13 @@ export function watchedStamp(stamp: Stamp, onDate: OnDate): Stamp {
 /** Returns the words that follow a step in a failure. They are empty unless its handler has read a date. */
 export function describeDate(dateMs: number | undefined): string {
   return dateMs === undefined ? '' : `, at the date ${new Date(dateMs).toJSON()}`;
+}
+
+/**
+ * Returns the words that follow the failure of an invariant. They are empty unless it has read the date, which its author may
+ * take for today's.
+ */
+export function describeInvariantDate(dateMs: number | undefined): string {
+  if (dateMs === undefined) return '';
+  return ` (it read the simulated date ${new Date(dateMs).toJSON()}, which is the handlers' date and not today's)`;
 }

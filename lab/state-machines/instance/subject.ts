@@ -18,7 +18,7 @@ import type { Coverage } from '../warnings.ts';
 import { CreatedMachine } from './created-machine.ts';
 import { type Environment, withEnvironment } from './environment.ts';
 import { ExternalState } from './external-state.ts';
-import { atDate, type DatedMachine } from './handler-date.ts';
+import { atDate, type DatedMachine, describeInvariantDate } from './handler-date.ts';
 import { print, printedAsCall } from './print.ts';
 import { settled } from './settle.ts';
 import { internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
@@ -331,11 +331,17 @@ export class Subject {
 
   #evaluateInvariant(state: DatedMachine): string | null | Promise<string | null> {
     if (this.#options.invariant === undefined) return null;
-    const verdict = (answer: unknown): string | null => (answer === false ? 'the invariant is broken' : null);
+    let readMs: number | undefined;
+    const onRead = (dateMs: number): void => {
+      readMs = dateMs;
+    };
+    const verdict = (answer: unknown): string | null =>
+      answer === false ? `the invariant is broken${describeInvariantDate(readMs)}` : null;
     const onError = (error: unknown): string =>
-      `the invariant is broken: ${error instanceof Error ? error.message : String(error)}`;
+      `the invariant is broken: ${error instanceof Error ? error.message : String(error)}${describeInvariantDate(readMs)}`;
     try {
-      const answer = atDate(state.dateMs, () => this.#options.invariant?.(state.machine as AnyStateMachine));
+      const invariant = (): unknown => this.#options.invariant?.(state.machine as AnyStateMachine);
+      const answer = atDate(state.dateMs, invariant, onRead);
       return isPromiseLike(answer) ? Promise.resolve(answer).then(verdict, onError) : verdict(answer);
     } catch (error) {
       return onError(error);

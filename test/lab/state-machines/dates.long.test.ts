@@ -34,6 +34,25 @@ describe.each([
 
   it.each(PHASES)('the invariant sees their date, in %s', (replay) => test(lending, { invariant, replay }));
 
+  it.each(PHASES)('an invariant that fails after it has read that date prints it, in %s', async (replay) => {
+    const read = new Set();
+    const failureOf = (invariant) =>
+      test(lending, { invariant, replay, timeMs: 1 }).catch(({ message }) => message);
+    const returning = (db) => {
+      const date = new Date().toJSON();
+      if (db.loans.size > 1) read.add(date);
+      return db.loans.size < 2;
+    };
+    expect(read).toContain(
+      /is broken \(it read the simulated date (\S+), /.exec(await failureOf(returning))[1],
+    );
+    expect(await failureOf((db) => assert(db.loans.size < 2 || new Date() < 0, 'too late'))).toContain(
+      'is broken: too late (it read the simulated date 20',
+    );
+    // This invariant reads the date only while it holds.
+    expect(await failureOf((db) => db.loans.size < 2 && Date.now() > 0)).toContain('is broken, ');
+  });
+
   it('the invariant of a script sees their date across a skip', () =>
     simulate({ stateMachine: lending, invariant, seed: 1, runs: 1 }, async (cluster) => {
       const calls = lending.bind(cluster.client());
