@@ -1,4 +1,3 @@
-import { connect } from '../../src/client/index.ts';
 import { Closed, CommandRefused } from '../../src/common/errors.ts';
 import type { ReadOptions } from '../../src/common/requests/read-options.ts';
 import type { ProposeOptions } from '../../src/common/requests/request.ts';
@@ -18,6 +17,7 @@ import type { ReplicaId } from './faults/fault-step.ts';
 import type { LateAnswers } from './faults/late-answers.ts';
 import type { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, type ScriptFaults } from './faults/script-faults.ts';
+import { ScriptClient } from './script-client.ts';
 import type { ScriptThread, Wait } from './script-thread.ts';
 import type { ScriptedClient, ScriptedNode } from './scripted-cluster.ts';
 import { type SubscriptionLog, wordsOf } from './subscription-log.ts';
@@ -29,7 +29,8 @@ type Node = RaftNode<SentCommand, unknown, unknown, unknown>;
 interface Route {
   readonly caller: string;
   readonly isRemote: boolean;
-  send<Result>(call: (target: Pick<Node, 'propose' | 'read'>) => Promise<Result>): Promise<Result>;
+  propose(command: SentCommand, options: ProposeOptions | undefined): Promise<unknown>;
+  read(query: unknown, options: ReadOptions | undefined, call: Call): Promise<unknown>;
 }
 
 interface CallParts {
@@ -83,14 +84,23 @@ export class ScriptCalls {
     const number = this.#clients;
     const name = `client ${number}`;
     const links = world.machineIds.flatMap((id) => this.#linkClient(name, id));
-    const client = connect<SentCommand, unknown, unknown, unknown>({
+    const client = new ScriptClient(this.#cluster, name, {
       members: world.members.map((id) => ({ id, address: world.machine(id).address })),
       codec: sentCommandCodec(this.#subject.codec),
       platform: world.wiring.clientPlatform({ number, name, machine: name, breaksPerMille: 0 }),
     });
     return {
-      ...this.#callsOn({ caller: name, isRemote: true, send: (call) => call(client) }),
-      subscribe: (stream, options) => this.#subscribe(name, client, stream, options, (call) => call()),
+      ...this.#callsOn({
+        caller: name,
+        isRemote: true,
+        propose: (command, options) => client.main.propose(command, options),
+        read: async (query, options, call) => {
+          const { answer, follower } = await client.read(query, options);
+          call.follower = follower;
+          return answer;
+        },
+      }),
+      subscribe: (stream, options) => this.#subscribe(name, client.main, stream, options, (call) => call()),
       cutOff: () => this.#thread.call(() => this.#faults.cutOffClient(name, links), NO_FAULT),
       close: () =>
         this.#thread.wait(
@@ -115,7 +125,12 @@ export class ScriptCalls {
     const send = <Result>(call: (node: Node) => Promise<Result>): Promise<Result> => this.#onNode(id, call);
     return {
       id: id as ReplicaId,
-      ...this.#callsOn({ caller: id, isRemote: false, send }),
+      ...this.#callsOn({
+        caller: id,
+        isRemote: false,
+        propose: (command, options) => send((node) => node.propose(command, options)),
+        read: (query, options) => send((node) => node.read(query, options)),
+      }),
       subscribe: (stream, options) => {
         if (this.#thread.isCalledByLeftover) return endedSubscription();
         const { node } = machine;
@@ -166,7 +181,7 @@ export class ScriptCalls {
       loseAnswer: () => this.#thread.call(() => this.#lostAnswers.loseNext(route.caller)),
       propose: (command: unknown, options?: ProposeOptions) =>
         this.#call(route, { kind: 'command', value: command }, options?.timeoutMs, ({ operation }) =>
-          route.send((target) => target.propose({ operation, command }, options)),
+          route.propose({ operation, command }, options),
         ),
       read: (query?: unknown, options?: ReadOptions) =>
         this.#call(
@@ -179,7 +194,7 @@ export class ScriptCalls {
                 (options?.consistency ?? 'linearizable') !== 'linearizable' || this.#hasPreviousCode;
             };
             markIfUnchecked();
-            return route.send((target) => target.read(query, options)).finally(markIfUnchecked);
+            return route.read(query, options, call).finally(markIfUnchecked);
           },
         ),
     };

@@ -19,6 +19,7 @@ export interface ScriptedCluster<Machine extends AnyStateMachine = Defined> {
   leader(): Promise<ScriptedNode<Machine>>;
   /**
    * Connects a new client, as `connect` does. It finds the leader and retries, and only its `cutOff` separates it from the nodes.
+   * Followers answer its `local` reads too, as they do under `start()`.
    */
   client(): ScriptedClient<Machine>;
   /** Lets this many milliseconds of simulated time pass. */

@@ -31,6 +31,8 @@ export interface Call {
   isUnchecked?: boolean;
   /** The option `consistency` of a script's query. */
   readonly consistency?: string | undefined;
+  /** The follower that has answered a `local` read of a script's client. */
+  follower?: string | undefined;
   /** The delay with which the answer reaches the script, after the time of `response`. */
   lateMs?: number;
   /** The response, or null while the call is pending. */
@@ -98,14 +100,18 @@ export function describeCall({
 
 /** @param dateMs - The date that the call's handler has read, if any. */
 export function shownCall(call: Call, isDefined: boolean, dateMs: number | undefined): ShownCall {
-  const { caller, calledAtMs: atMs, response, lateMs = 0 } = call;
+  const { caller, calledAtMs: atMs, response, follower, lateMs = 0 } = call;
   const shown = { caller, text: describeCall(call) + describeDate(dateMs), atMs };
   if (response === null) return { ...shown, outcome: null };
   const whole = response.text || (response.kind === 'refused' ? 'no replica accepted it' : 'outcome unknown');
   const answer = call.kind === 'query' && isDefined ? withoutEnvelope(whole) : whole;
   const text = answer.length > SHOWN_LENGTH_MAX ? `${answer.slice(0, SHOWN_LENGTH_MAX)}…` : answer;
+  const source = follower === undefined ? '' : `, from the follower ${follower}`;
   const delay = lateMs === 0 ? '' : `, which reached the script ${lateMs} ms late`;
-  return { ...shown, outcome: { kind: SHOWN_KINDS[response.kind], atMs: response.atMs, text: text + delay } };
+  return {
+    ...shown,
+    outcome: { kind: SHOWN_KINDS[response.kind], atMs: response.atMs, text: text + source + delay },
+  };
 }
 
 /** A definition answers a query with `[1, answer]`, or with `[0, message, details]` for a refusal. */
