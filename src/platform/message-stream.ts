@@ -5,6 +5,7 @@
  *
  * A message is its length in four bytes, and then one value. A value is a tag, and then its content.
  */
+import { types } from 'node:util';
 import { deserialize, serialize } from 'node:v8';
 
 const CONSTANTS: readonly unknown[] = [null, undefined, false, true];
@@ -49,7 +50,7 @@ class ValueWriter {
       for (const item of value) this.value(item);
     } else if (Object.getPrototypeOf(value) === Object.prototype && !Object.hasOwn(value, '__proto__'))
       this.#pairs(TAG.object, Object.entries(value));
-    else if (value instanceof Uint8Array) this.#bytes(Buffer.isBuffer(value) ? TAG.buffer : TAG.bytes, value);
+    else if (types.isUint8Array(value)) this.#bytes(Buffer.isBuffer(value) ? TAG.buffer : TAG.bytes, value);
     else if (value instanceof Map) this.#pairs(TAG.map, [...value]);
     else this.#bytes(TAG.other, serialize(value));
   }

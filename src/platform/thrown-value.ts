@@ -28,7 +28,12 @@ export function isInstance<T>(thrown: unknown, type: abstract new (...args: neve
  * Node's own modules fail `instanceof Error`.
  */
 export function isError(thrown: unknown): thrown is Error {
-  return types.isNativeError(thrown) || isInstance(thrown, Error);
+  return types.isNativeError(thrown) || isInstance(thrown, Error) || isDomException(thrown);
+}
+
+/** Whether the value is a `DOMException` of Node.js or of jsdom, whose global class replaces that of Node.js. */
+export function isDomException(thrown: unknown): thrown is DOMException {
+  return attempt(() => Object.prototype.toString.call(thrown)) === '[object DOMException]';
 }
 
 /** Returns the thrown value if it is an `Error`, and otherwise an `Error` that has it as its cause. */

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { CoordinationRefused, type Coordinator, type Entry } from '../../../src/coordination/index.ts';
 import { prefixEnd, successor } from '../../../src/coordination/key-order.ts';
 import type { ArgumentsOf } from '../../command.ts';
@@ -216,7 +217,7 @@ function jsonOf(value: unknown): unknown {
   if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return value;
   if (typeof value !== 'object' || value instanceof RegExp || value instanceof Error) return String(value);
   if (value instanceof Date) return value.toJSON();
-  if (value instanceof ArrayBuffer) return jsonOf(new Uint8Array(value));
+  if (types.isArrayBuffer(value)) return jsonOf(new Uint8Array(value));
   if (ArrayBuffer.isView(value))
     return { base64: Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64') };
   if (Array.isArray(value) || value instanceof Set) return Array.from(value, jsonOf);

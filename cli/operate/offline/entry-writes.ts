@@ -1,4 +1,5 @@
 // Shows what a handler did, from an entry of a definition with `replicate: 'writes'` (src/definition/writes/entry.ts).
+import { types } from 'node:util';
 import { untrustedMsgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type { KeyParts } from '../../../src/definition/admin/protocol.ts';
@@ -30,7 +31,7 @@ export function handlerWritesIn(command: Uint8Array): HandlerWrites | null {
     const entry = codec.decode(command);
     if (!isWritesEntry(entry) || entry.length !== 6) return null;
     const [, handler, , outcome, rows] = entry;
-    if (typeof handler !== 'string' || !(rows instanceof Uint8Array)) return null;
+    if (typeof handler !== 'string' || !types.isUint8Array(rows)) return null;
     const writes = [...writesIn(rows)].filter(({ table }) => !table.startsWith('#')).map(shown);
     return { handler, error: outcome[0] === 0 ? String(outcome[1]) : null, writes };
   } catch {

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { resultOf } from '../../../src/client/admin/admin-servers.ts';
 import type { CallPlan, GroupCaller } from '../../../src/client/admin/group-caller.ts';
 import { AdminRefused } from '../../../src/common/admin/errors.ts';
@@ -43,7 +44,7 @@ export class ClusterRows implements RowSource {
     const request: ReadRequest =
       'index' in selection ? { action: 'get-by-index', ...selection } : { action: 'get', ...selection };
     for await (const value of this.#call(READ, request)) {
-      if (value instanceof Uint8Array) await addChunk(value, sink);
+      if (types.isUint8Array(value)) await addChunk(value, sink);
       else sink.begin(value as TableSummary);
     }
   }

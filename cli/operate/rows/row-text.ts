@@ -1,5 +1,6 @@
 // The text of a row is one line of JSON. A value that JSON lacks is an object with one field, its *tag*, such as `$date`. A field
 // of the row whose name begins with `$` gets a second one, so the text gives back exactly the data that it was made from.
+import { types } from 'node:util';
 import type { KeyParts } from '../../../src/definition/admin/protocol.ts';
 import { fieldOf, type Path } from '../../../src/definition/refusals.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
@@ -50,7 +51,7 @@ export function tagged(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(tagged);
   if (value instanceof Date) return { $date: value.toISOString() };
   if (Buffer.isBuffer(value)) return { $buffer: value.toString('base64') };
-  if (value instanceof Uint8Array) return { $bytes: bufferOf(value).toString('base64') };
+  if (types.isUint8Array(value)) return { $bytes: bufferOf(value).toString('base64') };
   const fields: Record<string, unknown> = {};
   for (const name in value) fields[name[0] === '$' ? `$${name}` : name] = tagged(value[name as never]);
   return fields;

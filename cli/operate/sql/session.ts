@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { messageWithoutPlace } from '../../../src/sqlite/database/client/failed-statement.ts';
 import { roleOf, SqlError } from '../../../src/sqlite/database/protocol/statements.ts';
 import type { ResultSet, SqlClient, Value } from '../../../src/sqlite/index.ts';
@@ -82,6 +83,6 @@ function formatResult({ columns, rows, rowsAffected }: ResultSet): string[] {
 }
 
 function formatValue(value: Value): string {
-  if (value instanceof ArrayBuffer) return `x'${Buffer.from(value).toString('hex')}'`;
+  if (types.isArrayBuffer(value)) return `x'${Buffer.from(value).toString('hex')}'`;
   return typeof value === 'string' ? `'${value.replaceAll("'", "''")}'` : String(value ?? 'NULL');
 }

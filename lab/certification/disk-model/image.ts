@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { types } from 'node:util';
 import type { TableChange } from '../../world/simulated/database/database-content.ts';
 
 /**
@@ -45,7 +46,7 @@ function digestOf(content: Uint8Array | Batch): string {
   let digest = digests.get(content);
   if (digest === undefined) {
     const hash = createHash('sha256');
-    if (content instanceof Uint8Array) hash.update(content);
+    if (types.isUint8Array(content)) hash.update(content);
     else {
       for (const { key, value } of content) {
         hash.update(`${key.length} ${value?.length ?? 'deleted'} ${key}`, 'latin1');

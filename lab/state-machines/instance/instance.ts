@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import { hooks, type RestoreMeta } from '../../../src/node/base/state-machine.ts';
 import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
@@ -380,7 +381,7 @@ export class Instance {
       if (error instanceof FaultFound) throw error;
       fail('digest', `digest() threw ${String(error)}`);
     }
-    if (typeof digest === 'string' || digest instanceof Uint8Array) return Buffer.from(digest);
+    if (typeof digest === 'string' || types.isUint8Array(digest)) return Buffer.from(digest);
     return fail('digest', `digest() returned ${printBriefly(digest)}`);
   }
 

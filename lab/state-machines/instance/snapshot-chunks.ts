@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { FaultFound, fail } from '../fault.ts';
 import { type Environment, withEnvironment } from './environment.ts';
@@ -59,7 +60,7 @@ async function read(chunks: Chunks): Promise<Buffer> {
 }
 
 function bytesOf(chunk: unknown): Buffer {
-  if (chunk instanceof Uint8Array) return Buffer.from(chunk);
+  if (types.isUint8Array(chunk)) return Buffer.from(chunk);
   return fail(
     'snapshot-forgets',
     `snapshot() returned ${printBriefly(chunk)} as a chunk, but chunks must be bytes: use Buffer.from(text)`,

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { StateDamaged } from '../../../src/common/errors.ts';
 import type { Persistence, StateCommit, StatePosition } from '../../../src/node/base/persistence.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
@@ -53,7 +54,7 @@ export class StoreDriver {
         if (stored === null) return { kind: 'empty' };
         const records = new Map<string, Buffer>();
         for await (const [key, bytes] of stored.records)
-          records.set(key, bytes instanceof Uint8Array ? Buffer.from(bytes) : Buffer.alloc(0));
+          records.set(key, types.isUint8Array(bytes) ? Buffer.from(bytes) : Buffer.alloc(0));
         const { index, term, cluster } = stored.position;
         this.#storedIndex = index;
         return { kind: 'intact', position: { index, term, cluster }, records };

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { AdminFailed } from '../../common/admin/errors.ts';
 import type { AdminProgress } from '../../common/admin/progress.ts';
 import {
@@ -276,7 +277,7 @@ async function saveOldState(
   // A call that is refused must not make `save` create a file.
   let { value } = await values.next();
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    for (; value instanceof Uint8Array; { value } = await values.next()) yield value;
+    for (; types.isUint8Array(value); { value } = await values.next()) yield value;
   }
   try {
     await options.save(chunks());

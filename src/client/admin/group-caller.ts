@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
 import {
   Closed,
@@ -333,7 +334,7 @@ async function* relay(
   try {
     for (let next = await values.next(); ; next = await values.next()) {
       if (next.done) return next.value;
-      attempt.hasBytes ||= next.value instanceof Uint8Array;
+      attempt.hasBytes ||= types.isUint8Array(next.value);
       if (afterProgressMs !== undefined && isOptions(next.value)) scope.extend(afterProgressMs);
       if (next.value === null) scope.liftTimeout(doublesTimeout);
       else yield next.value;

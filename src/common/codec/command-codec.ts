@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { Packr } from 'msgpackr';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { formatValue } from '../../raft/option-validation.ts';
@@ -124,7 +125,7 @@ export function userCodec<Value>(
   return {
     encode(value) {
       const bytes: unknown = codec.encode(value);
-      if (bytes instanceof Uint8Array) return new Uint8Array(bytes);
+      if (types.isUint8Array(bytes)) return new Uint8Array(bytes);
       const found = typeof bytes === 'string' ? 'a string' : formatValue(bytes);
       throw new TypeError(
         `${option}.encode returned ${found}; it must return bytes, such as Buffer.from(text)`,

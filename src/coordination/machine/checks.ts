@@ -1,4 +1,5 @@
 import { Buffer } from 'node:buffer';
+import { types } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
 import type { CoordinationRefusal } from '../errors.ts';
 import { LIMITS, type Stored } from '../protocol.ts';
@@ -36,10 +37,7 @@ export function checkKey(key: string): void {
 }
 
 export function checkValue(value: Stored, bytesMax: number): void {
-  check(
-    typeof value === 'string' || Number.isFinite(value) || value instanceof Uint8Array,
-    'an encoded value',
-  );
+  check(typeof value === 'string' || Number.isFinite(value) || types.isUint8Array(value), 'an encoded value');
   if (sizeOf(value) > bytesMax)
     refuse('value-too-large', `a value of ${sizeOf(value)} bytes exceeds the limit of ${bytesMax}`);
 }

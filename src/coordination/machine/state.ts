@@ -1,4 +1,5 @@
 import { Buffer } from 'node:buffer';
+import { types } from 'node:util';
 import { msgpackCodec } from '../../common/codec/command-codec.ts';
 import { type CoordinationSettings, DEFAULT_SETTINGS, type Row, type Stored } from '../protocol.ts';
 import { type HistoryLimits, KeyStore } from './key-store.ts';
@@ -121,7 +122,7 @@ function* batches<Fields extends readonly (Stored | boolean | null)[]>(
   for (const row of rows) {
     batch.push(row);
     for (const field of row)
-      bytes += typeof field === 'string' || field instanceof Uint8Array ? field.length : 4;
+      bytes += typeof field === 'string' || types.isUint8Array(field) ? field.length : 4;
     if (bytes < FRAME_BYTES) continue;
     yield batch;
     batch = [];

@@ -1,7 +1,7 @@
 import { KontikiError, Overloaded } from '../../common/errors.ts';
 import type { Coordinator } from '../../coordination/coordinator.ts';
 import type { ServiceMetrics } from '../../metrics/service-metrics.ts';
-import { isInstance } from '../../platform/thrown-value.ts';
+import { isDomException, isInstance } from '../../platform/thrown-value.ts';
 import type { SqlClient } from '../../sqlite/database/client/client.ts';
 import { SqlError } from '../../sqlite/database/protocol/statements.ts';
 
@@ -149,7 +149,7 @@ function methodOf<Target>(target: Target, name: keyof Target): Method {
 /** Only the codes of Kontiki and SQLite become labels, because an application's errors could have any number of them. */
 function reasonOf(error: unknown): string {
   if (isInstance(error, Overloaded)) return `overloaded-${error.reason}`;
-  if (isInstance(error, DOMException)) return error.name === 'TimeoutError' ? 'timed-out' : 'aborted';
+  if (isDomException(error)) return error.name === 'TimeoutError' ? 'timed-out' : 'aborted';
   if (!isInstance(error, KontikiError) && !isInstance(error, SqlError)) return 'other';
   if ('reason' in error && error.reason === 'aborted') return 'aborted';
   return error.code

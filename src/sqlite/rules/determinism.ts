@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
 import type { Stamp } from '../../node/base/state-machine.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
@@ -186,7 +187,7 @@ function dateFunction(
 
 /** SQLite reads a keyword from a string or a blob, in any case, and up to the first zero byte. */
 function keywordOf(value: DriverValue): string {
-  const text = value instanceof Uint8Array ? bufferOf(value).toString('latin1') : String(value);
+  const text = types.isUint8Array(value) ? bufferOf(value).toString('latin1') : String(value);
   return (text.split('\0', 1)[0] ?? '').toLowerCase();
 }
 

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
@@ -274,7 +275,7 @@ function parse(sql: unknown): Iterable<ParsedStatement> {
 
 function bind({ parameters }: ParsedStatement, given: SqlParameters): DriverValue[] {
   const [first] = given;
-  const named = typeof first === 'object' && first !== null && !(first instanceof Uint8Array) ? first : null;
+  const named = typeof first === 'object' && first !== null && !types.isUint8Array(first) ? first : null;
   let positions = 0;
   const values = parameters.map((key) => {
     if (typeof key === 'string')
@@ -295,7 +296,7 @@ function writeValue(value: unknown, parameter: string | number): DriverValue {
   if (typeof value === 'boolean') return BigInt(value);
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
   if (typeof value === 'string' || value === null) return value;
-  if (value instanceof Uint8Array) return value.length === 0 ? EMPTY_BLOB : value;
+  if (types.isUint8Array(value)) return value.length === 0 ? EMPTY_BLOB : value;
   throw new CommandRefused(
     `parameter ${parameter} must be null, a boolean, a number, a 64-bit bigint, a string or bytes; found ${formatValue(value)}`,
   );
@@ -306,5 +307,5 @@ export const EMPTY_BLOB: Uint8Array = Buffer.from(new ArrayBuffer(1), 0, 0);
 
 function readValue(value: DriverValue): SqlValue {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : value;
-  return value instanceof Uint8Array ? bufferOf(value) : value;
+  return types.isUint8Array(value) ? bufferOf(value) : value;
 }

@@ -1,4 +1,5 @@
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict';
+import { types } from 'node:util';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import type { SnapshotMeta } from '../contract.ts';
 import { SnapshotMismatch } from '../errors.ts';
@@ -114,7 +115,7 @@ export function transferCases(it: InPlace): void {
       const indexes: number[] = [];
       for (const meta of written) {
         const found = await bytesOf(snapshots, meta).catch((error: unknown) => error);
-        if (found instanceof Uint8Array) indexes.push(meta.index);
+        if (types.isUint8Array(found)) indexes.push(meta.index);
         else strictEqual(found instanceof SnapshotMismatch, true);
       }
       return indexes;

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { types } from 'node:util';
 import type { Port } from '../../../../src/service/platform.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 
@@ -18,8 +19,8 @@ export function simulatedChannel(
 
 /** A real port copies its messages. `PortChannel` posts bytes in both of these forms. */
 function copyOfBytes(message: unknown): unknown {
-  if (message instanceof Uint8Array) return new Uint8Array(message);
-  return message instanceof ArrayBuffer ? message.slice(0) : message;
+  if (types.isUint8Array(message)) return new Uint8Array(message);
+  return types.isArrayBuffer(message) ? message.slice(0) : message;
 }
 
 class SimulatedPort extends EventEmitter implements Port {

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { sha256 } from '../../../platform/bytes/digest.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import type { Index } from '../../../raft/log/entry.ts';
@@ -127,7 +128,7 @@ export class Fingerprinter {
 
 /** Hashes the hook's result, so that a message has a fixed size and reveals nothing of the state. */
 function hashOf(digest: unknown): string {
-  if (typeof digest !== 'string' && !(digest instanceof Uint8Array))
+  if (typeof digest !== 'string' && !types.isUint8Array(digest))
     throw new TypeError(`digest() must return a string or a Uint8Array; found ${formatValue(digest)}`);
   const hash = sha256();
   hash.update(typeof digest === 'string' ? Buffer.from(digest) : digest);

@@ -1,4 +1,5 @@
 // These operations let an operator read and correct the state of a definition. Only the definition understands their requests.
+import { types } from 'node:util';
 import { CommandRefused, InvalidOptions } from '../../../common/errors.ts';
 import { Slices } from '../../../platform/slices.ts';
 import { isOptions } from '../../../raft/option-validation.ts';
@@ -54,6 +55,6 @@ function withHooks<Result>(
 }
 
 function operatorCallOf({ arguments: { request, data } }: AdminCall): OperatorCall {
-  if (isOptions(request) && (data === undefined || data instanceof Uint8Array)) return { request, data };
+  if (isOptions(request) && (data === undefined || types.isUint8Array(data))) return { request, data };
   throw new InvalidOptions(['expected an object as `request`, and bytes or nothing as `data`']);
 }

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { StateDamaged } from '../../../common/errors.ts';
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import { crc32 } from '../../../platform/bytes/checksum.ts';
@@ -169,7 +170,7 @@ function record(key: string, numbers: readonly number[], bytes: Uint8Array = NO_
 
 function fieldsOf(key: string, stored: Uint8Array | undefined, count: number): Fields {
   if (stored === undefined) throw damaged(key, 'is missing');
-  const end = stored instanceof Uint8Array ? stored.length - CHECKSUM_BYTES : -1;
+  const end = types.isUint8Array(stored) ? stored.length - CHECKSUM_BYTES : -1;
   const isIntact =
     end >= 8 * count &&
     bufferOf(stored).readUInt32LE(end) === crc32(stored.subarray(0, end), crc32(Buffer.from(key, 'latin1')));

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { Slices } from '../../../platform/slices.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 
@@ -82,7 +83,7 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
     } catch (error) {
       throw this.#cancelError ?? this.#fail(error);
     }
-    if (step.done !== true && !(step.value instanceof Uint8Array)) {
+    if (step.done !== true && !types.isUint8Array(step.value)) {
       throw this.#fail(new TypeError(`snapshot chunks must be Uint8Arrays; found ${messageOf(step.value)}`));
     }
     return step;
@@ -104,7 +105,7 @@ export async function* inSlices(
 ): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
     // Anything that is not a Uint8Array is passed on, so that `SnapshotSource` reports it.
-    if (!(chunk instanceof Uint8Array) || chunk.length > 0) yield chunk;
+    if (!types.isUint8Array(chunk) || chunk.length > 0) yield chunk;
     if (slices.isOver()) await slices.next();
   }
 }

@@ -1,5 +1,6 @@
 // Converts between the statements and results of libSQL's interface and those that are sent.
 
+import { types } from 'node:util';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
 import { recognizeAcrossCopies } from '../../../platform/copies.ts';
 import { formatValue } from '../../../raft/option-validation.ts';
@@ -148,8 +149,9 @@ export function sizeOfValues([, values]: WireStatement): number {
 function encodeValue(value: unknown): WireValue {
   if (value instanceof Date) return encodeValue(value.valueOf());
   // Bytes are copied, because a statement can be sent after its caller has reused them.
-  if (value instanceof ArrayBuffer || value instanceof Uint8Array)
-    return Buffer.from(value instanceof ArrayBuffer ? new Uint8Array(value) : value);
+  if (types.isUint8Array(value)) return Buffer.from(value);
+  // `isArrayBuffer` is a native call, which numbers and strings should not pay for.
+  if (typeof value === 'object' && types.isArrayBuffer(value)) return Buffer.from(new Uint8Array(value));
   if (typeof value === 'boolean') return BigInt(value);
   if (typeof value === 'string') return toWire(value);
   if (value === null) return value;
@@ -186,7 +188,7 @@ export function decodeResult(
 }
 
 function decodeValue(value: ReturnType<typeof fromWire>, intMode: IntMode): Value {
-  if (value instanceof Uint8Array) return new Uint8Array(value).buffer;
+  if (types.isUint8Array(value)) return new Uint8Array(value).buffer;
   if (typeof value !== 'bigint' || intMode === 'bigint') return value;
   if (intMode === 'string') return String(value);
   if (Number.isSafeInteger(Number(value))) return Number(value);
@@ -195,7 +197,7 @@ function decodeValue(value: ReturnType<typeof fromWire>, intMode: IntMode): Valu
 
 function toJson(this: ResultSet): unknown {
   const plain = (value: Value | undefined): unknown =>
-    value instanceof ArrayBuffer
+    typeof value === 'object' && value !== null
       ? Buffer.from(value).toString('base64')
       : typeof value === 'bigint'
         ? String(value)

@@ -1,5 +1,5 @@
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { NodeId } from '../../../raft/identity.ts';
@@ -209,7 +209,7 @@ function materialOf({ key, cert, ca, pfx, passphrase, minVersion }: TlsOptions):
 }
 
 function copyOf(value: unknown): unknown {
-  if (value instanceof Uint8Array) return Buffer.from(value);
+  if (types.isUint8Array(value)) return Buffer.from(value);
   if (Array.isArray(value)) return value.map(copyOf);
   if (!isOptions(value) || ArrayBuffer.isView(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, copyOf(field)]));
