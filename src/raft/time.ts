@@ -22,6 +22,9 @@ export function advanceTime(context: Context, now: number): void {
   const time = now + state.clockOffsetMs;
   if (time < state.now) {
     const byMs = state.now - time;
+    // A difference that is too small to change the offset is the rounding error of an earlier correction. It would be
+    // found again at every input, and each anomaly makes a heartbeat due, so the caller would spin.
+    if (state.clockOffsetMs + byMs === state.clockOffsetMs) return;
     state.clockOffsetMs += byMs;
     onClockAnomaly(context, 'backward', byMs);
     return;

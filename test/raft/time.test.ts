@@ -64,6 +64,16 @@ describe("the deadline at which the Raft core's next timer is due", () => {
 });
 
 describe('a clock that steps back', () => {
+  test('is one anomaly, even if it goes so far back that the correction is rounded', () => {
+    for (let microseconds = 1; microseconds <= 20; microseconds += 1) {
+      const n1 = new Single();
+      n1.now = 300 + microseconds / 1000;
+      n1.receive('n2', heartbeat);
+      for (const _ of [1, 2, 3]) n1.at(-86_400_000.001);
+      expect(n1.state.clockAnomalies, `${microseconds} µs`).toBe(1);
+    }
+  });
+
   test("is counted as an anomaly, and the core's time continues from its last value", () => {
     const n1 = new Single();
     n1.now = 300;
