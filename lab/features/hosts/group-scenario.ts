@@ -12,6 +12,9 @@ const OPERATION_INTERVAL_MIN_MS = 1_500;
 const QUEUE_DELAY_MS = 3_000;
 /** The time allowed for TCP to retransmit. The simulator's longest retransmission timeout is 3.2 s. */
 const RETRANSMISSION_MS = 4_000;
+/** Within these limits, the messages that a fault has delayed arrive before the groups come to rest. */
+const LATENCY_MS_MAX = 1_500;
+const BYTES_PER_SECOND_MIN = 5 * 1024;
 
 /** Returns the name of one of the Raft groups after the first. Groups are numbered from 0. */
 export function groupName(group: number): GroupId {
@@ -70,6 +73,16 @@ export function messageDelayMaxMs({ network, timeline }: Scenario): number {
     Math.max(...links.map(({ latency }) => latency?.toMs ?? 0)) +
     (isLimited ? QUEUE_DELAY_MS : 0) +
     (network.tcp === undefined ? 0 : RETRANSMISSION_MS)
+  );
+}
+
+/** Whether a fault can delay messages until long after the load has ended. */
+export function delaysMessagesLong({ timeline }: Scenario): boolean {
+  return timeline.some(
+    ({ fault }) =>
+      fault.kind === 'network' &&
+      ((fault.latency?.toMs ?? 0) > LATENCY_MS_MAX ||
+        (fault.bytesPerSecond ?? BYTES_PER_SECOND_MIN) < BYTES_PER_SECOND_MIN),
   );
 }
 

@@ -15,7 +15,7 @@ import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { BACKOFF_MS_MAX } from '../../world/simulated/network/stream.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import { FreshReplica } from './fresh-replica.ts';
-import { groupName, messageDelayMaxMs, undisturbedForMs } from './group-scenario.ts';
+import { delaysMessagesLong, groupName, messageDelayMaxMs, undisturbedForMs } from './group-scenario.ts';
 import { GroupsIsolated } from './groups-isolated.ts';
 import { Quiescence } from './quiescence.ts';
 
@@ -72,6 +72,8 @@ export class HostChecks {
   async checkAtRest(): Promise<void> {
     this.#atRest.hasExamined = true;
     const { scenario, cluster, runUntil } = this.#run;
+    // A late message rightly wakes its group, and may be under way for hours.
+    if (delaysMessagesLong(scenario)) cluster.network.dropDelayedFrames();
     // A request that a fault held up is still retransmitted after its client has given up, and wakes its group.
     const losesData = scenario.timeline.some(
       ({ fault }) => fault.kind === 'partition' || fault.kind === 'network',

@@ -91,6 +91,8 @@ export class SimulatedNetwork {
   /** The state of each link, by sender and then by receiver. */
   readonly #links = new Map<NodeId, Map<NodeId, LinkState>>();
   readonly #stats = { sent: 0, delivered: 0, lost: 0, duplicated: 0, cut: 0, unanswered: 0 };
+  /** When `dropDelayedFrames` was last called. */
+  #droppedAtUs = Number.NEGATIVE_INFINITY;
 
   /** @throws RangeError if a link setting is out of range. */
   constructor(options: {
@@ -202,6 +204,11 @@ export class SimulatedNetwork {
   get queuesEmptyAtUs(): number {
     const links = [...this.#links.values()].flatMap((from) => [...from.values()]);
     return Math.max(this.simulation.nowUs, ...links.flatMap(({ freeAtUs }) => Object.values(freeAtUs)));
+  }
+
+  /** Loses the frames that were sent over a degraded link and are still in flight. TCP streams lose nothing. */
+  dropDelayedFrames(): void {
+    this.#droppedAtUs = this.simulation.nowUs;
   }
 
   isCut(link: Link): boolean {
@@ -324,7 +331,12 @@ export class SimulatedNetwork {
       this.#stats.lost += 1;
       return;
     }
+    const sentUnderFaultAtUs = state.overrides.length > 0 ? this.simulation.nowUs : Number.POSITIVE_INFINITY;
     this.simulation.schedule(leavesUs + latencyUs, state.label, () => {
+      if (sentUnderFaultAtUs <= this.#droppedAtUs) {
+        this.#stats.lost += 1;
+        return;
+      }
       if (state.cuts > 0) {
         state.effects.note('link-blocked');
         this.#stats.cut += 1;
