@@ -170,8 +170,8 @@ export class CommandInstance implements SubjectInstance {
     this.#clock.jump(byMs);
   }
 
-  failDisk(operation: DiskOperation, times: number): void {
-    this.#inject({ kind: 'failDisk', operation, times });
+  failDisk(operation: DiskOperation, times: number): () => void {
+    return this.#inject({ kind: 'failDisk', operation, times });
   }
 
   hangDisk(): () => void {

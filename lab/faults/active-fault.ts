@@ -9,7 +9,7 @@ export interface ActiveFault {
   readonly what: string;
   /** The links that a partition or a network fault affects. */
   readonly links?: BegunStep['links'];
-  /** Ends the fault. Does nothing for an instantaneous fault. */
+  /** Ends the fault, or cancels the failures that it has yet to cause. Does nothing for an instantaneous fault. */
   heal(): void;
   /** Returns why the fault has changed nothing so far, or null if it has taken effect. */
   whyNoEffect(): string | null;

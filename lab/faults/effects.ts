@@ -14,12 +14,15 @@ export type Effect =
 
 /** Counts what faults did to one machine or link, so that a run can report the faults that did nothing. */
 export class Effects {
+  /** Called whenever a fault makes a disk operation fail, or a state machine throw. */
+  onFailure: () => void = () => {};
   readonly #counts = new Map<Effect, number>();
   /** The count that each effect reaches once the faults that are queued for it have been used up. */
   readonly #reserved = new Map<Effect, number>();
 
   note(effect: Effect): void {
     this.#counts.set(effect, this.#countOf(effect) + 1);
+    if (effect.endsWith('-failed')) this.onFailure();
   }
 
   /**

@@ -20,11 +20,10 @@ export function injectDiskFault(fault: DiskFaultSpec, on: readonly NodeId[], wor
   switch (fault.how) {
     case 'fails': {
       const { operation, times } = fault;
-      for (const id of on) world.machine(id).failDisk(operation, times);
       const which = times === 1 ? `next ${operation}` : `next ${times} ${operation}s`;
       return {
         what: `disk: the ${which} of ${on.join(', ')} fails`,
-        heal: () => {},
+        heal: healAll(on.map((id) => world.machine(id).failDisk(operation, times))),
         whyNoEffect: unlessAny(watch(on, world, `${operation}-failed`, times), `no ${operation} followed`),
       };
     }
@@ -93,10 +92,9 @@ export function injectStateMachineFault(
   switch (fault.how) {
     case 'throws': {
       const { times } = fault;
-      for (const id of on) world.machine(id).failStateMachine(times);
       return {
         what: `${prefix} throws${times === 1 ? '' : ` ${times} times`}`,
-        heal: () => {},
+        heal: healAll(on.map((id) => world.machine(id).failStateMachine(times))),
         whyNoEffect: unlessAny(watch(on, world, 'apply-failed', times), NO_COMMAND),
       };
     }

@@ -98,8 +98,8 @@ export interface FaultableMachine {
   readonly effects: Effects;
   /** Whether a process was alive on this machine at any time since `atMs`. A death at exactly `atMs` counts. */
   livedSince(atMs: number): boolean;
-  /** Fails the next `times` reads, writes or syncs on the disk. */
-  failDisk(operation: DiskOperation, times: number): void;
+  /** Fails the next `times` reads, writes or syncs on the disk. The returned function cancels the remaining failures. */
+  failDisk(operation: DiskOperation, times: number): () => void;
   /** Hangs all pending and new operations on the disk until the returned function is called. */
   hangDisk(): () => void;
   /**
@@ -118,10 +118,10 @@ export interface FaultableMachine {
   slowStateMachine(latency: DurationRange): () => void;
   /**
    * Makes the state machine throw on the next `times` commands. Each throw stops the replica, which is then
-   * restarted.
+   * restarted. The returned function cancels the remaining throws.
    */
-  failStateMachine(times: number): void;
-  /** Moves both the monotonic clock and the wall clock of the machine by `byMs`, which may be negative. */
+  failStateMachine(times: number): () => void;
+  /** Moves the machine's wall clock by `byMs`, which may be negative. The monotonic clock follows as `splitJump` says. */
   jumpClock(byMs: number): void;
   /**
    * Runs the machine's clocks fast or slow until the returned function is called. If such faults overlap, the

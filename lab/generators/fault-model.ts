@@ -1,6 +1,6 @@
 import { parseDuration, parseDurationRange } from '../../src/tooling/durations.ts';
 import { MIN_VOTERS } from '../faults/legal-change.ts';
-import { isRedundant } from '../scenario/fault-traits.ts';
+import { isRedundant, RESTART_WITHIN_MS } from '../scenario/fault-traits.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './document.ts';
 
 /** The clock drift bound, in percent, that is configured for replicas that use leases. */
@@ -22,12 +22,6 @@ const OPERATIONS_PER_SECOND_MIN = 20;
 const RECOVERY_S = 30;
 /** The seconds allowed for a membership change to complete, counted from when the scenario requests it. */
 const MEMBERSHIP_CHANGE_S = 60;
-/**
- * The seconds allowed for a replica to restart after one injected disk or state machine failure. A generated
- * scenario's deadlines for recovery and membership changes grow by this much per failure, because a restarted
- * replica may hit the next failure at once.
- */
-const RESTART_WITHIN_S = 4;
 
 /**
  * Removes the faults that Kontiki does not claim to tolerate, and sets deadlines that a correct cluster can
@@ -58,7 +52,7 @@ export function restrictToFaultModel(document: ScenarioDocument): ScenarioDocume
   const { 'membership-within': _, ...expect } = given;
   // Each injected disk or state machine failure can force a restart, which delays recovery and membership
   // changes. Extend both deadlines by the total restart time.
-  const restartsS = RESTART_WITHIN_S * countFailures(timeline);
+  const restartsS = (RESTART_WITHIN_MS / 1000) * countFailures(timeline);
   const changes = timeline.some(({ fault }) => 'membership' in fault);
   const membershipDeadline = changes ? { 'membership-within': `${MEMBERSHIP_CHANGE_S + restartsS}s` } : {};
   const recovery = `${RECOVERY_S + restartsS}s`;

@@ -137,7 +137,9 @@ const clock = section({
   on: selector,
   offset: offset()
     .optional()
-    .describe('How far the wall clock and the monotonic clock jump. They jump back when the fault ends.'),
+    .describe(
+      'How far the wall clock and the monotonic clock jump. They jump back when the fault ends. The monotonic clock never goes back by more than 5 s at once.',
+    ),
   rate: rate().optional().describe('The speed of the clocks relative to true time; 1.0 is accurate.'),
 })
   .refine(

@@ -20,6 +20,18 @@ export function whyEndsByItself(fault: Fault): string | null {
     : null;
 }
 
+/**
+ * The time that a replica may need to restart after one injected disk or state machine failure. It may then hit the next
+ * failure at once.
+ */
+export const RESTART_WITHIN_MS = 4_000;
+
+/** Returns how many disk operations or commands the fault makes fail on each of its replicas. */
+export function failuresOf(fault: Fault): number {
+  if (fault.kind === 'disk') return fault.how === 'fails' ? fault.times : 0;
+  return fault.kind === 'state-machine' && fault.how === 'throws' ? fault.times : 0;
+}
+
 /** The faults that a feature of the lab injects. */
 export type FeatureFault = Extract<
   Fault,

@@ -297,11 +297,11 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
 
   /**
    * Gives a replica a new address from its next start on. Like a real operator, it also configures the
-   * replica to contact the current members (its `seeds`) when it starts.
+   * replica to contact the other members (its `seeds`) when it starts, if there are any.
    */
   move(replica: NodeId): void {
     this.machine(replica).move();
-    if (this.configuration !== null) this.#joinMembers(replica);
+    if (this.configuration !== null && this.members.some((id) => id !== replica)) this.#joinMembers(replica);
   }
 
   close(replica: NodeId): void {

@@ -125,6 +125,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#timeline = new Timeline({
       world: cluster,
       random: stage.timelineRandom,
+      recoveryWithinMs: scenario.expect.recoveryWithinMs,
       nowMs: () => stage.nowMs,
       schedule,
       burst: (writes) => {

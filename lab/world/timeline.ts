@@ -1,4 +1,5 @@
 import type { Random } from '../../src/platform/random.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 import type { ActiveFault, InjectableFault } from '../faults/active-fault.ts';
 import { injectFault, resolveTargets } from '../faults/fault.ts';
@@ -7,7 +8,7 @@ import { describeChange, namedIn } from '../faults/membership.ts';
 import { resolveChange } from '../faults/selectors.ts';
 import { bindTriggerReplica, triggerOf } from '../faults/trigger.ts';
 import type { ResolvedChange, World } from '../faults/world.ts';
-import { needsProcess, whyEndsByItself } from '../scenario/fault-traits.ts';
+import { failuresOf, needsProcess, RESTART_WITHIN_MS, whyEndsByItself } from '../scenario/fault-traits.ts';
 import type { BegunStep, Fault, FiredStep, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
 import type { Injection } from './results/run-result.ts';
 
@@ -29,6 +30,8 @@ interface InjectedFault {
   injection: Injection;
   /** Ends the fault. Null if there is nothing left to heal. */
   heal: (() => void) | null;
+  /** Cancels the failures that `fail` or `throw` has yet to cause. */
+  readonly cancelFailures?: () => void;
   whyNoEffect: () => string | null;
   readonly ineffectivePart?: ActiveFault['ineffectivePart'];
 }
@@ -37,6 +40,8 @@ export interface TimelineOptions {
   readonly world: World;
   readonly random: Random;
   readonly nowMs: () => number;
+  /** The time that the cluster gets to recover once the faults have been healed. */
+  readonly recoveryWithinMs: number;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
   /**
    * Sends a burst of `writes` concurrent writes to the leader, just before a fault that asks for one. If
@@ -73,6 +78,8 @@ export class Timeline {
   readonly #changes: (() => void)[] = [];
   #lastHealedAtMs: number | null = null;
   #startedAtMs = 0;
+  /** The number of disk operations and commands that the steps make fail on one replica, at most. */
+  #failures = 0;
 
   constructor(options: TimelineOptions) {
     this.#options = options;
@@ -121,7 +128,7 @@ export class Timeline {
   }
 
   /**
-   * When a fault last healed or an instantaneous fault was last injected. Null if neither has happened yet.
+   * When a fault last ended or an instantaneous fault was last injected. Null if neither has happened yet.
    */
   get lastHealedAtMs(): number | null {
     return this.#lastHealedAtMs;
@@ -131,6 +138,7 @@ export class Timeline {
     this.#startedAtMs = this.#options.nowMs();
     for (const [position, step] of steps.entries()) {
       this.#waiting += 1;
+      this.#failures += failuresOf(step.fault);
       this.#options.schedule(step.atMs, `fault ${position + 1}`, () => this.#onDue(step));
     }
   }
@@ -143,6 +151,7 @@ export class Timeline {
    */
   add(step: TimelineStep): () => void {
     this.#waiting += 1;
+    this.#failures += failuresOf(step.fault);
     if (step.atMs === 0) this.#onDue(step);
     else this.#options.schedule(step.atMs, 'an added fault', () => this.#onDue(step));
     return () => {
@@ -226,6 +235,7 @@ export class Timeline {
           links,
           injection: { atMs, healedAtMs: null, what, on },
           heal: momentary ? null : heal,
+          ...(failuresOf(fault) > 0 && { cancelFailures: heal }),
           ineffectivePart,
           whyNoEffect: () => {
             if (on.length === 0) return 'no replica was selected';
@@ -236,6 +246,7 @@ export class Timeline {
         };
         this.#record(injected);
         if (momentary) this.#lastHealedAtMs = atMs;
+        if (failuresOf(fault) > 0) this.#watchFailures(on);
         if (step.forMs === null) this.#waiting -= 1;
         else {
           schedule(step.forMs, 'the end of a fault', () => {
@@ -246,6 +257,23 @@ export class Timeline {
       },
       (...missed) => this.#miss(step, ...missed),
     );
+  }
+
+  /**
+   * Whether a replica cannot get through all failures of `fail` and `throw` within the time limit for the recovery. Such a
+   * fault then ends with its last failure, or when it is healed. A few failures stay pending, and also test the recovery.
+   */
+  get #failuresOutlastRecovery(): boolean {
+    return this.#failures * RESTART_WITHIN_MS > this.#options.recoveryWithinMs;
+  }
+
+  #watchFailures(on: readonly NodeId[]): void {
+    const { world, nowMs } = this.#options;
+    for (const id of on) {
+      world.machine(id).effects.onFailure = () => {
+        if (this.#failuresOutlastRecovery) this.#lastHealedAtMs = nowMs();
+      };
+    }
   }
 
   #queue(step: TimelineStep, spec: MembershipWish): void {
@@ -330,6 +358,7 @@ export class Timeline {
 
   #heal(injected: InjectedFault): void {
     const { heal, step } = injected;
+    if (this.#failuresOutlastRecovery) injected.cancelFailures?.();
     if (heal === null) return;
     injected.heal = null;
     // Later effects belong to other faults. Only an old volume takes effect after its step has ended.

@@ -64,15 +64,15 @@ export class SimulatedInstance implements SubjectInstance {
   }
 
   jumpClock(byMs: number): void {
-    this.#hardware.clock.jump(byMs * 1000);
+    this.#hardware.jumpClock(byMs);
   }
 
   setClockRate(perMille: number): () => void {
     return this.#hardware.clock.overrideRate(perMille);
   }
 
-  failDisk(operation: DiskOperation, times: number): void {
-    this.#hardware.device.failNext(operation, times);
+  failDisk(operation: DiskOperation, times: number): () => void {
+    return this.#hardware.device.failNext(operation, times);
   }
 
   hangDisk(): () => void {

@@ -2,21 +2,22 @@ import { ClockFile } from '../../world/processes/faults/machine-clock.ts';
 
 const REREAD_AFTER_MS = 2;
 
-/** Adds the machine's offset to this thread's `Date` and `performance.now`, for the application and Kontiki alike. */
+/** Adds the machine's offsets to this thread's `Date` and `performance.now`, for the application and Kontiki alike. */
 export function skewClocks(path: string): void {
   const file = new ClockFile(path, 'r');
   const [realNow, realDate] = [performance.now.bind(performance), Date.now];
   let readAtMs = Number.NEGATIVE_INFINITY;
-  let offsetMs = 0;
-  const offset = (): number => {
+  let offsets = { monotonicMs: 0, wallMs: 0 };
+  const currentOffsets = (): typeof offsets => {
     if (realNow() - readAtMs > REREAD_AFTER_MS) {
-      const { localMs, trueMs } = file.read();
-      [readAtMs, offsetMs] = [realNow(), Math.round(localMs - trueMs)];
+      const { localMs, trueMs, wallOffsetMs } = file.read();
+      const monotonicMs = Math.round(localMs - trueMs);
+      [readAtMs, offsets] = [realNow(), { monotonicMs, wallMs: monotonicMs + wallOffsetMs }];
     }
-    return offsetMs;
+    return offsets;
   };
-  performance.now = () => realNow() + offset();
-  Date.now = () => realDate() + offset();
+  performance.now = () => realNow() + currentOffsets().monotonicMs;
+  Date.now = () => realDate() + currentOffsets().wallMs;
   globalThis.Date = new Proxy(Date, {
     apply: () => String(new Date()),
     construct: (target, args, subclass) =>

@@ -3,7 +3,10 @@ import { captureStack } from '../../applications/sandbox/call-site.ts';
 import { healAll } from '../../faults/active-fault.ts';
 import type { Link } from '../../faults/world.ts';
 import type { TimelineStep } from '../../scenario/scenario.ts';
-import type { WitnessedCluster } from '../../state-machines/cluster/witnessed-cluster.ts';
+import {
+  CONVERGES_WITHIN_MS,
+  type WitnessedCluster,
+} from '../../state-machines/cluster/witnessed-cluster.ts';
 import { printBriefly } from '../../state-machines/instance/print.ts';
 import type { Injection } from '../../world/results/run-result.ts';
 import { Timeline } from '../../world/timeline.ts';
@@ -41,6 +44,7 @@ export class ScriptFaults {
     this.timeline = new Timeline({
       world,
       random: simulation.random.stream('timeline'),
+      recoveryWithinMs: CONVERGES_WITHIN_MS,
       nowMs: () => cluster.nowMs,
       schedule: (delayMs, label, callback) => {
         this.#plannedMs.push((simulation.nowUs + delayMs * 1000) / 1000);

@@ -164,6 +164,7 @@ class ClusterRun {
       new Timeline({
         world,
         random: simulation.random.stream('timeline'),
+        recoveryWithinMs: CONVERGES_WITHIN_MS,
         nowMs: () => this.cluster.nowMs,
         schedule: (delayMs, label, callback) => {
           simulation.schedule(delayMs * 1000, label, callback);

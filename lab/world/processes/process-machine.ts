@@ -223,8 +223,8 @@ export class ProcessMachine implements Machine {
     return process?.status ? make(remoteNode(process)) : null;
   }
 
-  failDisk(operation: DiskOperation, times: number): void {
-    this.#inject({ kind: 'failDisk', operation, times });
+  failDisk(operation: DiskOperation, times: number): () => void {
+    return this.#inject({ kind: 'failDisk', operation, times });
   }
 
   hangDisk(): () => void {
@@ -252,8 +252,8 @@ export class ProcessMachine implements Machine {
     return this.#inject({ kind: 'slowStateMachine', latency });
   }
 
-  failStateMachine(times: number): void {
-    this.#inject({ kind: 'failStateMachine', times });
+  failStateMachine(times: number): () => void {
+    return this.#inject({ kind: 'failStateMachine', times });
   }
 
   jumpClock(byMs: number): void {

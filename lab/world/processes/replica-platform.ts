@@ -109,8 +109,7 @@ export class ReplicaPlatform {
         return this.#stateMachine.slow(rangeUs(fault.latency));
       case 'failStateMachine':
         // The runner counts a throw down when it sees the replica stop.
-        this.#stateMachine.throwNext(fault.times);
-        return () => {};
+        return this.#stateMachine.throwNext(fault.times);
     }
   }
 }

@@ -80,6 +80,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
         simulation,
         extensions: () => extensions,
         wiring: () => this.wiring,
+        addressOf: (id) => this.machine(id).address,
         cluster: scenario.cluster,
         disk: scenario.disk,
         stateMachine,

@@ -1,4 +1,5 @@
 import type { StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
+import { splitJump } from '../clock-jumps.ts';
 import { type DatabasesCopy, SimulatedDatabases } from './database/databases.ts';
 import { SimulatedDevice } from './disk/device.ts';
 import { SimulatedDisk } from './disk/disk.ts';
@@ -65,6 +66,12 @@ export class Hardware {
       work: simulatedWork(process, random.stream('work')),
       openDatabase: this.databases.forProcess(process),
     };
+  }
+
+  jumpClock(byMs: number): void {
+    const { bothMs, wallOnlyMs } = splitJump(byMs);
+    this.clock.jump(bothMs * 1000);
+    this.clock.jumpWall(wallOnlyMs * 1000);
   }
 
   /** Call it when a process has been killed. With `power`, unsynced writes are lost or torn. */

@@ -38,6 +38,8 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
   /** Returns the cluster's extensions, which are complete by the time that the machine starts. */
   readonly extensions: () => readonly ClusterExtension<Command, Result, Query, Answer>[];
   readonly wiring: () => Wiring;
+  /** Returns the current address of another machine. */
+  readonly addressOf: (machine: NodeId) => string;
   /** The id of the replica. */
   readonly id: NodeId;
   /** The name of the machine, which is also its address. Default: the replica's id. */
@@ -355,8 +357,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     return healAll([this.clock.suspend(), this.pause()]);
   }
 
-  failDisk(operation: DiskOperation, times: number): void {
-    this.device.failNext(operation, times);
+  failDisk(operation: DiskOperation, times: number): () => void {
+    return this.device.failNext(operation, times);
   }
 
   hangDisk(): () => void {
@@ -380,13 +382,13 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     return this.stateMachineFaults.slow(rangeUs(latency));
   }
 
-  failStateMachine(times: number): void {
-    this.stateMachineFaults.throwNext(times);
+  failStateMachine(times: number): () => void {
+    return this.stateMachineFaults.throwNext(times);
   }
 
-  jumpClock(byMs: number): void {
+  override jumpClock(byMs: number): void {
     this.#hasClockJumped = true;
-    this.clock.jump(byMs * 1000);
+    super.jumpClock(byMs);
   }
 
   setClockRate(perMille: number): () => void {
@@ -450,7 +452,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   #groupOptions(
     process: SimulatedProcess,
   ): ReadonlyMap<GroupId, ProgramGroup<Command, Result, Query, Answer>> {
-    const { cluster, codec, servesClients, stateMachine, observe, wiring } = this.#options;
+    const { cluster, codec, servesClients, stateMachine, observe, wiring, addressOf } = this.#options;
+    const addresses = { original: (id: NodeId) => wiring().addressOf(id), current: addressOf };
     const extensions = this.#options.extensions();
     const groups = extensions.flatMap((one) => one.groups ?? []);
     const first: Omit<GroupOnMachines<Command, Result, Query, Answer>, 'hasCommitted'> = {
@@ -472,7 +475,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
         const options = (): GroupOptions<Command, Result, Query, Answer> => ({
           stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name, process), process),
           codec,
-          ...startupOptions(this, (host) => wiring().addressOf(host), this.#flagsOf(group), position),
+          ...startupOptions(this, addresses, this.#flagsOf(group), position),
           serveClients: servesClients || extensions.some((one) => one.servesClients),
           ...nodeSettings(cluster, Object.assign({}, ...extensions.map((one) => one.raftOptions?.(process)))),
           observer: observerOfNextNode(),

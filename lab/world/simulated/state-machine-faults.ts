@@ -7,6 +7,7 @@ import {
 import type { Effect } from '../../faults/effects.ts';
 import { type KvCommand, KvStateMachine } from '../../workload/kv.ts';
 import { addUntilHealed, Holds } from '../holds.ts';
+import { Slowdowns } from '../slowdowns.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 import { wrappingHooks } from './every-hook.ts';
 
@@ -27,8 +28,9 @@ export class StateMachineFaults {
     trial();
   readonly #random: SimulatedRandom;
   readonly #latency: RangeUs;
-  readonly #slowdowns: { readonly latency: RangeUs }[] = [];
-  #pendingThrows = 0;
+  readonly #slowdowns = new Slowdowns<RangeUs>();
+  /** The throws that each fault has yet to cause. */
+  readonly #pendingThrows: { times: number }[] = [];
   #thrown = 0;
   #waiting: (() => void)[] = [];
   readonly #hangs = new Holds(() => {
@@ -47,7 +49,7 @@ export class StateMachineFaults {
   }
 
   get isHealthy(): boolean {
-    return !this.#hangs.held && this.#slowdowns.length === 0 && this.#pendingThrows === 0;
+    return !this.#hangs.held && this.#slowdowns.latency === undefined && this.#pendingThrows.length === 0;
   }
 
   /**
@@ -55,7 +57,7 @@ export class StateMachineFaults {
    * wins.
    */
   slow(latency: RangeUs): () => void {
-    return addUntilHealed(this.#slowdowns, { latency });
+    return this.#slowdowns.add(latency);
   }
 
   /** Blocks every command until the returned function is called. */
@@ -65,10 +67,10 @@ export class StateMachineFaults {
 
   /**
    * Makes the state machine throw on the next `times` commands. Each throw stops the replica, so the replica
-   * must be restarted before the next one can happen.
+   * must be restarted before the next one can happen. The returned function cancels the remaining throws.
    */
-  throwNext(times: number): void {
-    this.#pendingThrows += times;
+  throwNext(times: number): () => void {
+    return addUntilHealed(this.#pendingThrows, { times });
   }
 
   /** Wraps a state machine so that the active faults apply before each command. */
@@ -125,8 +127,10 @@ export class StateMachineFaults {
   }
 
   #takeThrow(): boolean {
-    if (this.#pendingThrows === 0) return false;
-    this.#pendingThrows -= 1;
+    const [pending] = this.#pendingThrows;
+    if (pending === undefined) return false;
+    pending.times -= 1;
+    if (pending.times === 0) this.#pendingThrows.shift();
     this.#thrown += 1;
     this.onEffect('apply-failed');
     return true;
@@ -140,16 +144,16 @@ export class StateMachineFaults {
     if (this.#takeThrow()) throw thrownValue(this.#random.stream(`throw ${this.#thrown}`));
     if (!this.isHealthy) this.onEffect('apply-delayed');
     const label = `${process.name} applies`;
-    const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
+    const latency = this.#slowdowns.latency ?? this.#latency;
     if (this.#hangs.held) {
       return new Promise((resolve) => {
         this.#waiting.push(() => process.schedule(0, label, 'timer', resolve));
       });
     }
     if (latency.toUs === 0) return null;
-    return new Promise((resolve) => {
-      process.schedule(this.#random.duration(latency), label, 'timer', resolve);
-    });
+    const schedule = (delayUs: number, callback: () => void): unknown =>
+      process.schedule(delayUs, label, 'timer', callback);
+    return new Promise((resolve) => this.#slowdowns.wait(this.#random.duration(latency), schedule, resolve));
   }
 }
 

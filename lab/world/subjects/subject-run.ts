@@ -64,6 +64,7 @@ export class SubjectRun {
     this.#properties = new Map([...Object.entries(properties), ...this.#checks.properties]);
     this.timeline = new Timeline({
       ...options,
+      recoveryWithinMs: scenario.expect.recoveryWithinMs,
       onInject: (fired) => {
         this.stepsBegun += 1;
         this.#checks.onInject(fired);

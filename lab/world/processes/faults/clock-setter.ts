@@ -1,3 +1,4 @@
+import { splitJump } from '../../clock-jumps.ts';
 import { Holds } from '../../holds.ts';
 import { ClockFile, type ClockReading, localAt } from './machine-clock.ts';
 
@@ -26,8 +27,9 @@ export class ClockSetter {
   }
 
   jump(byMs: number): void {
-    const { localMs, ...rest } = this.#anchored();
-    this.#set({ ...rest, localMs: localMs + byMs });
+    const { bothMs, wallOnlyMs } = splitJump(byMs);
+    const { localMs, wallOffsetMs, ...rest } = this.#anchored();
+    this.#set({ ...rest, localMs: localMs + bothMs, wallOffsetMs: wallOffsetMs + wallOnlyMs });
   }
 
   /**

@@ -8,6 +8,7 @@ import { addUntilHealed, Holds } from '../../holds.ts';
 import { deviceError } from '../../simulated/disk/device.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 import { rangeUs } from '../../simulated/machine.ts';
+import { Slowdowns } from '../../slowdowns.ts';
 
 export interface DiskFaultsOptions {
   /** The directory whose files count towards the disk's capacity. */
@@ -22,7 +23,7 @@ export class DiskFaults {
   /** Called whenever a fault affects an operation. */
   onEffect: (effect: Effect) => void = () => {};
   readonly #options: DiskFaultsOptions;
-  readonly #slowdowns: { readonly latency: DurationRange }[] = [];
+  readonly #slowdowns = new Slowdowns<DurationRange>();
   readonly #failures: { readonly operation: DiskOperation; times: number; readonly onFailure: () => void }[] =
     [];
   /** The capacity limits that the active disk-full faults impose. The smallest applies. */
@@ -46,7 +47,7 @@ export class DiskFaults {
   }
 
   slow(latency: DurationRange): () => void {
-    return addUntilHealed(this.#slowdowns, { latency });
+    return this.#slowdowns.add(latency);
   }
 
   /** Limits the disk to `bytes` in total, and calls `onFailure` for each write that does not fit. */
@@ -146,14 +147,16 @@ export class DiskFaults {
   }
 
   #delay(operation: DiskOperation | null): Promise<void> | undefined {
-    const slowdown = this.#slowdowns.at(-1);
+    const slowdown = this.#slowdowns.latency;
     if (slowdown !== undefined) this.onEffect('disk-delayed');
-    const latency = slowdown?.latency ?? this.#options.latency;
+    const latency = slowdown ?? this.#options.latency;
     // Reads are delayed only by a slow-disk fault, not by the normal disk latency, because recently written
     // data comes from the page cache.
     if (latency.toMs === 0 || (operation === 'read' && slowdown === undefined)) return undefined;
-    const ms = this.#options.random.duration(rangeUs(latency)) / 1000;
-    return new Promise((resolve) => setTimeout(resolve, ms));
+    const delayUs = this.#options.random.duration(rangeUs(latency));
+    return new Promise((resolve) =>
+      this.#slowdowns.wait(delayUs, (us, callback) => setTimeout(callback, us / 1000), resolve),
+    );
   }
 }
 

@@ -1,6 +1,7 @@
 import type { DiskSpace } from '../../../../src/platform/disk.ts';
 import type { Effect } from '../../../faults/effects.ts';
 import { addUntilHealed, Holds } from '../../holds.ts';
+import { Slowdowns } from '../../slowdowns.ts';
 import type { ScheduledEvent } from '../engine/event-queue.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import { checkRange, type RangeUs, type SimulatedRandom } from '../engine/random.ts';
@@ -79,7 +80,7 @@ export class SimulatedDevice {
   readonly random: SimulatedRandom;
   readonly #latencyRandom: SimulatedRandom;
   #latency: DeviceLatency;
-  readonly #slowdowns: { readonly latency: DeviceLatency }[] = [];
+  readonly #slowdowns = new Slowdowns<DeviceLatency>();
   readonly #inFlight = new Set<InFlightOperation>();
   readonly #faults: { readonly kind: DeviceOperationKind; readonly code: string; times: number }[] = [];
   readonly #stalls = new Holds(() => {
@@ -116,7 +117,7 @@ export class SimulatedDevice {
    * overlap, the latest wins.
    */
   slow(latency: DeviceLatency): () => void {
-    return addUntilHealed(this.#slowdowns, { latency: checkLatency(latency) });
+    return this.#slowdowns.add(checkLatency(latency));
   }
 
   /**
@@ -179,8 +180,8 @@ export class SimulatedDevice {
 
   /** Whether no fault is active or pending on the device. */
   get isHealthy(): boolean {
-    const faultLists = [this.#slowdowns, this.#faults, this.#capacities];
-    return !this.#stalls.held && faultLists.every(({ length }) => length === 0);
+    const isDelayed = this.#stalls.held || this.#slowdowns.latency !== undefined;
+    return !isDelayed && this.#faults.length === 0 && this.#capacities.length === 0;
   }
 
   /**
@@ -221,7 +222,10 @@ export class SimulatedDevice {
         interrupt: () => operation.interrupt?.('killed', this.random),
       };
       this.#inFlight.add(one);
-      one.event = this.simulation.schedule(this.#sampleLatency(operation.kinds), operation.label, one.finish);
+      const schedule = (delayUs: number, callback: () => void): void => {
+        one.event = this.simulation.schedule(delayUs, operation.label, callback);
+      };
+      this.#slowdowns.wait(this.#sampleLatency(operation.kinds), schedule, one.finish);
     });
   }
 
@@ -250,8 +254,8 @@ export class SimulatedDevice {
   }
 
   #sampleLatency(kinds: readonly DeviceOperationKind[]): number {
-    const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
-    if (this.#slowdowns.length > 0 && kinds.length > 0) this.onEffect('disk-delayed');
+    const latency = this.#slowdowns.latency ?? this.#latency;
+    if (this.#slowdowns.latency !== undefined && kinds.length > 0) this.onEffect('disk-delayed');
     let latencyUs = 0;
     for (const kind of kinds) {
       latencyUs += this.#latencyRandom.duration(kind === 'name' ? latency.write : latency[kind]);

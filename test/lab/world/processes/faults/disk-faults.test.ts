@@ -28,6 +28,15 @@ it('a failing disk fails the requested number of operations, and reports each fa
   expect([failures, await file.size()]).toEqual([2, 3]);
 });
 
+it('a write that a slow disk delays by an hour completes soon after the fault has ended', async () => {
+  const { faults, file } = await machine();
+  const heal = faults.slow({ fromMs: 3_600_000, toMs: 3_600_000 });
+  const written = file.append(new Uint8Array(3));
+  heal();
+  await written;
+  expect(await file.size()).toBe(3);
+});
+
 it('a hung disk completes no write until the hang ends', async () => {
   const { faults, file } = await machine();
   const resume = faults.hang();

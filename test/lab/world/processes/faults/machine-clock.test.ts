@@ -38,6 +38,17 @@ it("a clock jump in either direction moves a machine's monotonic clock and wall 
   expect([clock.now(), clock.wall() - clock.now()]).toEqual([5_000, wallOffset]);
 });
 
+it('a long jump back moves the wall clock all the way, and the monotonic clock by 5 s', () => {
+  const { setter, clock } = machine();
+  const wall = clock.wall();
+  setter.jump(3_600_000);
+  clock.changed();
+  expect([clock.now(), clock.wall() - wall]).toEqual([3_600_000, 3_600_000]);
+  setter.jump(-7_200_000);
+  clock.changed();
+  expect([clock.now(), clock.wall() - wall]).toEqual([3_595_000, -3_600_000]);
+});
+
 it('suspending a machine stops its monotonic clock, and the first read after it resumes shows the correct wall-clock time', () => {
   const { setter, clock, pass } = machine();
   pass(1_000);

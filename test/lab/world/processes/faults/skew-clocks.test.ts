@@ -1,0 +1,22 @@
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { ClockSetter } from '../../../../../lab/world/processes/faults/clock-setter.ts';
+import { temporaryFolder } from '../../../../support/folders.ts';
+
+it("an offset of minus an hour sets a program's `Date` back by an hour, and its `performance.now()` by seconds", () => {
+  const path = join(temporaryFolder(), 'clock');
+  const setter = new ClockSetter(path, () => 0);
+  setter.jump(-3_600_000);
+  setter.close();
+  const module = new URL('../../../../../dist/lab/commands/preload/skew-clocks.js', import.meta.url).href;
+  const program = `
+    import { skewClocks } from '${module}';
+    const [date, now] = [Date.now(), performance.now()];
+    skewClocks(process.argv[1]);
+    console.log(JSON.stringify([Date.now() - date, performance.now() - now]));`;
+  const output = execFileSync(process.execPath, ['--input-type=module', '-e', program, path]);
+  const [dateMs, monotonicMs] = JSON.parse(String(output));
+  expect(Math.round(dateMs / 60_000)).toBe(-60);
+  expect(monotonicMs).toBeGreaterThanOrEqual(-5_000);
+});
