@@ -72,7 +72,7 @@ export class HostChecks {
   async checkAtRest(): Promise<void> {
     this.#atRest.hasExamined = true;
     const { scenario, cluster, runUntil } = this.#run;
-    // A late message rightly wakes its group, and may be under way for hours.
+    // A late message rightly wakes its group, and may be in flight for hours.
     if (delaysMessagesLong(scenario)) cluster.network.dropDelayedFrames();
     // A request that a fault held up is still retransmitted after its client has given up, and wakes its group.
     const losesData = scenario.timeline.some(

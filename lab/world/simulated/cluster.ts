@@ -299,12 +299,17 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   }
 }
 
-function networkOf(simulation: Simulation, { network }: Scenario): SimulatedNetwork {
+/** A link that a fault throttles can queue TCP segments for at least this long. */
+const BACKLOG_MS_MIN = 5_000;
+
+function networkOf(simulation: Simulation, { network, expect }: Scenario): SimulatedNetwork {
   const decodes = simulation.random.stream('wire').chance(DECODES_PER_MILLE);
   return new SimulatedNetwork({
     simulation,
     random: simulation.random.stream('network'),
     codec: decodes ? wireCodec : cachingCodec(),
+    // The other half of the time limit is left for the recovery itself.
+    backlogUsMax: Math.max(BACKLOG_MS_MIN, expect.recoveryWithinMs / 2) * 1000,
     quality: {
       latency: rangeUs(network.latency),
       lossPerMille: network.lossPerMille,

@@ -85,8 +85,8 @@ const tolerated: Case[] = [
   ...cases(['for: 2s, clock: {on: all, offset: 1h}', 'for: 30s, pause: leader', 'for: 30s, crash: leader'], {
     cluster: 'failover: {crashes-reported: 0%}',
   }),
-  ...cases(['for: 2s, clock: {on: all, offset: 1h}'], {
-    workload: 'operations-per-second: 10, coordination: {}',
+  ...cases(['for: 2s, clock: {on: all, offset: 1h}', 'for: 30s, network: {on: leader, bandwidth: 1KiB}'], {
+    workload: 'operations-per-second: 5, coordination: {}',
   }),
   ...cases(
     [

@@ -91,6 +91,7 @@ export class SimulatedNetwork {
   /** The state of each link, by sender and then by receiver. */
   readonly #links = new Map<NodeId, Map<NodeId, LinkState>>();
   readonly #stats = { sent: 0, delivered: 0, lost: 0, duplicated: 0, cut: 0, unanswered: 0 };
+  readonly #backlogUsMax: number;
   /** When `dropDelayedFrames` was last called. */
   #droppedAtUs = Number.NEGATIVE_INFINITY;
 
@@ -101,7 +102,13 @@ export class SimulatedNetwork {
     /** The codec that converts Raft messages to bytes and back. Default: the production wire codec. */
     readonly codec?: EnvelopeCodec;
     readonly quality: LinkQuality;
+    /**
+     * The longest queue in front of a TCP segment on a degraded link. A segment that finds a longer one is lost, and is
+     * retransmitted. Queued segments keep their pace after the fault, and hold up their streams. Default: no limit.
+     */
+    readonly backlogUsMax?: number;
   }) {
+    this.#backlogUsMax = options.backlogUsMax ?? Number.POSITIVE_INFINITY;
     this.simulation = options.simulation;
     this.codec = options.codec ?? wireCodec;
     this.#random = options.random;
@@ -299,7 +306,9 @@ export class SimulatedNetwork {
     const isLost = this.#random.chance(state.quality.lossPerMille);
     noteEffects(state, isLost, false);
     const latencyUs = this.#random.duration(state.quality.latency);
-    const leavesUs = isLost || state.cuts > 0 ? null : this.#queue(state, bytes, 'data');
+    const isThrottled = state.overrides.length > 0 && state.quality.bytesPerSecond != null;
+    const overflows = isThrottled && state.freeAtUs.data - this.simulation.nowUs > this.#backlogUsMax;
+    const leavesUs = isLost || overflows || state.cuts > 0 ? null : this.#queue(state, bytes, 'data');
     return leavesUs === null ? null : leavesUs + latencyUs;
   }
 
