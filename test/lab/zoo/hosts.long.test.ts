@@ -31,7 +31,8 @@ it.each([
   },
   {
     mutant: 'quiescent-follower-never-wakes',
-    scenario: withFaults('{at: 900ms, for: 2s, crash: n2}'),
+    // A power loss is not reported to the peers, so only the missing heartbeats can wake them.
+    scenario: withFaults('{at: 900ms, for: 2s, crash: {on: n2, power: true}}'),
     checker: 'quiescent-follower-wakes',
     message: /^g2: .* lost its leader, n2/,
   },
