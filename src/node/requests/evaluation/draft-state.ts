@@ -82,6 +82,11 @@ export class DraftState {
     this.reset();
   }
 
+  /** The log's time at `index`. */
+  get timeMs(): number {
+    return this.#timers.timeMs;
+  }
+
   /** Returns the timer that has been due for the longest time, so that neither dates nor delays hold up the other kind. */
   dueTimer(): Timer | undefined {
     if (this.isTorn) return undefined;

@@ -8,6 +8,7 @@ import { FIRINGS_MAX, parseTimeRecord, TIME_STEP_MS } from '../../../storage/tim
 import type { BootActions } from '../../base/boot.ts';
 import type { EvaluationHooks, Shortage } from '../../base/evaluation.ts';
 import type { Instruments } from '../../base/instruments.ts';
+import type { Timer as DueTimer } from '../../base/timed-hooks.ts';
 import type { MemoryGuard } from '../../peers/memory/memory-guard.ts';
 import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
@@ -17,13 +18,14 @@ import { newStamp, type StampSource } from '../../state/time/stamp-table.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
 import { type Appender, OFFER_AGAIN } from '../proposals/appender.ts';
 import { type DraftSource, DraftState } from './draft-state.ts';
+import { FiringPace } from './firing-pace.ts';
 import type { HandlerReports } from './handler-reports.ts';
 
 /** The parts of the node that outlive a boot. */
 export interface EvaluatorParts {
   readonly instruments: Pick<Instruments, 'appended'>;
   readonly settings: StampSource;
-  readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex' | 'holdUntil'>;
+  readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'readableIndex' | 'holdUntil'>;
   readonly sessions: { readonly applied: AppliedSessions };
   readonly queue: { readonly limits: { readonly commandBytesMax: number } };
   readonly versions: AppliedVersions;
@@ -70,6 +72,7 @@ export class Evaluator implements Appender {
   readonly #parts: EvaluatorParts;
   readonly #boot: EvaluatorBoot;
   readonly #resetTimer: Timer;
+  readonly #pace: FiringPace;
   #bytesMax = 0;
   #draft: DraftState | null = null;
   #isCopying = false;
@@ -83,6 +86,7 @@ export class Evaluator implements Appender {
     this.#parts = parts;
     this.#boot = boot;
     this.#resetTimer = new Timer(boot.clock);
+    this.#pace = new FiringPace(boot.core.state, parts.applier);
     this.#limitDraft();
   }
 
@@ -90,8 +94,9 @@ export class Evaluator implements Appender {
     return this.#draft !== null;
   }
 
+  /** Whether a time record would fire a timer now. */
   get hasDueTimer(): boolean {
-    return this.#draft?.dueTimer() !== undefined;
+    return this.#nextTimer() !== undefined;
   }
 
   /**
@@ -140,7 +145,7 @@ export class Evaluator implements Appender {
     return { ...result, from: result.from + fired, left: proposals.length + fired - entries.length };
   };
 
-  /** Takes at least one command, and at least one timer that is due, so that neither can starve the other. */
+  /** Takes at least one command, and at least one timer that may fire, so that neither can starve the other. */
   #evaluate(
     draft: DraftState,
     proposals: readonly CommandProposal[],
@@ -151,25 +156,34 @@ export class Evaluator implements Appender {
     const first = entries.length;
     if (elapsedMs !== null) entries.push(...this.#fireDue(draft));
     const fired = entries.length - first;
+    const beganAt = this.#boot.clock.now();
     for (let at = first; at < proposals.length && !draft.isTorn; at += 1) {
       entries.push(draft.run(proposals[at] as CommandProposal));
       if (this.#mustStop(draft)) break;
     }
+    this.#pace.onCommandsRun(this.#boot.clock.now() - beganAt);
     return { entries, fired };
   }
 
   /** The timers have a slice of their own. */
   #fireDue(draft: DraftState): CommandProposal[] {
     const entries: CommandProposal[] = [];
-    let timer = draft.dueTimer();
+    let timer = this.#nextTimer();
     if (timer === undefined) return entries;
+    const beganAt = this.#boot.clock.now();
     this.slices.begin();
     do {
       entries.push(draft.fire(timer));
-      timer = draft.dueTimer();
+      timer = this.#nextTimer();
     } while (timer !== undefined && entries.length < FIRINGS_MAX && !this.#mustStop(draft));
+    this.#pace.onTimersRun(draft, this.#boot.clock.now() - beganAt);
     this.slices.begin();
     return entries;
+  }
+
+  #nextTimer(): DueTimer | undefined {
+    const timer = this.#draft?.dueTimer();
+    return timer === undefined || this.#pace.holds(timer) ? undefined : timer;
   }
 
   #mustStop(draft: DraftState): boolean {
@@ -205,6 +219,7 @@ export class Evaluator implements Appender {
   #copy(): void {
     const { core, clock, actions } = this.#boot;
     const applied = { index: core.state.log.lastIndex, term: core.state.hardState.term };
+    this.#pace.reset();
     const copy = new Slices(clock).complete(DraftState.copy(applied, this.#source()));
     if (!isPromiseLike(copy)) {
       this.#draft = copy;
