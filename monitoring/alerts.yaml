@@ -33,7 +33,7 @@ groups:
           severity: warning
         annotations:
           summary: Member {{ $labels.peer }} of group {{ $labels.group }} does not answer the leader.
-          description: The group tolerates fewer failures. Restart or reconnect the member, or replace it.
+          description: The group tolerates fewer failures. Unless the member is still starting, restart or reconnect it, or replace it.
 
       - alert: KontikiFrequentElections
         # OpenMetrics adds `_total` to the name of this counter. A regular expression for both names would make

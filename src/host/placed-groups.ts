@@ -45,10 +45,14 @@ export class PlacedGroups {
   readonly #initial: ReadonlyMap<GroupId, readonly BootstrapMember[]>;
   /** The details that the factory gave each replica, for its entry in the configuration. */
   readonly #details = new WeakMap<Node, Pick<AnyGroupOptions, 'address' | 'metadata'>>();
+  readonly #createdAt: number;
+  /** The groups that `openAll` is opening, or has yet to open. */
+  readonly #starting = new Set<GroupId>();
 
   constructor(options: RaftHostOptions, host: PlacementHost) {
     this.#options = options;
     this.#host = host;
+    this.#createdAt = host.clock.now();
     this.marks = new DrainMarks(host.storage);
     this.#initial = new Map(options.initialGroups?.map(({ name, members }) => [name, members]));
   }
@@ -56,6 +60,11 @@ export class PlacedGroups {
   /** Whether this host is one of the group's initial members. */
   isInitial(group: GroupId): boolean {
     return this.#initial.get(group)?.some(({ id }) => id === this.#options.id) === true;
+  }
+
+  /** Returns when the host began to start, or undefined unless that start is still to open this group. */
+  startingSince(group: GroupId): number | undefined {
+    return this.#starting.has(group) ? this.#createdAt : undefined;
   }
 
   /**
@@ -69,13 +78,18 @@ export class PlacedGroups {
   async openAll(): Promise<void> {
     if (this.#options.groups === undefined) return;
     const startups = this.#startupsIn(await this.#host.storage());
-    const opening = settleInSlices(this.#host.clock, [...startups], ([group, startup]) =>
-      this.#openStored(group, startup).catch((error: unknown) => {
+    for (const group of startups.keys()) this.#starting.add(group);
+    const opening = settleInSlices(this.#host.clock, [...startups], async ([group, startup]) => {
+      try {
+        await this.#openStored(group, startup);
+      } catch (error) {
         if (error instanceof InvalidOptions)
           throw new InvalidOptions(error.problems.map((problem) => `group ${group}: ${problem}`));
         this.#host.reportFailure(group, error);
-      }),
-    );
+      } finally {
+        this.#starting.delete(group);
+      }
+    });
     for (const result of await opening) if (result.status === 'rejected') throw result.reason;
   }
 

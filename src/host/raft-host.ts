@@ -53,6 +53,11 @@ export interface RaftHostEvents {
 /** A `RaftNode` that runs on a `RaftHost`, whatever its command and query types. */
 export type HostedNode = RaftNode<never, unknown, never, unknown>;
 
+interface GroupTask {
+  readonly beganAt: number;
+  readonly ended: Promise<unknown>;
+}
+
 /**
  * Runs many replicated state machines in one process. Each group has its own log, leader and members, and its
  * local replica is an ordinary `RaftNode`. All groups share one storage, including its syncs, and one network
@@ -86,9 +91,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   }));
   /** The groups whose replicas have stopped on an error or failed to open, until they are opened or removed. */
   readonly #failed = new Set<GroupId>();
-  /** For each group that is being opened, the promise of that operation. */
-  readonly #opening = new Map<GroupId, Promise<unknown>>();
-  readonly #removing = new Map<GroupId, Promise<unknown>>();
+  /** For each group that is being opened, that operation. */
+  readonly #opening = new Map<GroupId, GroupTask>();
+  readonly #removing = new Map<GroupId, GroupTask>();
   /** False if a node gave up waiting for the storage or transport while the host was closing. */
   #isResponsive = true;
   #closing: Promise<void> | null = null;
@@ -167,7 +172,10 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       { serveAdmin: options.serveAdmin, transport: owner?.clients ?? options.transport },
       clock,
       (name, event) => this.#reporter.report(name, event),
-      hostOperations(options, this.#placed, this.#running),
+      {
+        operations: hostOperations(options, this.#placed, this.#running),
+        startingSince: (group) => this.#placed.startingSince(group) ?? this.#opening.get(group)?.beganAt,
+      },
     );
     owner?.attach({
       groups: this.#placed,
@@ -345,33 +353,33 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     // Removals get half of the time to delete their data. The next start deletes the rest, so that even a long
     // queue of them does not keep the storage locked after `close` has resolved.
     const removals = unsettledAfter(clock, withinMs / 2, {
-      all: Promise.allSettled(this.#removing.values()),
+      all: settlementOf(this.#removing),
     });
     await unsettledAfter(clock, withinMs, {
       transport: this.#endpoint.close(),
       storage: removals.then(() => this.#storage.close()),
-      opening: Promise.allSettled(this.#opening.values()),
+      opening: settlementOf(this.#opening),
     });
   }
 
   /** Runs `task` unless the group is being opened or removed, and lists it in `tasks` meanwhile. */
-  async #exclusively<T>(
-    tasks: Map<GroupId, Promise<unknown>>,
-    group: GroupId,
-    task: () => Promise<T>,
-  ): Promise<T> {
+  async #exclusively<T>(tasks: Map<GroupId, GroupTask>, group: GroupId, task: () => Promise<T>): Promise<T> {
     if (this.#closing !== null) throw new Closed();
     if (this.#opening.has(group) || this.#removing.has(group)) {
       throw new InvalidOptions([`group: ${group} is being opened or removed; wait until that has finished`]);
     }
     const running = task();
-    tasks.set(group, running);
+    tasks.set(group, { beganAt: this.#platform.clock.now(), ended: running });
     try {
       return await running;
     } finally {
       tasks.delete(group);
     }
   }
+}
+
+function settlementOf(tasks: ReadonlyMap<GroupId, GroupTask>): Promise<unknown> {
+  return Promise.allSettled(Array.from(tasks.values(), ({ ended }) => ended));
 }
 
 const CLOSE_WITHIN_MS = 10_000;

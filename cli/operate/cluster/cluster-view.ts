@@ -55,6 +55,11 @@ export function clusterViewOf({ members: answers }: ClusterStatus): ClusterView 
   };
 }
 
+/** Returns the ids of the members that are still opening the group, or their addresses if the ids are unknown. */
+export function startingMembers(views: readonly MemberView[]): string[] {
+  return views.filter(({ startingMs }) => startingMs !== undefined).map(({ id, address }) => id || address);
+}
+
 const hasLeader = ({ leader, quorum }: NodeStatus): boolean => leader !== null && quorum.reachable;
 
 function membershipOf(id: string, configuration: Configuration | undefined): MemberView['membership'] {

@@ -3,7 +3,7 @@ import type { ConsistencyStatus, NodeStatus } from '../../../src/index.ts';
 import { membersWithId } from '../../../src/raft/membership/configuration.ts';
 import { isLoopback, parseAddress } from '../../../src/transport/address.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
-import type { ClusterView, MemberView } from './cluster-view.ts';
+import { type ClusterView, type MemberView, startingMembers } from './cluster-view.ts';
 import { describeLostCluster, describeLostDirectories, describeQuarantined } from './copy-findings.ts';
 import { definitionNotesOf } from './definition-findings.ts';
 import { describeProgress, formatBytes } from './formats.ts';
@@ -99,6 +99,13 @@ export const finding = (kind: string, member: string | null, message: string, ad
 function outageOf({ reference, leader }: ClusterView, members: readonly MemberView[]): Finding | null {
   const outage = (kind: string, message: string, advice: string): Finding =>
     finding(kind, null, message, advice);
+  const starting = startingMembers(members);
+  if (reference === null && starting.length > 0)
+    return outage(
+      'no-answer',
+      'No member serves this group yet.',
+      `Wait for the start of ${starting.join(', ')}.`,
+    );
   if (members.every(({ status }) => status === null)) {
     return outage(
       'no-answer',
@@ -134,7 +141,7 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
     );
   }
   const { message, advice } =
-    describeLostDirectories(members) ?? describeLostQuorum(reference.configuration, health);
+    describeLostDirectories(members) ?? describeLostQuorum(reference.configuration, health, members);
   return outage('no-quorum', message, advice);
 }
 
@@ -172,8 +179,17 @@ function snapshotProblemsOf({ id, failedSnapshots }: NodeStatus): Finding[] {
   ];
 }
 
-function silenceOf({ id, address, error }: MemberView, { reference, leader }: ClusterView): Finding {
+function silenceOf(
+  { id, address, error, startingMs }: MemberView,
+  { reference, leader }: ClusterView,
+): Finding {
   const name = id === '' ? address : `${id} at ${address}`;
+  if (startingMs !== undefined) {
+    const message = `${name} is still starting after ${Math.round(startingMs / 1000)} s.`;
+    const advice =
+      'Wait for it. A large state can take minutes to load, and a restart begins the loading again.';
+    return finding('starting', id, message, advice);
+  }
   const message = `${name} did not report its status${error === null ? '' : `: ${error.message}`}.`;
   if (error?.reason === 'unknown-group') {
     const advice =
@@ -197,7 +213,12 @@ function silenceOf({ id, address, error }: MemberView, { reference, leader }: Cl
   }
   const replace =
     leader === null ? '' : ` If it is permanently lost, run \`kontiki member replace ${id} NEW\`.`;
-  return finding('unreachable', id, message, `Start it, or check its address and its log.${replace}`);
+  return finding(
+    'unreachable',
+    id,
+    message,
+    `Start it, unless it is still starting, or check its address and its log.${replace}`,
+  );
 }
 
 /** Returns the most specific reason why a member that answered cannot be relied on, or null if there is none. */
@@ -293,9 +314,10 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
   }
   const health = healthOf(reference, members);
   if (health.toleratesNoFailure) {
+    const exception = startingMembers(members).length > 0 ? ', except those that are starting' : '';
     const advice =
       voters >= 3
-        ? 'Bring back or replace the members that are not healthy.'
+        ? `Bring back or replace the members that are not healthy${exception}.`
         : 'A cluster needs three healthy voters to survive one. On hosts, run `kontiki hosts replicas 3`.';
     notes.push(finding('no-fault-tolerance', null, 'The cluster tolerates no failure.', advice));
   }

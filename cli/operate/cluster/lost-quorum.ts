@@ -2,7 +2,7 @@ import type { GroupHealth } from '../../../src/common/group-health.ts';
 import { type MemberId, sameMember } from '../../../src/raft/identity.ts';
 import { type Configuration, isVoter, members } from '../../../src/raft/membership/configuration.ts';
 import { isQuorum } from '../../../src/raft/membership/quorum.ts';
-import type { MemberView } from './cluster-view.ts';
+import { type MemberView, startingMembers } from './cluster-view.ts';
 
 /**
  * Explains why the voters form no quorum, and gives the next step. A voter that has lost its data votes again only
@@ -11,14 +11,18 @@ import type { MemberView } from './cluster-view.ts';
 export function describeLostQuorum(
   configuration: Configuration,
   health: GroupHealth,
+  views: readonly MemberView[],
 ): { readonly message: string; readonly advice: string } {
+  const starting = startingMembers(views);
+  if (isQuorum(configuration, (one) => health.canVote(one) || starting.includes(one.id)))
+    return { message: 'There is no quorum yet.', advice: `Wait for the start of ${starting.join(', ')}.` };
   const isEmpty = (one: MemberId): boolean =>
     health.problems.some(({ member, problem }) => problem === 'no-data' && sameMember(member, one));
   const voters = members(configuration).filter((one) => isVoter(configuration, one));
   const empty = idsOf(voters.filter(isEmpty)).join(', ');
   if (empty === '' || isQuorum(configuration, (one) => !isEmpty(one))) {
     const unable = voters.filter((one) => !health.canVote(one));
-    const down = idsOf(unable.filter((one) => !isEmpty(one))).join(', ');
+    const down = idsOf(unable.filter((one) => !isEmpty(one) && !starting.includes(one.id))).join(', ');
     const waiting = empty === '' ? '' : ` The data is missing on ${empty}, which only a leader can readmit.`;
     return {
       message: `There is no quorum: ${idsOf(unable).length} of the ${idsOf(voters).length} voters did not answer, or cannot vote.${waiting}`,

@@ -181,8 +181,14 @@ function formatDiagnosis(
   ];
 }
 
-function rowOf({ id, address, membership, lag, status }: MemberView): (string | number)[] {
-  if (status === null) return [id || '?', address, 'no answer', ...Array<string>(7).fill('-')];
+function rowOf({ id, address, membership, lag, status, startingMs }: MemberView): (string | number)[] {
+  if (status === null)
+    return [
+      id || '?',
+      address,
+      startingMs === undefined ? 'no answer' : 'starting',
+      ...Array<string>(7).fill('-'),
+    ];
   const { state, role, term, disk, versions, certificates = [], consistency, memory } = status;
   const { min, max } = versions.supported.stateMachine;
   const expiryMs = Math.min(...certificates.map(({ validToMs }) => validToMs));

@@ -13,6 +13,7 @@ import {
   type Target,
 } from '../../../src/client/admin/targets.ts';
 import { AdminFailed, AdminRefused, connect } from '../../../src/client/index.ts';
+import { isLastingRefusal } from '../../../src/common/admin/starting.ts';
 import { decodeClientAnswer } from '../../../src/common/client-protocol/client-answer.ts';
 import { type Member, SERVICE_MEMBER } from '../../../src/raft/membership/configuration.ts';
 import type { ConnectionOptions, ResolvedConnection } from './connection.ts';
@@ -206,8 +207,8 @@ async function waitForTargets(options: ConnectionOptions, check: Check): Promise
         await client.waitForLeader(limits).finally(() => client.close());
         if (scope.failure === null) continue;
       }
-      const refusals = failures.flatMap(({ error }) => (error instanceof AdminRefused ? [error] : []));
-      // A host that lacks the group says nothing about the hosts that are down.
+      const refusals = failures.flatMap(({ error }) => (isLastingRefusal(error) ? [error] : []));
+      // A host that lacks the group says nothing about the hosts that are down or starting.
       const isRefused =
         (refusals.length === options.members.length && !check.outlastsRestarts) ||
         refusals.some(({ reason }) => reason !== 'unknown-group');

@@ -1,4 +1,5 @@
 import { AdminFailed } from '../../common/admin/errors.ts';
+import { startingMsOf } from '../../common/admin/starting.ts';
 import type { NodeStatus } from '../../common/status/node-status.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
@@ -20,6 +21,8 @@ export interface MemberStatus {
   readonly status: NodeStatus | null;
   /** `code` and `reason` are those of an `AdminFailed` or `AdminRefused` error. */
   readonly error: { readonly code: string; readonly reason?: string; readonly message: string } | null;
+  /** Present with an `error` if the member's host is still opening the group. It is the time that this has taken so far. */
+  readonly startingMs?: number;
 }
 
 /** @param unanswered - The error for the members whose answers are outstanding. */
@@ -40,11 +43,13 @@ export function clusterStatusOf(survey: Survey, unanswered: Error | null): Clust
       replies.find((reply) => reply.id === id && reply.address === address)?.error ??
       new AdminFailed(`no answer: ${unanswered?.message}`, { reason: 'timed-out' });
     const reason = 'reason' in error ? { reason: String(error.reason) } : {};
+    const startingMs = startingMsOf(error);
     listed.set(id || ` ${address}`, {
       id,
       address,
       status: null,
       error: { code: error.code, ...reason, message: error.message },
+      ...(startingMs !== undefined && { startingMs }),
     });
   }
   return { members: [...listed.values()].sort((a, b) => Number(a.id > b.id) - Number(a.id < b.id)) };

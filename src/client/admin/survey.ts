@@ -1,4 +1,5 @@
 import { AdminRefused } from '../../common/admin/errors.ts';
+import { isLastingRefusal } from '../../common/admin/starting.ts';
 import type { KontikiError } from '../../common/errors.ts';
 import type { NodeStatus } from '../../common/status/node-status.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
@@ -99,8 +100,8 @@ export class Survey {
   get refusal(): AdminRefused | null {
     const { replies } = this;
     if (replies.some(({ status }) => status !== null)) return null;
-    const refusals = replies.flatMap(({ error }) => (error instanceof AdminRefused ? [error] : []));
-    // A host that lacks the group says nothing about the hosts that are down.
+    const refusals = replies.flatMap(({ error }) => (isLastingRefusal(error) ? [error] : []));
+    // A host that lacks the group says nothing about the hosts that are down or starting.
     const decisive =
       refusals.find(({ reason }) => reason !== 'unknown-group') ??
       (refusals.length === replies.length ? refusals[0] : undefined);

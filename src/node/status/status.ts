@@ -40,6 +40,11 @@ export function statusOf({
   const rolledBack = running?.boots.rollbacks.members ?? [];
   const memory = running?.memory?.status();
   const { certificates } = settings.transport.stats();
+  const notReady = whyNotReady(
+    replica,
+    stalenessMs,
+    consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
+  );
   return {
     id: settings.id,
     incarnation: last?.self.incarnation ?? '',
@@ -71,11 +76,7 @@ export function statusOf({
     damage: running?.repair.damage ?? null,
     consistency: consistency.status,
     disk: disk.last,
-    notReady: whyNotReady(
-      replica,
-      stalenessMs,
-      consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
-    ),
+    notReady: notReady === null || state === null ? notReady : notReady + describeInstallation(state),
     ...(replica.lost !== null && { directoryLost: true }),
     ...(taker.failures !== null && { failedSnapshots: taker.failures }),
     ...(rolledBack.length > 0 && { rolledBack }),
@@ -140,6 +141,18 @@ function changeOf(state: RaftState): NodeStatus['change'] {
 
 function snapshotOf({ snapshot }: RaftState): NodeStatus['snapshot'] {
   return snapshot === null ? null : { index: snapshot.index, term: snapshot.term, size: snapshot.size };
+}
+
+/**
+ * Returns a clause about the leader's snapshot that this replica is installing, or an empty text. That can take minutes, and
+ * a restart would begin it again.
+ */
+function describeInstallation({ receiving, restoring, hardState }: RaftState): string {
+  const clause = "; the replica is installing the leader's snapshot";
+  if (restoring !== null) return `${clause}, and is loading it into the state machine`;
+  // A partial snapshot is kept across elections, although no leader may ever resume it.
+  if (receiving?.term !== hardState.term) return '';
+  return `${clause}, and has received ${receiving.writtenOffset} of its ${receiving.snapshot.size} bytes`;
 }
 
 /**

@@ -14,7 +14,7 @@ export interface Condition {
   readonly graceMs?: number;
 }
 
-/** A member that is only restarting is back within this time. */
+/** A member that is only restarting is back within this time, unless its state is large. */
 const PEER_GRACE_MS = 20_000;
 /** A migration waits for the last member of a rolling deploy. */
 const MIGRATION_GRACE_MS = 5 * 60_000;
@@ -57,7 +57,7 @@ export function* replicaConditions(group: string, metrics: Metrics | undefined):
     };
   for (const peer of silentPeers(metrics))
     yield {
-      text: `member ${peer} does not answer the leader of group ${group}, so the cluster tolerates fewer failures: restart or replace it`,
+      text: `member ${peer} does not answer the leader of group ${group}, so the cluster tolerates fewer failures: restart or replace it, unless \`kontiki status\` or its log says that it is still starting`,
       ended: `member ${peer} answers again or was removed, or this member no longer leads`,
       graceMs: PEER_GRACE_MS,
     };

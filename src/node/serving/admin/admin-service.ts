@@ -8,6 +8,7 @@ import {
   encodeAdminAnswer,
 } from '../../../common/admin/protocol.ts';
 import { describeError } from '../../../common/admin/remote-error.ts';
+import { stillStarting } from '../../../common/admin/starting.ts';
 import { Closed, InvalidOptions, Overloaded } from '../../../common/errors.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
@@ -44,6 +45,13 @@ interface AdminClient {
   readonly calls: Map<number, AdminCall>;
 }
 
+/** The additions of a host to the admin API. */
+export interface AdminHost {
+  readonly operations: AdminOperations;
+  /** Returns since when the host has been opening a group, or undefined if it is not doing so. */
+  startingSince(group: GroupId): number | undefined;
+}
+
 /**
  * Serves the admin API of one server, which is a single node or a host with all its groups. Every call passes
  * through `#onCall`, which authorises, limits, counts and logs it before any operation sees it.
@@ -54,6 +62,7 @@ export class AdminService {
   readonly #clock: Clock;
   readonly #emit: Emit;
   readonly #isInsecure: boolean;
+  readonly #host: AdminHost | undefined;
   readonly #targets = new Map<GroupId, AdminTarget>();
   readonly #running = new Map<AdminCall, AdminOperation>();
   #refusalEvents = { second: 0, count: 0 };
@@ -61,8 +70,6 @@ export class AdminService {
   /**
    * Starts to serve the admin API on a transport that is not open yet. Returns null if `serveAdmin` is off.
    * Closing the transport ends all calls.
-   *
-   * @param operations - The server's own operations, in addition to those on a group.
    */
   static serve(
     {
@@ -71,27 +78,23 @@ export class AdminService {
     }: { readonly serveAdmin?: ServeAdmin | undefined; readonly transport: Pick<Transport, 'serveClients'> },
     clock: Clock,
     emit: Emit,
-    operations: AdminOperations = {},
+    host?: AdminHost,
   ): AdminService | null {
     if (!serveAdmin) return null;
-    const service = new AdminService(
-      clock,
-      emit,
-      serveAdmin !== true && serveAdmin.insecure === true,
-      operations,
-    );
+    const service = new AdminService(clock, emit, serveAdmin !== true && serveAdmin.insecure === true, host);
     transport.serveClients?.(ADMIN_CHANNEL, (channel, identify = () => UNIDENTIFIED) =>
       service.#accept({ channel, identify, calls: new Map() }),
     );
     return service;
   }
 
-  private constructor(clock: Clock, emit: Emit, isInsecure: boolean, operations: AdminOperations) {
+  private constructor(clock: Clock, emit: Emit, isInsecure: boolean, host: AdminHost | undefined) {
     this.#clock = clock;
     this.#emit = emit;
     this.#isInsecure = isInsecure;
+    this.#host = host;
     const onGroups = groupOperations((call) => this.#targetOf(call));
-    this.operations = new Map(Object.entries({ ...onGroups, ...operations }));
+    this.operations = new Map(Object.entries({ ...onGroups, ...host?.operations }));
   }
 
   /** Makes the operations on a group available. */
@@ -108,8 +111,11 @@ export class AdminService {
 
   #targetOf({ group, clusterId }: AdminCall): AdminTarget {
     const target = this.#targets.get(group);
-    if (target === undefined)
+    if (target === undefined) {
+      const since = this.#host?.startingSince(group);
+      if (since !== undefined) throw stillStarting(group, this.#clock.now() - since);
       throw new AdminRefused(`group ${group} is not open on this server`, { reason: 'unknown-group' });
+    }
     const own = target.parts.replica.lastState?.clusterId ?? null;
     if (clusterId === null || clusterId === own) return target;
     throw new AdminRefused(`the replica belongs to cluster ${own ?? '(none yet)'}, not to ${clusterId}`, {
