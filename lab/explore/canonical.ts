@@ -47,6 +47,7 @@ export function canonical(state: RaftState): string {
     silentUntil: state.silentUntil > now ? state.silentUntil - now : 0,
     leaderHeardAt: heardAgo !== null && heardAgo > -electionTimeoutMinMs ? heardAgo : null,
     failoverTurnAt: ago(state.failoverTurnAt),
+    voteWait: { ...state.voteWait, storingSince: ago(state.voteWait.storingSince) },
     quorumConfirmedAt: ago(state.quorumConfirmedAt),
     rounds: state.rounds.map(({ round, sentAt }) => ({ round, sentAt: sentAt - now })),
     lastSequence: state.lastSequence + 1 - oldest,

@@ -1,3 +1,4 @@
+import { isStoringVote, noVoteWait } from '../../src/raft/election/slow-votes.ts';
 import type { MemberId, NodeId } from '../../src/raft/identity.ts';
 import type { Envelope } from '../../src/raft/message.ts';
 import { noFreshness } from '../../src/raft/reads/state.ts';
@@ -19,6 +20,7 @@ export function coreForm(state: RaftState, scope: Scope): string {
     ...state,
     // The step `timeout` advances the clock past any election timeout, so it only matters whether one is set.
     timers: { ...timers, election: timers.election === null ? null : now },
+    voteWait: { ...noVoteWait, storingSince: isStoringVote(state) ? now : null },
     // This list and the next are only ever searched, so their order does not matter.
     votes: state.votes.toSorted(byMember),
     // A peer's boot number matters only if it can change, and the time of its last message only if a

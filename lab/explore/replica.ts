@@ -1,5 +1,6 @@
 import type { Observation } from '../../src/node/base/observation.ts';
 import type { Effect } from '../../src/raft/effect.ts';
+import { endVoteWait } from '../../src/raft/election/slow-votes.ts';
 import type { NodeId, RequestId } from '../../src/raft/identity.ts';
 import { positionToSave } from '../../src/raft/log/committed-position.ts';
 import type { Entry, Position } from '../../src/raft/log/entry.ts';
@@ -159,6 +160,8 @@ export class Replica implements Machine<Input, Outcome> {
         this.#storeChunk();
         break;
       case 'timeout':
+        // Extra time only postpones this step, and repeats requests that the network can duplicate anyway.
+        endVoteWait(core.state);
         this.now += this.options.electionTimeoutMaxMs;
         core.tick(this.now);
         break;

@@ -25,6 +25,7 @@ import { readsFeature } from './reads/feature.ts';
 import { serviceFeature } from './service/feature.ts';
 import { sizesFeature } from './sizes/feature.ts';
 import { slicesFeature } from './slices/feature.ts';
+import { slowDisksFeature } from './slow-disks/feature.ts';
 import { damageFeature, divergenceFeature, limitsFeature, standardFeatures } from './standard.ts';
 import { slowTcpFeature, tcpFeature } from './tcp/feature.ts';
 import { telemetryFeature } from './telemetry/feature.ts';
@@ -76,4 +77,5 @@ export const features: readonly Feature[] = [
   sizesFeature,
   writesFeature,
   watchesFeature,
+  slowDisksFeature,
 ];

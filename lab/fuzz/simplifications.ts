@@ -6,6 +6,8 @@ import type { ScenarioDocument, Settings } from '../generators/document.ts';
  */
 export function* simplifications(document: ScenarioDocument): Generator<ScenarioDocument> {
   const { timeline, cluster, duration, workload } = document;
+  // A bound on outages holds only for the cluster and the clients that it was drawn with.
+  if ('unavailable-at-most' in document.expect) return;
   for (const replicas of [1, 3, cluster.replicas - 1]) {
     if (replicas >= 1 && replicas < cluster.replicas)
       yield { ...document, cluster: { ...cluster, replicas } };

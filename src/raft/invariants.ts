@@ -248,6 +248,11 @@ function checkRole(state: RaftState, check: Check): void {
     'a fast failover ends when a leader is known or a new term begins',
     timers.failover,
   );
+  check(
+    leader === null || (state.voteWait.terms === 0 && state.voteWait.extraMs === 0),
+    'a replica that knows a leader has the ordinary election timeout',
+    state.voteWait.extraMs,
+  );
   check(!leads || timers.election === null, 'a leader has no election timer', timers.election);
   check(
     !leads || (leader !== null && sameMember(leader, self)),

@@ -1,5 +1,6 @@
 import type { HardState } from './effect.ts';
 import { armElectionTimer, fullHeadStartMs } from './election/election-timer.ts';
+import { noVoteWait } from './election/slow-votes.ts';
 import { noFitness, noStall } from './election/state.ts';
 import type { ClusterId, GroupId, ReplicaId } from './identity.ts';
 import { InvariantViolation } from './invariant-violation.ts';
@@ -123,6 +124,7 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     endAsked: null,
     leaderHeardAt: null,
     failoverTurnAt: null,
+    voteWait: { ...noVoteWait },
     votes: [],
     owed: { vote: null, acknowledgement: null },
     progress: [],

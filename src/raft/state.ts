@@ -1,5 +1,5 @@
 import type { HardState } from './effect.ts';
-import type { FitnessState, OngoingLeadershipTransfer, StallState } from './election/state.ts';
+import type { FitnessState, OngoingLeadershipTransfer, StallState, VoteWait } from './election/state.ts';
 import type { DropReason, Role } from './event.ts';
 import type { ClusterId, GroupId, MemberId, ReplicaId, RequestId } from './identity.ts';
 import type { Index, Position } from './log/entry.ts';
@@ -128,6 +128,8 @@ export interface RaftState {
   leaderHeardAt: number | null;
   /** The time of this replica's turn to campaign in a fast failover, or null if it is not taking part in one. */
   failoverTurnAt: number | null;
+  /** The extra time for an election on slow disks. */
+  voteWait: VoteWait;
 
   /**
    * Whether the disk had lost entries that this replica may have acknowledged, at the time the core started.

@@ -127,6 +127,7 @@ function extendTimeouts(state: RaftState, byMs: number): void {
   const { timers, change } = state;
   for (const known of state.boots) if (known.heardAt !== null) known.heardAt += byMs;
   if (state.leadingSince !== null) state.leadingSince += byMs;
+  if (state.voteWait.storingSince !== null) state.voteWait.storingSince += byMs;
   if (timers.quorum !== null) timers.quorum += byMs;
   if (timers.leadershipTransfer !== null) timers.leadershipTransfer += byMs;
   if (timers.stall !== null) timers.stall += byMs;

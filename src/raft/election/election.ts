@@ -12,6 +12,7 @@ import type { RaftState } from '../state.ts';
 import { armElectionTimer, halveHeadStart } from './election-timer.ts';
 import { becomeLeader } from './leadership.ts';
 import { becomeFollower, endFailover, enterTerm, setLeader, setRole } from './roles.ts';
+import { endVoteWait, isStoringVote, onStoringVote, waitLonger } from './slow-votes.ts';
 import { isStorageStalled } from './stall.ts';
 
 /**
@@ -28,10 +29,11 @@ export function onElectionTimeout(context: Context): void {
   halveHeadStart(state);
   if (!mayCampaign(state) || isStorageStalled(state)) clearLeader(context);
   else if (canLeadAlone(state)) campaign(context, 'the only voter');
-  // Do not campaign yet if the replica has just started or seen a clock anomaly (`silentUntil`), or if it is
-  // a candidate whose own vote is still not durable. In the second case the disk is slower than the election
-  // timeout: a new term would need the same slow write, and each new term deposes other leaders.
-  else if (state.now < state.silentUntil || ownVoteIsMissing(state)) armElectionTimer(context);
+  // Do not campaign yet if the replica has just started or seen a clock anomaly.
+  else if (state.now < state.silentUntil) armElectionTimer(context);
+  // The next two cases give an election on slow disks its time; see slow-votes.ts.
+  else if (isStoringVote(state)) clearLeader(context);
+  else if (!hasLostWithoutPreVote(state) && waitLonger(state)) repeatVoteRequests(context);
   else if (state.options.preVote) requestPreVotes(context);
   else campaign(context, 'no contact with a leader');
 }
@@ -50,15 +52,35 @@ function clearLeader(context: Context): void {
  * its vote for itself are durable.
  */
 export function requestVotes(context: Context): void {
-  const { log, hardState } = context.state;
-  sendToVoters(context, {
+  sendToVoters(context, voteRequest(context.state));
+  recordVote(context, context.state.self, true);
+}
+
+/** Makes a candidate ask again the voters that have not answered, in case a request or a response was lost. */
+function repeatVoteRequests(context: Context): void {
+  if (context.state.role === 'candidate') sendToVoters(context, voteRequest(context.state));
+}
+
+function voteRequest({ log, hardState, campaignsByTransfer }: RaftState): RequestVote {
+  return {
     kind: 'RequestVote',
     term: hardState.term,
     lastLogIndex: log.lastIndex,
     lastLogTerm: lastTerm(log),
-    leadershipTransfer: context.state.campaignsByTransfer,
-  });
-  recordVote(context, context.state.self, true);
+    leadershipTransfer: campaignsByTransfer,
+  };
+}
+
+/**
+ * Without PreVote, the replicas of a long partition each campaign alone, and gather extra time in equal terms. Once they
+ * are connected again and have refused each other, none of them may wait that time out. With PreVote, a candidate that
+ * has lost does wait, because its rival may be about to win.
+ */
+function hasLostWithoutPreVote(state: RaftState): boolean {
+  if (state.options.preVote) return false;
+  const hasRefused = (voter: MemberId): boolean =>
+    state.votes.some(({ member, granted }) => !granted && sameMember(member, voter));
+  return !isQuorum(currentConfiguration(state), (voter) => !hasRefused(voter));
 }
 
 /**
@@ -150,6 +172,7 @@ export function handleRequestVote(context: Context, from: ReplicaId, message: Re
   if (votedFor === null) saveHardState(state, state.hardState.term, from);
   state.owed.vote = { candidate: from };
   armElectionTimer(context);
+  if (votedFor === null) onStoringVote(state);
 }
 
 /** Handles a vote response. The caller has checked that its term is the current term. */
@@ -168,6 +191,7 @@ export function handleVoteResponse(context: Context, from: ReplicaId, message: V
 export function requestPreVotes(context: Context, reason = 'no contact with a leader'): void {
   const { state } = context;
   state.votes = [];
+  endVoteWait(state);
   setLeader(context, null);
   setRole(context, 'pre-candidate', reason);
   armElectionTimer(context);
@@ -231,10 +255,13 @@ function recordVote(context: Context, from: MemberId, granted: boolean): void {
   else becomeLeader(context);
 }
 
+/** Sends a request to the other voters that have not answered it yet. */
 function sendToVoters(context: Context, message: Message): void {
+  const { self, votes } = context.state;
   const configuration = currentConfiguration(context.state);
   for (const member of members(configuration)) {
-    if (!sameMember(member, context.state.self) && isVoter(configuration, member)) {
+    const hasAnswered = votes.some((vote) => sameMember(vote.member, member));
+    if (!sameMember(member, self) && isVoter(configuration, member) && !hasAnswered) {
       send(context, member, message);
     }
   }

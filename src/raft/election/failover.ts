@@ -8,6 +8,7 @@ import type { RaftState } from '../state.ts';
 import { repeatRefusedPreVotes, requestPreVotes } from './election.ts';
 import { currentHeadStartMs } from './election-timer.ts';
 import { endFailover, setLeader } from './roles.ts';
+import { isStoringVote } from './slow-votes.ts';
 import { isStorageStalled } from './stall.ts';
 
 /**
@@ -56,6 +57,7 @@ export function onFailoverTimeout(context: Context): void {
   else timers.failover = Math.min(endsAt, now + Math.max(now - turnAt, Math.ceil(turnMs(state) / 5)));
 
   if (!mayCampaign(state) || isStorageStalled(state) || now < state.silentUntil) return;
+  if (isStoringVote(state)) return;
   if (state.role === 'pre-candidate') {
     repeatRefusedPreVotes(context);
     return;

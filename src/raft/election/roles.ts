@@ -10,6 +10,7 @@ import { noPacing } from '../replication/state.ts';
 import type { RaftState } from '../state.ts';
 import { armElectionTimer } from './election-timer.ts';
 import { endLeadershipTransfer } from './ongoing-leadership-transfer.ts';
+import { onLeaderKnown, onTermEntered } from './slow-votes.ts';
 
 /** The functions that change the term, the role and the known leader. */
 
@@ -55,6 +56,7 @@ export function enterTerm(context: Context, term: Term, votedFor: MemberId | nul
   state.verifiedIndex = 0;
   endFailover(state);
   setLeader(context, null);
+  onTermEntered(state);
 }
 
 /** Stops this replica's attempts to replace a leader that was reported gone (failover.ts). */
@@ -75,7 +77,10 @@ export function setLeader(context: Context, leader: MemberId | null): void {
   const { state } = context;
   const known = state.leader;
   if (known === null ? leader === null : leader !== null && sameMember(known, leader)) return;
-  if (leader !== null) endFailover(state);
+  if (leader !== null) {
+    endFailover(state);
+    onLeaderKnown(state);
+  }
   state.leader = leader === null ? null : { id: leader.id, incarnation: leader.incarnation };
   emit(context, { kind: 'leader-changed', term: state.hardState.term, leader: leader?.id ?? null });
 }

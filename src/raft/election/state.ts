@@ -2,7 +2,7 @@ import type { MemberId, NodeId, ReplicaId, RequestId } from '../identity.ts';
 import type { Index, Term } from '../log/entry.ts';
 
 /**
- * The Raft core's state for leadership transfers, and for the stalls and differences in fitness that trigger a
+ * The Raft core's state for elections and leadership transfers, and for the stalls and differences in fitness that trigger a
  * transfer.
  */
 
@@ -20,6 +20,16 @@ export interface OngoingLeadershipTransfer {
   readonly thenStepDown: boolean;
   /** Whether the leader has sent TimeoutNow to the target of this leadership transfer. */
   sent: boolean;
+}
+
+/** The extra time that a replica gives an election; see slow-votes.ts. */
+export interface VoteWait {
+  /** The number of terms that the replica has entered since it last knew a leader, up to a limit. */
+  terms: number;
+  /** Since when the term or the vote has been waiting for the disk, or null if both are durable or a leader is known. */
+  storingSince: number | null;
+  /** How much longer the replica waits once its election timer has expired. */
+  extraMs: number;
 }
 
 /** Records which parts of this replica have stopped making progress; see stall.ts. */

@@ -1,6 +1,7 @@
 import type { Context } from '../context.ts';
 import { send } from '../context.ts';
 import { ownVoteIsMissing, requestVotes } from '../election/election.ts';
+import { countStoringTime, isStoringVote } from '../election/slow-votes.ts';
 import { acknowledgeableIndex, isVoteDurable } from '../log/durability-rules.ts';
 import { failsOverFast } from '../options.ts';
 import { stampNow } from '../reads/freshness.ts';
@@ -13,6 +14,7 @@ import { limitAcknowledgement } from './damage.ts';
  */
 export function sendDurableResponses(context: Context): void {
   const { state } = context;
+  if (isStoringVote(state)) countStoringTime(state);
   if (state.role === 'candidate' && ownVoteIsMissing(state) && isVoteDurable(state)) requestVotes(context);
   if (state.owed.vote !== null && isVoteDurable(state)) {
     const { term } = state.hardState;

@@ -59,7 +59,10 @@ describe('disruptive servers (dissertation 4.2.3)', () => {
     cluster.now += cluster.options.electionTimeoutMinMs;
     cluster.fireTimer('d');
     cluster.settle(among('bd'));
-    expect(cluster.core('b').state.hardState).toEqual({ term: term + 1, votedFor: null });
+    expect(cluster.core('b').state.hardState).toEqual({
+      term: cluster.core('d').state.hardState.term,
+      votedFor: null,
+    });
   });
 
   test('a removed server with an outdated log never wins an election', () => {

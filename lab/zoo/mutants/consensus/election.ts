@@ -55,6 +55,24 @@ export const electionMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'slow-votes-time-out',
+    description: 'An election gets no extra time, so slow disks make every term end before its votes arrive.',
+    source: 'Kontiki 0.9.0; paper 5.6',
+    file: 'src/raft/election/election.js',
+    edits: [
+      { find: 'else if (isStoringVote(state))', plant: 'else if (ownVoteIsMissing(state))' },
+      { find: '!hasLostWithoutPreVote(state) && waitLonger(state)', plant: 'false' },
+    ],
+  },
+  {
+    name: 'failed-terms-keep-their-timeout',
+    description:
+      'The election timeout never doubles, so a fast candidate keeps abandoning the term of a slow voter.',
+    source: 'Kontiki 0.9.0; paper 5.6',
+    file: 'src/raft/election/slow-votes.js',
+    edits: [{ find: 'const DOUBLINGS_MAX = 3;', plant: 'const DOUBLINGS_MAX = 0;' }],
+  },
+  {
     name: 'nobody-campaigns',
     description: 'A follower that knows a leader waits an extra minute before it campaigns.',
     source: 'paper 5.2',
