@@ -1,6 +1,7 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { isPartialLoss } from '../scenario/fault-traits.ts';
+import { appliesTo } from '../scenario/link-settings.ts';
 import type { Fault, PartitionShape } from '../scenario/scenario.ts';
 import type { DurationRange } from '../scenario/values/duration-range.ts';
 import { type ActiveFault, type Targets, unlessAny } from './active-fault.ts';
@@ -133,16 +134,13 @@ export function injectNetworkFault(
   { on, from: others }: Targets,
   world: World,
 ): ActiveFault {
-  const isAffected = (one: NodeId, other: NodeId): boolean =>
-    on.includes(one) && (others === null || others.includes(other));
-  const links = world.machineIds.flatMap((from) =>
-    world.machineIds
-      .filter((to) => from !== to && (isAffected(from, to) || isAffected(to, from)))
-      .map((to) => ({ from, to })),
-  );
+  const links = world.machineIds
+    .flatMap((from) => world.machineIds.map((to) => ({ from, to })))
+    .filter((link) => appliesTo({ ...fault, on, from: others }, link));
   const heal = world.degrade(links, fault);
-  const where =
+  const ends =
     others === null ? `around ${on.join(', ')}` : `between ${on.join(', ')} and ${others.join(', ')}`;
+  const where = fault.direction === undefined ? ends : `${ends}, ${fault.direction} only`;
   const settings = settingsOf(fault);
   const describe = (some: readonly Setting[]): string =>
     `network: ${some.map(({ text }) => text).join(', ')} ${where}`;

@@ -10,17 +10,16 @@ import {
   keyword,
   offset,
   partitionTarget,
-  percentage,
   rate,
   replacements,
   replicaIds,
   section,
   selector,
-  size,
 } from '../scenario/settings.ts';
 import { partitionShapes, selectorExpected } from '../scenario/values/selectors.ts';
 import { disk } from './disk-settings.ts';
 import { withFeatureSettings } from './feature-settings.ts';
+import { network } from './network-settings.ts';
 import { stateMachine } from './state-machine-settings.ts';
 
 const partitionSettings = section({
@@ -101,37 +100,6 @@ function shapeOf({ on, from, direction, shape }: PartitionSettings): PartitionSh
     direction: direction ?? 'both',
   };
 }
-
-const network = section({
-  on: selector,
-  from: selector
-    .optional()
-    .describe(
-      'Affect only the links between these replicas and those in `on`, as between two sites. Default: all links of `on`.',
-    ),
-  latency: durationRange().optional().describe('The one-way latency, sampled for each message.'),
-  loss: percentage().optional().describe('The percentage of messages that are dropped.'),
-  duplicate: percentage().optional().describe('The percentage of messages that are duplicated.'),
-  bandwidth: size('1B').optional().describe('The bandwidth of each link, per second.'),
-})
-  .refine(
-    ({ on: _on, from: _from, ...conditions }) => Object.values(conditions).some((one) => one !== undefined),
-    expecting('at least one of latency, loss, duplicate and bandwidth'),
-  )
-  .transform(
-    (fault): Fault => ({
-      kind: 'network',
-      on: fault.on,
-      ...(fault.from === undefined ? {} : { from: fault.from }),
-      latency: fault.latency ?? null,
-      lossPerMille: fault.loss ?? null,
-      duplicatePerMille: fault.duplicate ?? null,
-      ...(fault.bandwidth === undefined ? {} : { bytesPerSecond: fault.bandwidth }),
-    }),
-  )
-  .describe(
-    'Degrades the links to and from the selected replicas. Omitted settings keep their current values.',
-  );
 
 const clock = section({
   on: selector,

@@ -11,6 +11,7 @@ import {
 } from '../scenario/settings.ts';
 import { step } from './fault-settings.ts';
 import { withFeatureSettings } from './feature-settings.ts';
+import { links } from './network-settings.ts';
 import { options } from './option-settings.ts';
 
 export const clusterSettings = withFeatureSettings('cluster', {
@@ -148,6 +149,7 @@ export const networkSettings = withFeatureSettings('network', {
   loss: percentage().prefault('0%').describe('The percentage of messages that are dropped.'),
   duplicate: percentage().prefault('0%').describe('The percentage of messages that are duplicated.'),
   bandwidth: size('1B').optional().describe('The bandwidth of each link, per second. Default: no limit.'),
+  links,
 });
 
 export const workloadSettings = withFeatureSettings('workload', {

@@ -1,3 +1,4 @@
+import { baselinesOf } from './link-settings.ts';
 import type { Fault, RotTarget, Scenario } from './scenario.ts';
 
 /**
@@ -86,10 +87,11 @@ export function hasTrueClocks({ cluster, timeline }: Scenario): boolean {
 export function isBaselineCalm({ cluster, network, disk, workload }: Scenario): boolean {
   const { fromMs } = cluster.electionTimeout;
   return (
-    network.lossPerMille === 0 &&
     (network.tcp?.resetsPerMille ?? 0) === 0 &&
-    (network.bytesPerSecond ?? null) === null &&
-    2 * (cluster.heartbeatMs + network.latency.toMs) < fromMs &&
+    baselinesOf({ cluster, network }).every(
+      ({ latency, lossPerMille, bytesPerSecond = null }) =>
+        lossPerMille === 0 && bytesPerSecond === null && 2 * (cluster.heartbeatMs + latency.toMs) < fromMs,
+    ) &&
     disk.latency.toMs * 10 <= fromMs &&
     (cluster.applyLatency?.toMs ?? 0) === 0 &&
     cluster.members === undefined &&

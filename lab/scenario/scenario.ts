@@ -129,10 +129,24 @@ export interface NetworkSpec {
   readonly duplicatePerMille: number;
   /** The bandwidth of each link. Null or undefined means no limit. */
   readonly bytesPerSecond?: number | null;
+  /** The links that differ from the settings above. If items overlap, the later one wins. */
+  readonly links?: readonly LinkSpec[] | undefined;
   /** The machines of each region. Links inside a region have the lowest `latency`, and the others a high one. */
   readonly regions?: readonly (readonly NodeId[])[];
   /** If set, the simulator runs the production TCP transport. */
   readonly tcp?: TcpSpec;
+}
+
+/** The baseline of the links between the machines in `on` and those in `from`. A null setting stays as it is. */
+export interface LinkSpec {
+  readonly on: readonly NodeId[];
+  /** Null for all other machines. */
+  readonly from: readonly NodeId[] | null;
+  readonly direction?: 'outgoing' | 'incoming';
+  readonly latency: DurationRange | null;
+  readonly lossPerMille: number | null;
+  readonly duplicatePerMille: number | null;
+  readonly bytesPerSecond?: number | null;
 }
 
 export interface DiskSpec {
@@ -297,6 +311,8 @@ export type Fault =
        * other replicas.
        */
       readonly from?: Selector;
+      /** Limits the fault to the messages that the replicas in `on` send, or to those that they receive. Default: both. */
+      readonly direction?: 'outgoing' | 'incoming';
       readonly latency: DurationRange | null;
       readonly lossPerMille: number | null;
       readonly duplicatePerMille: number | null;

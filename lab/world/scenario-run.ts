@@ -6,6 +6,7 @@ import { SnapshotResumed } from '../checkers/liveness/snapshot-resumed.ts';
 import { StorageReopened } from '../checkers/liveness/storage-reopened.ts';
 import { findVacuousRun, type MissedFault } from '../checkers/liveness/vacuous-run.ts';
 import { failsWrites, fillsDisk } from '../scenario/fault-traits.ts';
+import { notesOnLinks } from '../scenario/link-settings.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { longestOutage } from '../workload/availability.ts';
 import type { Operation, OperationCounts } from '../workload/history.ts';
@@ -381,6 +382,9 @@ export class ScenarioRun<AnyStage extends Stage> {
     const counts = histories.map((history) => history.counts());
     const sum = (ended: keyof OperationCounts): number =>
       counts.reduce((total, group) => total + group[ended], 0);
+    // The violation of an inconclusive run names only the first fault that missed.
+    const missed = this.#missed.length > 1 ? this.#missed.map(({ message }) => message) : [];
+    const notes = [...notesOnLinks(this.#scenario), ...new Set(missed)];
     return {
       scenario: this.#scenario.name,
       file: this.#scenario.file,
@@ -400,8 +404,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       notChecked: results.filter(({ passed }) => passed === null).map(({ name }) => name),
       violation: violation && { ...violation, sentence: violation.message },
       shown: this.#shown,
-      // The violation of an inconclusive run names only the first of these.
-      ...(this.#missed.length > 1 && { notes: [...new Set(this.#missed.map(({ message }) => message))] }),
+      ...(notes.length > 0 && { notes }),
     };
   }
 }

@@ -2,6 +2,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import { formatDuration } from '../../src/tooling/durations.ts';
 import type { Violation } from '../checkers/checker.ts';
 import { ServiceObligations } from '../checkers/liveness/service-obligations.ts';
+import { baselineOf, baselinesOf } from '../scenario/link-settings.ts';
 import type { BegunStep, Scenario, TimelineStep } from '../scenario/scenario.ts';
 import {
   type ClusterHealth,
@@ -36,11 +37,14 @@ export class SlowLinks {
   readonly #needed: (SlowLink & { readonly atMs: number })[] = [];
 
   constructor(scenario: Scenario, begun: () => readonly BegunStep[]) {
-    const { network, timeline, cluster } = scenario;
+    const { timeline, cluster } = scenario;
     this.#scenario = scenario;
     this.#begun = begun;
     this.#latenciesMs = [
-      ...new Set([network.latency.toMs, ...timeline.flatMap((step) => permanentLatencyMs(step) ?? [])]),
+      ...new Set([
+        ...baselinesOf(scenario).map(({ latency }) => latency.toMs),
+        ...timeline.flatMap((step) => permanentLatencyMs(step) ?? []),
+      ]),
     ]
       .filter((latencyMs) => latencyMs * LATENCIES_PER_TIMEOUT > cluster.electionTimeout.fromMs)
       .sort((a, b) => a - b);
@@ -100,7 +104,9 @@ export class SlowLinks {
     const last = permanent.findLast(({ links }) =>
       links.some((link) => link.from === from && link.to === to),
     );
-    return (last && permanentLatencyMs(last.step)) ?? this.#scenario.network.latency.toMs;
+    return (
+      (last && permanentLatencyMs(last.step)) ?? baselineOf(this.#scenario.network, { from, to }).latency.toMs
+    );
   }
 }
 

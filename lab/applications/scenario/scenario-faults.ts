@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { whyEndsByItself } from '../../scenario/fault-traits.ts';
+import { baselineOf } from '../../scenario/link-settings.ts';
 import type { Scenario, TimelineStep } from '../../scenario/scenario.ts';
 import type { Injection } from '../../world/results/run-result.ts';
 import { linksOf } from '../../world/simulated/cluster.ts';
@@ -34,10 +35,8 @@ export class ScenarioFaults {
     this.#programs = programs;
     this.#instances = new Map(programs.map(({ instance }) => [instance.id, new SimulatedInstance(instance)]));
     this.#world = new ServiceWorld(this.#instances, linksOf(run.network, []), nowMs);
-    this.#world.degrade(
-      ids.flatMap((from) => ids.map((to) => ({ from, to }))),
-      scenario.network,
-    );
+    for (const link of ids.flatMap((from) => ids.map((to) => ({ from, to }))))
+      this.#world.degrade([link], baselineOf(scenario.network, link));
     for (const instance of this.#instances.values()) instance.slowDisk(scenario.disk.latency);
     let step: TimelineStep;
     this.subjectRun = new SubjectRun({

@@ -21,6 +21,13 @@ export const distanceFeature: Feature = {
   name: 'distance',
   settings: { network: { regions } },
   findConflicts({ written, replicas, spares }) {
+    if (written.network.regions !== undefined && written.network.links !== undefined)
+      return [
+        {
+          path: ['network', 'regions'],
+          expected: 'no `regions` beside `links`, which give each link its latency',
+        },
+      ];
     const ids = regions.safeParse(written.network.regions).data?.flat() ?? [];
     const machines = replicas === null || spares === null ? ids : idsUpTo(replicas + spares);
     return ids.every((id, at) => machines.includes(id) && ids.indexOf(id) === at)

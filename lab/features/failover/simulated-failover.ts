@@ -3,6 +3,7 @@ import type { RaftOptions } from '../../../src/raft/options.ts';
 import type { LocalEndpoint, Transport } from '../../../src/transport/contract.ts';
 import type { Link } from '../../faults/world.ts';
 import type { FailoverSpec } from '../../scenario/feature-specs.ts';
+import { baselineOf } from '../../scenario/link-settings.ts';
 import type { NetworkSpec, Scenario } from '../../scenario/scenario.ts';
 import type { StartingProcess } from '../../world/simulated/cluster-extension.ts';
 import type { SimulatedProcess } from '../../world/simulated/engine/process.ts';
@@ -75,7 +76,7 @@ export class SimulatedFailover implements Extension {
     const lost = this.#endpoints.get(from)?.local.identity.id;
     const told = this.#endpoints.get(to);
     if (lost === undefined || told === undefined || from === to || !this.#random.chance(perMille)) return;
-    const latencyUs = this.#links.latency.toMs * 1000;
+    const latencyUs = baselineOf(this.#links, { from, to }).latency.toMs * 1000;
     const label = `${to} is told that ${lost} is gone`;
     this.#network.simulation.schedule(
       this.#random.duration({ fromUs: latencyUs, toUs: 3 * latencyUs }),

@@ -1,5 +1,6 @@
 import type { GroupId } from '../../../src/raft/identity.ts';
 import { isBaselineCalm } from '../../scenario/fault-traits.ts';
+import { baselinesOf } from '../../scenario/link-settings.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 
 /**
@@ -66,8 +67,11 @@ function withoutBoundsOnOutages(scenario: Scenario): Scenario {
 }
 
 /** Returns the longest time for which a message can be in flight during the scenario. */
-export function messageDelayMaxMs({ network, timeline }: Scenario): number {
-  const links = [network, ...timeline.flatMap(({ fault }) => (fault.kind === 'network' ? [fault] : []))];
+export function messageDelayMaxMs({ network, cluster, timeline }: Scenario): number {
+  const links = [
+    ...baselinesOf({ network, cluster }),
+    ...timeline.flatMap(({ fault }) => (fault.kind === 'network' ? [fault] : [])),
+  ];
   const isLimited = links.some(({ bytesPerSecond }) => (bytesPerSecond ?? null) !== null);
   return (
     Math.max(...links.map(({ latency }) => latency?.toMs ?? 0)) +

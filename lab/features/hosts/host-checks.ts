@@ -10,6 +10,7 @@ import {
   watchAtRestMs,
 } from '../../checkers/liveness/hosts-at-rest.ts';
 import { hasFault, isBaselineCalm } from '../../scenario/fault-traits.ts';
+import { baselinesOf } from '../../scenario/link-settings.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { BACKOFF_MS_MAX } from '../../world/simulated/network/stream.ts';
@@ -114,7 +115,7 @@ export class HostChecks {
     const withinMs = restWithinMs(scenario);
     const whyNot = (): string | null => this.#findAwake() ?? this.#findExcess();
     await runUntil(cluster.nowMs + withinMs, () => whyNot() === null);
-    if (whyNot() !== null && scenario.network.lossPerMille > 0) {
+    if (whyNot() !== null && baselinesOf(scenario).some(({ lossPerMille }) => lossPerMille > 0)) {
       // Lost host heartbeats wake groups, so on a lossy network they may never all be quiescent at once.
       const links = cluster.machineIds.flatMap((from) => cluster.machineIds.map((to) => ({ from, to })));
       const restoreLoss = cluster.network.override(links, { lossPerMille: 0 });

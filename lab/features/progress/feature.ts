@@ -59,6 +59,7 @@ function findConflicts({ written: { network, workload }, expect }: PartialScenar
   if (expect?.majorityServesWithinMs === undefined) return [];
   const given: [unknown, Contradiction['path']][] = [
     [network.loss, ['network', 'loss']],
+    [[network.links].flat().find((link) => Object(link).loss !== undefined), ['network', 'links']],
     [Object(network.tcp).resets, ['network', 'tcp', 'resets']],
     [workload.coordination, ['workload', 'coordination']],
     [workload.definition, ['workload', 'definition']],

@@ -1,4 +1,5 @@
 import { isPartialLoss } from '../../scenario/fault-traits.ts';
+import { baselinesOf } from '../../scenario/link-settings.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import type { ProcessFeature } from './extension.ts';
@@ -26,9 +27,9 @@ export function whyNotRunnable({ timeline }: Scenario): string | null {
 
 /** Lists the parts of a scenario that cannot be reproduced on real processes, with one phrase for each. */
 export function notExpressed(scenario: Scenario, features: readonly ProcessFeature[]): string[] {
-  const { cluster, network, timeline, workload } = scenario;
+  const { cluster, timeline, workload } = scenario;
   const faults = timeline.map(({ fault }) => fault);
-  const links = [network, ...faults.filter((fault) => fault.kind === 'network')];
+  const links = [...baselinesOf(scenario), ...faults.filter((fault) => fault.kind === 'network')];
   const isLevel = cluster.backend === 'level';
   const parts: Record<string, boolean> = {
     ...Object.assign({}, ...features.map((feature) => feature.notOnProcesses?.(scenario))),

@@ -11,6 +11,7 @@ import type { FaultHandle, Targets } from '../../faults/active-fault.ts';
 import type { Effects } from '../../faults/effects.ts';
 import type { Link, LinkDegradation, ResolvedChange } from '../../faults/world.ts';
 import type { FeatureFault } from '../../scenario/fault-traits.ts';
+import { baselineOf, type LinkSettings } from '../../scenario/link-settings.ts';
 import type { RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
@@ -310,13 +311,18 @@ function networkOf(simulation: Simulation, { network, expect }: Scenario): Simul
     codec: decodes ? wireCodec : cachingCodec(),
     // The other half of the time limit is left for the recovery itself.
     backlogUsMax: Math.max(BACKLOG_MS_MIN, expect.recoveryWithinMs / 2) * 1000,
-    quality: {
-      latency: rangeUs(network.latency),
-      lossPerMille: network.lossPerMille,
-      duplicatePerMille: network.duplicatePerMille,
-      bytesPerSecond: network.bytesPerSecond ?? null,
-    },
+    quality: baselineQuality(network),
+    baselineOf: (link) => baselineQuality(baselineOf(network, link)),
   });
+}
+
+function baselineQuality({
+  latency,
+  lossPerMille,
+  duplicatePerMille,
+  bytesPerSecond = null,
+}: LinkSettings): LinkQuality {
+  return { latency: rangeUs(latency), lossPerMille, duplicatePerMille, bytesPerSecond };
 }
 
 /**

@@ -2,6 +2,7 @@ import { InvalidOptions } from '../../../src/common/errors.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { vacuousRunChecker } from '../../checkers/liveness/vacuous-run.ts';
+import { notesOnLinks } from '../../scenario/link-settings.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { latenciesOf } from '../../workload/latencies.ts';
 import type { GroupView } from '../group-view.ts';
@@ -36,7 +37,7 @@ export class SubjectRun {
   readonly timeline: Timeline;
   readonly probe: Probe;
   /** See `RunResult.notes`. */
-  readonly notes: string[] = [];
+  readonly notes: string[];
   /** The number of steps that have been injected. */
   stepsBegun = 0;
   readonly #options: SubjectRunOptions;
@@ -51,6 +52,7 @@ export class SubjectRun {
   constructor(options: SubjectRunOptions) {
     const { scenario, cluster, schedule, nowMs, properties } = options;
     this.#options = options;
+    this.notes = notesOnLinks(scenario);
     this.probe = new Probe(cluster, nowMs);
     this.#checks = new SubjectChecks({
       scenario,

@@ -2,6 +2,7 @@ import { type ICreateToxicBody, type Proxy as Proxied, type Toxic, Toxiproxy } f
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { SandboxUnavailable } from '../../../../src/tooling/sandbox-unavailable.ts';
 import type { Link, LinkDegradation } from '../../../faults/world.ts';
+import { baselineOf } from '../../../scenario/link-settings.ts';
 import type { NetworkSpec } from '../../../scenario/scenario.ts';
 import type { DurationRange } from '../../../scenario/values/duration-range.ts';
 import type { Links } from '../../cluster.ts';
@@ -254,8 +255,8 @@ export class ProxiedLinks implements Links {
   }
 
   /** For each of the latency, the bandwidth and the loss, the latest fault that sets it wins. */
-  #qualityOf({ cuts, degradations }: ProxiedLink): LinkQuality {
-    let { latency, lossPerMille, bytesPerSecond = null } = this.#options.network;
+  #qualityOf({ from, to, cuts, degradations }: ProxiedLink): LinkQuality {
+    let { latency, lossPerMille, bytesPerSecond = null } = baselineOf(this.#options.network, { from, to });
     for (const { degradation } of degradations) {
       latency = degradation.latency ?? latency;
       bytesPerSecond = degradation.bytesPerSecond ?? bytesPerSecond;

@@ -87,6 +87,7 @@ export class SimulatedNetwork {
   /** Decides the fate of background frames, so that they do not change that of any other frame. */
   readonly #backgroundRandom: SimulatedRandom;
   readonly #quality: LinkQuality;
+  readonly #baselineOf: (link: Link) => LinkQuality;
   readonly #endpoints = new Map<string, Endpoint>();
   /** The state of each link, by sender and then by receiver. */
   readonly #links = new Map<NodeId, Map<NodeId, LinkState>>();
@@ -107,6 +108,8 @@ export class SimulatedNetwork {
      * retransmitted. Queued segments keep their pace after the fault, and hold up their streams. Default: no limit.
      */
     readonly backlogUsMax?: number;
+    /** Returns the quality of a link without faults. Default: `quality`. */
+    readonly baselineOf?: (link: Link) => LinkQuality;
   }) {
     this.#backlogUsMax = options.backlogUsMax ?? Number.POSITIVE_INFINITY;
     this.simulation = options.simulation;
@@ -114,6 +117,7 @@ export class SimulatedNetwork {
     this.#random = options.random;
     this.#backgroundRandom = options.random.stream('background');
     this.#quality = checkQuality(options.quality);
+    this.#baselineOf = options.baselineOf ?? (() => this.#quality);
   }
 
   /** Gives one link a latency of its own. Call it before any fault. */
@@ -373,6 +377,7 @@ export class SimulatedNetwork {
     }
     let state = outgoing.get(to);
     if (state === undefined) {
+      const baseline = this.#baselineOf({ from, to });
       state = {
         label: `${from} -> ${to}`,
         effects: new Effects(),
@@ -380,8 +385,8 @@ export class SimulatedNetwork {
         flaps: 0,
         stalls: 0,
         overrides: [],
-        baseline: this.#quality,
-        quality: this.#quality,
+        baseline,
+        quality: baseline,
         freeAtUs: { data: 0, urgent: 0 },
       };
       outgoing.set(to, state);
