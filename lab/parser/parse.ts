@@ -48,16 +48,18 @@ export function parseScenario(
   return readScenario(document, problems, { file });
 }
 
+export interface ScenarioSource {
+  readonly file: string;
+  /** Whether the scenario will run a user's program, if the caller knows that. */
+  readonly isForProgram?: boolean;
+}
+
 /** Like `parseScenario`, for a caller that knows whether the scenario will run a user's program. */
 export function parseForRun({
   text,
   file,
   isForProgram,
-}: {
-  readonly text: string;
-  readonly file: string;
-  readonly isForProgram: boolean;
-}): Scenario {
+}: Required<ScenarioSource> & { readonly text: string }): Scenario {
   const { document, problems } = readYaml(text);
   if (document === null) throw new ScenarioError(file, problems);
   return readScenario(document, problems, { file, isForProgram });
@@ -74,10 +76,11 @@ export function scenarioOf(value: unknown, file: string): Scenario {
   return readScenario({ value, locate, locateKey: locate }, [], { file });
 }
 
-function readScenario(
+/** @throws ScenarioError with the given problems, and those of the document's settings. */
+export function readScenario(
   document: YamlDocument,
   problems: ScenarioProblem[],
-  source: { readonly file: string; readonly isForProgram?: boolean },
+  source: ScenarioSource,
 ): Scenario {
   const { file, isForProgram } = source;
   const checked = scenarioSchema.safeParse(document.value);

@@ -12,7 +12,12 @@ const FORMAT_VERSION = 1;
 export function formatResultsJson(results: readonly RunResult[]): string {
   const withoutWallTime = results.map(({ wallMs: _, ...result }) => result);
   const omissions = byScenario(results)
-    .map((runs) => ({ scenario: runs[0].scenario, file: runs[0].file, ...omissionsOf(runs) }))
+    .map((runs) => ({
+      scenario: runs[0].scenario,
+      file: runs[0].file,
+      variant: runs[0].variant,
+      ...omissionsOf(runs),
+    }))
     .filter(({ notChecked, withoutEffect }) => notChecked.length + withoutEffect.length > 0);
   const document = {
     version: FORMAT_VERSION,

@@ -1,6 +1,6 @@
 import type { RunResult } from '../world/results/run-result.ts';
 import { byScenario, labelledLines, omissionRemarks, type Remark, runRemarks } from './omissions.ts';
-import { rerunCommand } from './replay.ts';
+import { nameOf, rerunCommand } from './replay.ts';
 
 export interface JunitSuite {
   readonly name: string;
@@ -17,15 +17,15 @@ export interface JunitCase {
 }
 
 /**
- * Formats results as JUnit XML for CI servers, with a test suite per scenario file and a test case per seed. A
+ * Formats results as JUnit XML for CI servers, with a test suite per scenario file or variant, and a test case per seed. A
  * suite is named after its scenario, and also after its file if another file has a scenario of the same name.
  */
 export function formatResultsJunit(results: readonly RunResult[]): string {
   const scenarios = byScenario(results);
-  const names = scenarios.map(([{ scenario }]) => scenario);
+  const names = scenarios.map(([first]) => nameOf(first));
   return formatJunit(
     scenarios.map((runs) => {
-      const [{ scenario, file }] = runs;
+      const [scenario, file] = [nameOf(runs[0]), runs[0].file];
       // Not every CI server shows the output of a suite, so each case repeats what no run has exercised.
       const omitted = omissionRemarks(runs);
       return {

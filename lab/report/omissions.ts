@@ -2,7 +2,12 @@
 import { formatDuration } from '../../src/tooling/durations.ts';
 import { formatCount, formatCounted, formatMoment } from '../../src/tooling/quantities.ts';
 import { checkersOfExpect } from '../world/expectations.ts';
-import type { ExcusedOutage, Injection, RunResult } from '../world/results/run-result.ts';
+import {
+  type ExcusedOutage,
+  type Injection,
+  type RunResult,
+  variantKey,
+} from '../world/results/run-result.ts';
 
 export type Remark = readonly [label: string, lines: readonly string[]];
 
@@ -14,10 +19,10 @@ export interface Omissions {
   readonly withoutEffect: NonNullable<RunResult['withoutEffect']>;
 }
 
-/** Groups results by their scenario file, in the order of the first run of each. */
+/** Groups results by their scenario file and variant, in the order of the first run of each. */
 export function byScenario(results: readonly RunResult[]): [RunResult, ...RunResult[]][] {
   const groups = new Map<string, [RunResult, ...RunResult[]]>();
-  for (const run of results) if (!groups.get(run.file)?.push(run)) groups.set(run.file, [run]);
+  for (const run of results) if (!groups.get(variantKey(run))?.push(run)) groups.set(variantKey(run), [run]);
   return [...groups.values()];
 }
 

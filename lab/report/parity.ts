@@ -2,6 +2,7 @@ import { formatMoment } from '../../src/tooling/quantities.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { wasMachineTooBusy } from './machine-too-busy.ts';
 import { remarksOf } from './omissions.ts';
+import { nameOf } from './replay.ts';
 import type { Style } from './style.ts';
 import { timeoutLines } from './terminal.ts';
 
@@ -29,7 +30,7 @@ export function formatPair(pair: ParityResult, style: Style): string {
   const title = (comparison === 'agreed' ? style.good : style.bad)(comparison.toUpperCase());
   const violations = [simulated, processes].flatMap(({ violation }) => violation?.message ?? []);
   return [
-    `${title}  ${style.strong(simulated.scenario)}  seed ${simulated.seed}`,
+    `${title}  ${style.strong(nameOf(simulated))}  seed ${simulated.seed}`,
     ...lines.map(
       (line) => `  ${line.map((cell, at) => (at === 0 ? cell.padEnd(10) : cell.padStart(13))).join('')}`,
     ),

@@ -2,18 +2,29 @@ import type { RunResult } from '../world/results/run-result.ts';
 
 /** Returns the command that runs a scenario again with the same seed, quoted for this system's shell. */
 export function replayCommand(
-  run: Pick<RunResult, 'file' | 'seed'>,
+  run: Pick<RunResult, 'file' | 'seed' | 'variant'>,
   options: readonly string[] = [],
 ): string {
   // A file name that starts with a dash would be parsed as an option.
   const file = run.file.startsWith('-') ? `./${run.file}` : run.file;
-  return ['kontiki run', quote(file), '--seed', run.seed, ...options.map(quote)].join(' ');
+  const overrides = settingsOf(run).flatMap((setting) => ['--set', setting]);
+  return ['kontiki run', quote(file), '--seed', run.seed, ...[...overrides, ...options].map(quote)].join(' ');
+}
+
+/** Returns the settings of a variant, each as `path=value`. */
+export function settingsOf({ variant = {} }: Pick<RunResult, 'variant'>): string[] {
+  return Object.entries(variant).map(([path, value]) => `${path}=${value}`);
+}
+
+/** Returns the name of a run's scenario, followed by the settings of its variant. */
+export function nameOf(run: Pick<RunResult, 'scenario' | 'variant'>): string {
+  return run.variant === undefined ? run.scenario : `${run.scenario} [${settingsOf(run).join(' ')}]`;
 }
 
 /**
  * Returns the command that repeats a finished run in the same environment: the simulator or real processes.
  */
-export function rerunCommand(run: Pick<RunResult, 'file' | 'seed' | 'again'>): string {
+export function rerunCommand(run: Pick<RunResult, 'file' | 'seed' | 'variant' | 'again'>): string {
   return run.again ?? replayCommand(run);
 }
 
@@ -27,5 +38,5 @@ export function quote(word: string): string {
     // A final backslash would escape the closing quote. No path on Windows contains a quote itself.
     return /^[\w./:+-]+$/.test(word) ? word : `"${word.replace(/\\+$/, '$&$&')}"`;
   }
-  return /^[\w./@:+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return /^[\w./@:+,=%-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

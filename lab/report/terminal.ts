@@ -3,7 +3,7 @@ import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/
 import { TIMEOUT_ADVICE } from '../workload/plain-clients.ts';
 import type { Injection, RunResult } from '../world/results/run-result.ts';
 import { type Remark, runRemarks } from './omissions.ts';
-import { rerunCommand } from './replay.ts';
+import { nameOf, rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
 
 /**
@@ -17,7 +17,7 @@ const LINES_MAX = 24;
  */
 export function formatVerdict(result: RunResult, style: Style): string {
   return [
-    `${titleOf([result], style)}  ${style.strong(result.scenario)}  seed ${result.seed}`,
+    `${titleOf([result], style)}  ${style.strong(nameOf(result))}  seed ${result.seed}`,
     ...formatViolation(result, style),
     ...(result.shown === null ? [] : row('demonstrated', [result.shown], style)),
     ...row(

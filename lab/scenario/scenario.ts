@@ -23,6 +23,8 @@ export interface Scenario {
   readonly description: string;
   /** The file that the scenario was read from. */
   readonly file: string;
+  /** The settings that `--set` has overridden, by their paths. Each value is written as in that option. */
+  readonly variant?: Readonly<Record<string, string>>;
   readonly cluster: ClusterSpec;
   readonly network: NetworkSpec;
   readonly disk: DiskSpec;

@@ -16,7 +16,7 @@ import { AvailabilityMonitor } from './availability-monitor.ts';
 import { blameDrift } from './blame-drift.ts';
 import { eventsAtMost, expectationsOf, staleRead } from './expectations.ts';
 import { CommitStalls } from './results/commit-stalls.ts';
-import { type Injection, type RunResult, verdictOf } from './results/run-result.ts';
+import { type Injection, originOf, type RunResult, verdictOf } from './results/run-result.ts';
 import type { GroupUnderTest, Stage, StageHooks } from './stage.ts';
 import { Timeline } from './timeline.ts';
 
@@ -386,8 +386,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     const missed = this.#missed.length > 1 ? this.#missed.map(({ message }) => message) : [];
     const notes = [...notesOnLinks(this.#scenario), ...new Set(missed)];
     return {
-      scenario: this.#scenario.name,
-      file: this.#scenario.file,
+      ...originOf(this.#scenario),
       verdict: verdictOf(violation),
       injections: this.#timeline.injections,
       withoutEffect: this.#timeline.withoutEffect,

@@ -7,6 +7,13 @@ const simulatedSubjects = {
     'run your state machine in simulated time; the module exports the options of underFaults by default',
 } as const;
 
+const variants = {
+  '--set <path=values>': {
+    help: 'override a setting of the file, as in cluster.replicas=3,5 or timeline.0.for=1s,5s; each combination of values is a variant',
+    repeats: true,
+  },
+} as const;
+
 export const run = {
   name: 'run',
   description: 'Run scenarios: inject faults into a cluster and check safety and expectations.',
@@ -20,10 +27,12 @@ export const run = {
       'with --command: run this during the faults, with the addresses in LAB_URLS, for LAB_DURATION_MS; it must exit with 0',
     '--seed <n>': 'first seed (default: 1); the same seed gives the same run',
     '--runs <n>': 'number of consecutive seeds to run (default: 1)',
+    ...variants,
     '--jobs <n>': 'number of parallel runs (default: one per core); does not affect the results',
     '--json <file>': 'also write the results as JSON; with -, print only the JSON to stdout',
     '--junit <file>': 'also write the results as JUnit XML, for CI servers',
-    '--report <file>': 'also write an HTML report with a timeline of the worst run',
+    '--report <file>':
+      'also write an HTML report with the distributions of the runs, and a timeline of the worst',
     '--no-report': 'write no HTML reports (by default, violations are reported in kontiki-reports/)',
     '--world <name>':
       'where to run: simulated (default), or processes (real processes, disks and sockets on this machine)',
@@ -42,6 +51,7 @@ Use \`replay\` to see one run step by step, \`parity\` to compare the simulator 
 real processes, and \`fuzz\` to generate random scenarios.
 
   kontiki run partition-leader --runs 20
+  kontiki run three-regions --runs 100 --set cluster.replicas=3,5
   kontiki run partition-leader --app faults.mjs
   kontiki run chaos.yaml --command "node server.mjs" --test "node load.mjs"
 
@@ -74,6 +84,7 @@ export const replay = {
     '<scenario>': 'a YAML file, or a name from `kontiki list`',
     ...simulatedSubjects,
     '--seed <n>': { help: 'seed of the run; the same seed gives the same run', default: '1' },
+    '--set <path=value>': { help: 'override a setting of the file, as `kontiki run` does', repeats: true },
     '--from <time>': {
       help: 'print only events from this time on, measured from the start of the run, such as 4.2s',
       default: '0s',
@@ -112,6 +123,7 @@ export const parity = {
   parameters: {
     '[scenarios...]': 'YAML files, folders, patterns such as "*.yaml", or names from `kontiki list`',
     '--seed <n>': 'seed for both runs (default: 1)',
+    ...variants,
     '--longest <duration>': { help: 'skip scenarios that last longer than this', default: '2m' },
     '--toxiproxy <url>': 'API URL of a running Toxiproxy to use',
   },

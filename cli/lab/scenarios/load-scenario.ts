@@ -1,26 +1,29 @@
 import { parseForRun } from '../../../lab/parser/parse.ts';
+import { type Override, parseVariants } from '../../../lab/parser/variants.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';
 import { shippedScenarioFile, shippedScenarioHint, shippedScenarios } from './shipped-scenarios.ts';
 
 /**
- * Loads a scenario from a file or, if there is no such file, the built-in scenario with that name. On
- * failure, appends the error messages to `problems` and returns null.
+ * Loads a scenario from a file or, if there is no such file, the built-in scenario with that name. Returns it once, or once
+ * for each variant. On failure, appends the error messages to `problems` and returns none.
  */
-export function loadScenario(
+export function loadScenarios(
   fileOrName: string,
+  variants: readonly (readonly Override[])[] | null,
   env: CliEnvironment,
   problems: string[],
   { app, command }: { readonly app?: string | undefined; readonly command?: string | undefined } = {},
-): Scenario | null {
+): Scenario[] {
   const isForProgram = (app ?? command) !== undefined;
   try {
-    return parseForRun({ text: readScenarioText(fileOrName, env), file: fileOrName, isForProgram });
+    const source = { text: readScenarioText(fileOrName, env), file: fileOrName, isForProgram };
+    return variants === null ? [parseForRun(source)] : parseVariants(source, variants, problems);
   } catch (error) {
     if (!(error instanceof ScenarioError) && !(error instanceof FileRefused)) throw error;
     problems.push(...error.message.split('\n'));
-    return null;
+    return [];
   }
 }
 

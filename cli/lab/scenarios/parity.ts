@@ -1,7 +1,9 @@
 import { comparisonOf, formatPair, type ParityResult } from '../../../lab/report/parity.ts';
+import { nameOf } from '../../../lab/report/replay.ts';
 import { style } from '../../../lab/report/style.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { whyNotRunnable } from '../../../lab/world/processes/unsupported-features.ts';
+import { originOf } from '../../../lab/world/results/run-result.ts';
 import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';
@@ -14,19 +16,19 @@ import { chooseWorld, type Runner } from './world.ts';
 
 /** `kontiki parity`: runs each scenario in the simulator and on real processes, and compares the results. */
 export async function parityCommand(
-  { scenarios: names, seed, longest, toxiproxy }: ArgumentsOf<typeof parity>,
+  { scenarios: names, seed, set, longest, toxiproxy }: ArgumentsOf<typeof parity>,
   env: CliEnvironment,
   simulated: Runner,
 ): Promise<ExitCode> {
   const problems: string[] = [];
-  const request = readRunRequest({ scenarios: names, seed }, env, problems);
+  const request = readRunRequest({ scenarios: names, seed, set, world: 'processes' }, env, problems);
   const world = await chooseWorld({ world: 'processes', toxiproxy }, simulated, problems);
   const longestMs = durationOption('--longest', longest, problems, Number.POSITIVE_INFINITY);
   if (request === null || world === null || problems.length > 0) return refuse(env, 'parity', problems);
   const { scenarios, seeds } = request;
   const chosen = scenarios.filter((scenario) => {
     const reason = whyNotRunnable(scenario) ?? whyTooLong(scenario, longestMs);
-    if (reason !== null) env.print(`skipped  ${scenario.name}: ${reason}\n`);
+    if (reason !== null) env.print(`skipped  ${nameOf(originOf(scenario))}: ${reason}\n`);
     return reason === null;
   });
   const pairs = await interruptible(env, (signal) =>
@@ -48,7 +50,7 @@ function whyTooLong({ durationMs }: Scenario, longestMs: number): string | null 
 function summaryOf(pairs: readonly ParityResult[]): string {
   if (pairs.length === 0) return 'nothing was compared';
   const named = (comparison: 'different' | 'undecided'): string[] =>
-    pairs.filter((pair) => comparisonOf(pair) === comparison).map(({ simulated }) => simulated.scenario);
+    pairs.filter((pair) => comparisonOf(pair) === comparison).map(({ simulated }) => nameOf(simulated));
   const [different, undecided] = [named('different'), named('undecided')];
   const agreed = pairs.length - different.length - undecided.length;
   return [
@@ -74,7 +76,7 @@ async function runBoth(
   const pairs: ParityResult[] = [];
   try {
     for (const [at, scenario] of scenarios.entries()) {
-      const label = `${scenario.name}, ${at + 1} of ${scenarios.length}`;
+      const label = `${nameOf(originOf(scenario))}, ${at + 1} of ${scenarios.length}`;
       progressLine.begin(`running ${label}, in real time: at least ${formatMoment(scenario.durationMs)}`);
       const simulated = await runners.simulated(scenario, options);
       const processes = await runners.processes(scenario, {

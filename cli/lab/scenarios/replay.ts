@@ -13,7 +13,9 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { warnOfIgnored } from '../../ignored-options.ts';
 import { durationOption, invalidOption } from '../../option-values.ts';
 import type { replay } from './commands.ts';
-import { loadScenario } from './load-scenario.ts';
+import { findIgnoredSettings } from './comparing/ignored-settings.ts';
+import { readVariants } from './comparing/set-option.ts';
+import { loadScenarios } from './load-scenario.ts';
 import { subjectsIn } from './run-request.ts';
 
 /** `kontiki replay`: runs a scenario with one seed, and prints every event. */
@@ -22,7 +24,15 @@ export async function replayCommand(
   env: CliEnvironment,
 ): Promise<ExitCode> {
   const problems: string[] = [];
-  const scenario = loadScenario(args.scenario, env, problems, args);
+  const [scenario = null, ...others] = loadScenarios(
+    args.scenario,
+    readVariants(args.set, problems),
+    env,
+    problems,
+    args,
+  );
+  if (others.length > 0)
+    problems.push('--set: found several values, expected one for each setting: a replay shows one run');
   const fromMs = durationOption('--from', args.from, problems);
   const untilMs = args.until === undefined ? undefined : durationOption('--until', args.until, problems);
   if (untilMs !== undefined && untilMs <= fromMs) {
@@ -34,7 +44,8 @@ export async function replayCommand(
     subjectsIn(args).length === 0
       ? null
       : await (await import('./subjects.ts')).chooseSubject(args, problems);
-  if (scenario !== null) problems.push(...(subject?.mismatches(scenario) ?? []));
+  if (scenario !== null)
+    problems.push(...findIgnoredSettings(scenario, args), ...(subject?.mismatches(scenario) ?? []));
   if (scenario === null || seed === null || problems.length > 0) return refuse(env, 'replay', problems);
   const printer = new StepPrinter((text) => env.print(text), fromMs, untilMs);
   return untilInterrupted(env, async (signal) => {

@@ -1,3 +1,4 @@
+import type { ComparedRuns } from '../../../lab/report/comparison/figures.ts';
 import { formatResultsJson } from '../../../lab/report/json.ts';
 import { formatResultsJunit } from '../../../lab/report/junit.ts';
 import { formatPage, type RecordedRun } from '../../../lab/report/page/page.ts';
@@ -12,7 +13,11 @@ const formats = { '--json': formatResultsJson, '--junit': formatResultsJunit, '-
  */
 export interface ResultFile extends Pick<PreparedFile, 'abandon'> {
   /** Writes the results. Returns an error message on failure, and null on success. */
-  write(results: readonly RunResult[], recorded: RecordedRun | null): string | null;
+  write(
+    results: readonly RunResult[],
+    recorded: RecordedRun | null,
+    compared: readonly ComparedRuns[],
+  ): string | null;
 }
 
 /** Prepares a result file; `-` means stdout. Returns an error message if the file cannot be written. */
@@ -32,9 +37,9 @@ export function prepareResultFile(
     return messageFor(error);
   }
   return {
-    write(results, recorded) {
+    write(results, recorded, compared) {
       try {
-        file.commit(formats[option](results, recorded));
+        file.commit(formats[option](results, recorded, compared));
         return null;
       } catch (error) {
         return messageFor(error);

@@ -1,7 +1,7 @@
 import type { RecordedRun } from '../../../lab/report/page/page.ts';
 import { RunRecording } from '../../../lab/report/page/run-recording.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import { type RunResult, verdicts } from '../../../lab/world/results/run-result.ts';
+import { type RunResult, variantKey, verdicts } from '../../../lab/world/results/run-result.ts';
 import type { ReportMode } from './run-request.ts';
 import type { ChosenWorld, Runner } from './world.ts';
 
@@ -62,7 +62,7 @@ export class RunRecorder {
     if (existing !== undefined) return { result, recording: existing };
     if (this.#world.show !== undefined)
       return { result, recording: (await this.#world.show(result)).recording };
-    const scenario = scenarios.find(({ file }) => file === result.file);
+    const scenario = scenarios.find((one) => variantKey(one) === variantKey(result));
     if (scenario === undefined || this.#world.time === 'real') return null;
     try {
       const { recording } = await this.#record(scenario, { seed: result.seed, signal, tellsSteps: false });
@@ -81,6 +81,7 @@ export class RunRecorder {
       onCalls: (calls) => recording.showCalls(calls),
       onOperations: (operations) => {
         recording.operations = operations;
+        options.onOperations?.(operations);
       },
     });
     return { result, recording };

@@ -6,7 +6,9 @@ import { type CliEnvironment, existingText } from '../../environment.ts';
 import { expandFiles } from '../../file-patterns.ts';
 import { integerOption, JOBS_MAX, SEED_MAX } from '../../option-values.ts';
 import { run } from './commands.ts';
-import { loadScenario } from './load-scenario.ts';
+import { findIgnoredSettings } from './comparing/ignored-settings.ts';
+import { readVariants } from './comparing/set-option.ts';
+import { loadScenarios } from './load-scenario.ts';
 import { prepareResultFile, type ResultFile } from './result-file.ts';
 import { shippedScenarios } from './shipped-scenarios.ts';
 
@@ -20,7 +22,9 @@ export type RunArguments = ArgumentsOf<typeof run>;
 export type ReportMode = 'one' | 'violations';
 
 export interface RunRequest {
+  /** With `--set`, each variant of each file. */
   readonly scenarios: readonly Scenario[];
+  readonly hasVariants: boolean;
   /** The seeds to run: consecutive, and at least one. */
   readonly seeds: readonly number[];
   /** The number of parallel runs. */
@@ -50,7 +54,7 @@ const OPTIONS = [...Object.keys(run.parameters).flatMap((syntax) => /^--\S+/.exe
  * is invalid, appends all errors to `problems` and returns null.
  */
 export function readRunRequest(
-  { scenarios: positionals, seed, runs, jobs, json, junit, report, world, ...subject }: RunArguments,
+  { scenarios: positionals, seed, runs, jobs, json, junit, report, world, set, ...subject }: RunArguments,
   env: CliEnvironment,
   problems: string[],
 ): RunRequest | null {
@@ -80,6 +84,7 @@ export function readRunRequest(
     problems.push(`--runs: found ${count} from seed ${first}, expected a last seed of at most ${SEED_MAX}`);
   }
 
+  const variants = readVariants(set, problems);
   const scenarios: Scenario[] = [];
   const inputs = new Set<string>();
   for (const [position, argument] of positionals.entries()) {
@@ -95,8 +100,7 @@ export function readRunRequest(
         : expandFiles(argument, ['.yaml', '.yml'], loadProblems);
     for (const name of names) {
       inputs.add(resolve(name));
-      const scenario = loadScenario(name, env, loadProblems, subject);
-      if (scenario !== null) scenarios.push(scenario);
+      scenarios.push(...loadScenarios(name, variants, env, loadProblems, subject));
     }
     // Skip the value of an unknown option. In the mistyped `--sed 7`, `--sed` has already been reported, and
     // `7` must not also be reported as a missing scenario file.
@@ -105,6 +109,7 @@ export function readRunRequest(
       before !== undefined && isOption(before) && !before.includes('=') && /^\d+$/.test(argument);
     if (!isValue) problems.push(...loadProblems);
   }
+  problems.push(...new Set(scenarios.flatMap((one) => findIgnoredSettings(one, { ...subject, world }))));
   if (positionals.length === 0)
     problems.push('found no scenario file, expected at least one file or a name from `kontiki list`');
 
@@ -135,6 +140,7 @@ export function readRunRequest(
   const seeds = Array.from({ length: count }, (_, i) => first + i);
   return {
     scenarios,
+    hasVariants: variants !== null,
     seeds,
     jobs: Math.min(threads, scenarios.length * count),
     files,

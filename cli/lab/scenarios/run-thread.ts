@@ -1,11 +1,12 @@
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { serveRequests } from '../../../lab/worker-threads.ts';
+import { measuring } from './comparing/measured-run.ts';
 
 /** Runs one scenario in a worker thread of `kontiki run --jobs`. This file is the thread's entry point. */
 export const runInThread = (
   { scenario, seed }: { readonly scenario: Scenario; readonly seed: number },
   onProgress: (progress: { readonly virtualMs: number; readonly operations: number }) => void,
-) => runScenario(scenario, { seed, onProgress });
+) => measuring(runScenario)(scenario, { seed, onProgress });
 
 serveRequests(runInThread);

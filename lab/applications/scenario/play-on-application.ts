@@ -2,7 +2,7 @@ import { uptime } from 'node:process';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { RecordedRun } from '../../report/page/page.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import type { RunResult } from '../../world/results/run-result.ts';
+import { originOf, type RunResult } from '../../world/results/run-result.ts';
 import type { PlayOptions } from '../../world/scenario-run.ts';
 import { ApplicationRun, type RunSettings } from '../application-run.ts';
 import { describeFailure, eventsOf, headlineOf, lineAt } from '../explanation/describe-failure.ts';
@@ -53,6 +53,7 @@ class ApplicationPlay {
   readonly #options: AnyOptions;
   readonly #scenario: Scenario;
   readonly #seed: number;
+  readonly #onOperations: PlayOptions['onOperations'];
   readonly #search: Search;
   readonly #settings: RunSettings;
   readonly #beganAt = uptime();
@@ -62,11 +63,12 @@ class ApplicationPlay {
   constructor(
     options: AnyOptions,
     scenario: Scenario,
-    { seed, signal, onProgress }: PlayOptions & { readonly seed: number },
+    { seed, signal, onProgress, onOperations }: PlayOptions & { readonly seed: number },
   ) {
     this.#options = options;
     this.#scenario = scenario;
     this.#seed = seed;
+    this.#onOperations = onOperations;
     this.#search = new Search(options, seed);
     this.#settings = {
       isCancelled: ({ nowMs, calls }) => {
@@ -134,6 +136,7 @@ class ApplicationPlay {
     if (context.failure !== null)
       subjectRun.found({ checker: APPLICATION_CHECKER, message: headlineOf(context.failure) });
     subjectRun.notes.push(...context.notes.map(({ atMs, text }) => lineAt(atMs, text).trim()), ...notes);
+    this.#onOperations?.(subjectRun.probe.history.operations);
     const result = { ...subjectRun.outcome, ...this.#factsOf(context) };
     return {
       result: await this.#withNondeterminism(result, context),
@@ -146,8 +149,7 @@ class ApplicationPlay {
       ...new FailurePage(run).recorded(run).result,
       leaders: (await repeaterOf(this.#options, { context: run })()).result.leaders,
       ...this.#factsOf(run),
-      scenario: this.#scenario.name,
-      file: this.#scenario.file,
+      ...originOf(this.#scenario),
       checkers: [{ name: APPLICATION_CHECKER, property: APPLICATION_PROPERTY, passed: false }],
       notes: [note],
     };

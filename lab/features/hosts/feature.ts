@@ -37,7 +37,7 @@ export const hostsFeature: Feature = {
     },
   },
   notOnProcesses: ({ cluster }) => ({
-    'several groups per process: each process runs only the first group': (cluster.groups ?? 1) > 1,
+    '`cluster.groups`: each process runs only the first group': (cluster.groups ?? 1) > 1,
   }),
   simulate: (run) => ((run.scenario.cluster.groups ?? 1) > 1 ? simulateHosts(run) : undefined),
 };

@@ -50,7 +50,9 @@ export const jobsFeature: Feature = {
     };
     return { ...document, workload: { ...workload, coordination } };
   },
-  notOnProcesses: ({ workload }) => ({ 'scheduled jobs': workload.coordination?.jobs !== undefined }),
+  notOnProcesses: ({ workload }) => ({
+    '`workload.coordination.jobs`: no job is scheduled': workload.coordination?.jobs !== undefined,
+  }),
   simulate({ scenario, simulation, bursts }) {
     const spec = scenario.workload.coordination;
     if (spec?.jobs === undefined) return undefined;

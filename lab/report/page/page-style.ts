@@ -26,7 +26,12 @@ canvas { display: block; width: 100%; touch-action: pan-y; cursor: crosshair; }
 .key .ok { color: var(--leader); } .key .failed { color: var(--fault); } .key .unknown { color: var(--bad); }
 table { border-collapse: collapse; margin: .6rem 0; } td, th { border-bottom: 1px solid var(--line); padding: .25rem .7rem; text-align: left; vertical-align: top; }
 caption { text-align: left; color: var(--faint); } mark { background: var(--fault-back); color: inherit; font-weight: 600; outline: 1px solid var(--fault); }
-.runs { max-height: 22rem; overflow: auto; border-bottom: 2px solid var(--line); } .runs th { position: sticky; top: 0; background: var(--back); } .runs table { margin: 0; }
+.runs { max-height: 22rem; overflow: auto; border-bottom: 2px solid var(--line); } .runs th { position: sticky; top: 0; background: var(--back); } .runs table { margin: 0; } .runs td { white-space: nowrap; }
+.comparison { overflow-x: auto; } .comparison th, .comparison td { white-space: nowrap; } .figure { text-align: right; font-variant-numeric: tabular-nums; }
+.distributions { width: 100%; } .distributions th[scope=row] { width: 1%; font-weight: 400; vertical-align: middle; } .distributions td { padding: .15rem 1.6rem; }
+.distributions svg { display: block; width: 100%; min-width: 13rem; overflow: visible; } .distributions .axes td { border: 0; }
+.distributions text { fill: var(--faint); font-size: 11px; text-anchor: middle; } .distributions .tick { stroke: var(--line); } .distributions .median { stroke: var(--text); stroke-width: 2; }
+.distributions circle { fill: none; stroke: var(--bad); } .distributions .undecided { stroke: var(--fault); } .distributions .passed { fill: var(--leader); fill-opacity: .5; stroke: none; }
 .violation { border-left: 4px solid var(--bad); padding-left: 1rem; } .violation > p { color: var(--bad); font-weight: 600; max-width: 90rem; }
 .operations { margin: 0; } .operations figcaption { color: var(--faint); } .operations ol { list-style: none; padding: 0; }
 .operations .track { display: block; position: relative; overflow: hidden; height: 10px; background: var(--field); margin-bottom: .4rem; }

@@ -3,13 +3,15 @@ import { join } from 'node:path';
 import { deflateSync } from 'node:zlib';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { formatCount, formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
-import { type RunResult, verdicts } from '../../world/results/run-result.ts';
+import { type RunResult, variantKey, verdicts } from '../../world/results/run-result.ts';
+import type { ComparedRuns } from '../comparison/figures.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
 import { byScenario, labelledLines, remarksOf, runRemarks } from '../omissions.ts';
-import { rerunCommand } from '../replay.ts';
+import { nameOf, rerunCommand } from '../replay.ts';
 import { operationsLine, repeatsTestOutput, testOutputLines, timeoutLines } from '../terminal.ts';
 import { failedWithoutCluster } from '../without-cluster.ts';
 import { callsMarkup } from './calls-markup.ts';
+import { comparisonMarkup } from './comparison-markup.ts';
 import { evidenceMarkup } from './evidence-markup.ts';
 import { element, escapeHtml } from './markup.ts';
 import { buildPageData } from './page-data.ts';
@@ -29,19 +31,24 @@ export interface RecordedRun {
  *
  * @param recorded - The run to show on the timeline, or null if the command was interrupted before one was
  *   recorded.
+ * @param compared - The rows of the comparison that the page begins with, if it has one.
  */
-export function formatPage(results: readonly RunResult[], recorded: RecordedRun | null): string {
+export function formatPage(
+  results: readonly RunResult[],
+  recorded: RecordedRun | null,
+  compared: readonly ComparedRuns[] = [],
+): string {
   const title =
     recorded === null
       ? `${formatCounted(results.length, 'run')}`
-      : `${recorded.result.scenario}, seed ${recorded.result.seed}`;
+      : `${nameOf(recorded.result)}, seed ${recorded.result.seed}`;
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <title>${escapeHtml(title)}</title>
 <style>${pageStyle}</style>
-${results.length > 1 || recorded === null ? renderRunTable(results, recorded?.result ?? null) : ''}
+${compared.length === 0 ? '' : comparisonMarkup(compared)}${results.length > 1 || recorded === null ? renderRunTable(results, recorded?.result ?? null) : ''}
 ${recorded === null ? '' : renderRun(recorded)}
 </html>
 `;
@@ -49,7 +56,7 @@ ${recorded === null ? '' : renderRun(recorded)}
 
 function renderRun({ result, recording }: RecordedRun): string {
   const again = rerunCommand(result);
-  const heading = `<h1>${escapeHtml(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>`;
+  const heading = `<h1>${escapeHtml(`${nameOf(result)}, seed ${result.seed}`)} ${badge(result)}</h1>`;
   if (failedWithoutCluster(result))
     return `<main>
 ${heading}
@@ -216,9 +223,10 @@ function renderRunTable(results: readonly RunResult[], recorded: RunResult | nul
   const rows = [...results]
     .sort((a, b) => rank(a) - rank(b))
     .map((run) => {
-      const isShown = run.file === recorded?.file && run.seed === recorded.seed;
+      const isShown =
+        recorded !== null && variantKey(run) === variantKey(recorded) && run.seed === recorded.seed;
       const cells = [
-        escapeHtml(run.scenario),
+        escapeHtml(nameOf(run)),
         String(run.seed),
         badge(run),
         String(run.injections.length),
@@ -233,10 +241,10 @@ function renderRunTable(results: readonly RunResult[], recorded: RunResult | nul
     'table',
     {},
     element('tr', {}, ...headingsOf(results).map((head) => element('th', { scope: 'col' }, head))),
-    ...rows,
+    rows.join(''),
   );
   const remarks = byScenario(results).flatMap((runs) =>
-    labelledLines(remarksOf(runs)).map((line) => `${runs[0].scenario}: ${line}`),
+    labelledLines(remarksOf(runs)).map((line) => `${nameOf(runs[0])}: ${line}`),
   );
   return (
     element('section', { class: 'runs', tabindex: 0, 'aria-label': 'All runs' }, table) +

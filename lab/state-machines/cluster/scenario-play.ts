@@ -1,7 +1,7 @@
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { latenciesOf } from '../../workload/latencies.ts';
-import type { RunResult } from '../../world/results/run-result.ts';
+import { originOf, type RunResult } from '../../world/results/run-result.ts';
 import type { ShownCall } from '../../world/results/shown-call.ts';
 import { StepTrace } from '../../world/results/step-trace.ts';
 import type { PlayOptions } from '../../world/scenario-run.ts';
@@ -101,14 +101,13 @@ export class ScenarioPlay {
 
 /** The result for a state machine that failed before the scenario's cluster was started. */
 export function resultWithoutCluster(
-  { name, file }: Scenario,
+  scenario: Scenario,
   seed: number,
   error: { readonly message: string },
 ): RunResult {
   const [message = '', ...trace] = error.message.split('\n').filter((line) => line.trim() !== '');
   return {
-    scenario: name,
-    file,
+    ...originOf(scenario),
     seed,
     verdict: 'violated',
     digest: '',

@@ -1,12 +1,15 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Violation } from '../../checkers/checker.ts';
 import type { ReportedViolation } from '../../checkers/public-types.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import type { Latencies } from '../../workload/latencies.ts';
 
 /** The result of running one scenario with one seed. It can be serialized as JSON. */
 export interface RunResult {
   readonly scenario: string;
   readonly file: string;
+  /** The settings that `--set` has overridden, by their paths. Absent without that option. */
+  readonly variant?: Readonly<Record<string, string>>;
   readonly seed: number;
   /**
    * The outcome of the run. It is `undecided` if a checker could not decide, or if a deadline may have been
@@ -124,6 +127,20 @@ export interface Injection {
   /** A short description of the injected fault, for example `partition: n2 cut off from n1, n3`. */
   readonly what: string;
   readonly on: readonly NodeId[];
+}
+
+/** Returns the fields of a result that say which scenario has run. */
+export function originOf({
+  name,
+  file,
+  variant,
+}: Scenario): Pick<RunResult, 'scenario' | 'file' | 'variant'> {
+  return { scenario: name, file, ...(variant && { variant }) };
+}
+
+/** Returns a text that is equal for a scenario and its results, and differs between the variants of one file. */
+export function variantKey({ file, variant }: Pick<RunResult, 'file' | 'variant'>): string {
+  return JSON.stringify([file, variant]);
 }
 
 /** Returns whether a run passed, is undecided or violated a property, given its first violation or null. */

@@ -6,7 +6,7 @@ import { notesOnLinks } from '../../scenario/link-settings.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { latenciesOf } from '../../workload/latencies.ts';
 import type { GroupView } from '../group-view.ts';
-import { verdictOf } from '../results/run-result.ts';
+import { originOf, verdictOf } from '../results/run-result.ts';
 import type { Outcome } from '../scenario-run.ts';
 import { Timeline, type TimelineOptions } from '../timeline.ts';
 import { groupsIn } from './limits.ts';
@@ -204,8 +204,7 @@ export class SubjectRun {
     const outage = this.#checks.longestOutage(untilMs);
     const excused = violation === null ? this.#checks.excusedOutages(untilMs, timeline.injections) : [];
     return {
-      scenario: scenario.name,
-      file: scenario.file,
+      ...originOf(scenario),
       verdict: verdictOf(violation),
       injections: timeline.injections,
       withoutEffect: timeline.withoutEffect,

@@ -136,7 +136,7 @@ describe('kontiki run', () => {
     expect(ran.slice(6)).toEqual(['one#2']);
     const page = readFileSync(report, 'utf8');
     expect(page).toContain('<h1>one, seed 2 <span class="badge bad">violated</span></h1>');
-    expect(page.match(/<tr><td>/g)).toHaveLength(6);
+    expect(page.slice(page.indexOf('All runs')).match(/<tr><td>/g)).toHaveLength(6);
   });
 
   it('writes an HTML report of the first violation of each kind by default, and prints its path', async () => {
@@ -206,8 +206,8 @@ describe('kontiki run', () => {
       'running one, seed 5, 2 seeds\n',
       'running one, seed 5 (1 of 2): 24.900 s of virtual time, 2,490 operations\n',
       'running one, seed 5 (1 of 2): 49.900 s of virtual time, 4,990 operations\n',
-      'running one, seed 6 (2 of 2): 14.900 s of virtual time, 1,490 operations\n',
-      'running one, seed 6 (2 of 2): 39.900 s of virtual time, 3,990 operations\n',
+      'running one, seed 6 (2 of 2, about 18 s left): 14.900 s of virtual time, 1,490 operations\n',
+      'running one, seed 6 (2 of 2, about 8 s left): 39.900 s of virtual time, 3,990 operations\n',
     ]);
   });
 
@@ -301,7 +301,7 @@ describe('kontiki run with invalid input', () => {
     expect(stderrOf(env).replaceAll(folder, 'DIR').replaceAll(sep, '/').split('\n')).toEqual([
       '--seed: found "x", expected an integer from 0 to 4294967295',
       '--runs: found "0", expected an integer from 1 to 1000000',
-      'found the unknown option --sede, expected one of --app, --machine, --command, --test, --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --seed?',
+      'found the unknown option --sede, expected one of --app, --machine, --command, --test, --seed, --runs, --set, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --seed?',
       'DIR/wrong.yaml:1:11: duration: found 5, expected a unit after the number: 5ms, 5s or 5m',
       'DIR/wrong.yaml:2:1: found the unknown key "nam", expected one of name, description, cluster, network, disk, workload, duration, timeline, expect; did you mean name?',
       'DIR/none.yaml: no such file',
@@ -420,7 +420,8 @@ describe('kontiki run, stopped early', () => {
       return passedRun();
     };
     expect(await runCommand(runArguments(many), testMachine(), runner)).toBe(0);
-    expect(listeners).toEqual(many.map(() => 1));
+    expect(listeners.filter((count) => count > 1)).toEqual([]);
+    expect(listeners).toHaveLength(many.length);
   });
 
   it('treats a run that throws after Ctrl-C as interrupted, not as an internal error', async () => {

@@ -1,0 +1,161 @@
+import { formatCount } from '../../../src/tooling/quantities.ts';
+import { type RunResult, verdicts } from '../../world/results/run-result.ts';
+import { settingsOf } from '../replay.ts';
+import { type LatencyHistogram, percentileOf } from './latency-histogram.ts';
+
+/** The runs of one scenario or variant, which make one row of a comparison. */
+export interface ComparedRuns {
+  readonly results: readonly RunResult[];
+  readonly latencies: LatencyHistogram;
+}
+
+/** A column of a comparison, with one cell for each row. */
+export interface Column {
+  /** The heading that neighbouring columns share, or an empty text. */
+  readonly group: string;
+  readonly heading: string;
+  /** Text is aligned to the left, and figures to the right. */
+  readonly isText?: true;
+  readonly cells: readonly string[];
+}
+
+/** Stands for a percentile for which there are too few values, and for a figure that was not measured. */
+const NO_FIGURE = '-';
+
+/** Returns the columns that tell the rows apart: the scenario if there are several, and each overridden setting. */
+export function labelColumns(rows: readonly ComparedRuns[]): Column[] {
+  const firsts = rows.flatMap(({ results }) => results.slice(0, 1));
+  const paths = Object.keys(firsts[0]?.variant ?? {});
+  const text = (heading: string, cellOf: (run: RunResult) => string): Column => ({
+    group: '',
+    heading,
+    isText: true,
+    cells: firsts.map(cellOf),
+  });
+  const isAmbiguous = ({ scenario, file }: RunResult): boolean =>
+    firsts.some((one) => one.scenario === scenario && one.file !== file);
+  const scenarios = text('scenario', (run) => (isAmbiguous(run) ? run.file : run.scenario));
+  return [
+    ...(paths.length === 0 || new Set(scenarios.cells).size > 1 ? [scenarios] : []),
+    ...paths.map((path) => text(path.replace(/^cluster\./, ''), ({ variant }) => variant?.[path] ?? '')),
+  ];
+}
+
+/** @param rows - Each must have a result. */
+export function columnsOf(rows: readonly ComparedRuns[]): Column[] {
+  const all = rows.flatMap(({ results }) => results);
+  const areProbes = all.some(({ probes }) => probes !== undefined);
+  const column = (group: string, heading: string, cellOf: (row: ComparedRuns) => string): Column => ({
+    group,
+    heading,
+    cells: rows.map(cellOf),
+  });
+  const stalls = ({ results }: ComparedRuns): number[] =>
+    results.flatMap((run) => run.longestCommitStallMs ?? []);
+  const perRun = (heading: string, measure: (run: RunResult) => number | undefined): Column =>
+    column('mean of a run', heading, ({ results }) =>
+      formatMean(results.flatMap((run) => measure(run) ?? [])),
+    );
+  const stall = areProbes ? 'time without commits of probes' : 'time without commits';
+  const latency = areProbes ? 'probe latency' : 'latency';
+  return [
+    ...labelColumns(rows),
+    { ...column('', 'verdicts', ({ results }) => describeVerdicts(results)), isText: true },
+    column(stall, 'median', (row) => formatMs(percentileOfValues(stalls(row), 50))),
+    column(stall, 'p99', (row) => formatMs(percentileOfValues(stalls(row), 99))),
+    column(stall, 'longest', (row) => formatMs(largestOf(stalls(row)))),
+    column(latency, 'p50', ({ latencies }) => formatMs(percentileOf(latencies, 50))),
+    column(latency, 'p99', ({ latencies }) => formatMs(percentileOf(latencies, 99))),
+    ...(areProbes ? [] : [perRun('calls/s', ({ rate }) => rate?.achieved)]),
+    perRun(
+      areProbes ? 'failed probes' : 'failed',
+      ({ operations }) => operations.failed + operations.unknown,
+    ),
+    // Every run begins with an election, which says nothing about its settings.
+    perRun('elections', ({ leaders }) => Math.max(0, leaders.length - 1)),
+    ...(all.some(({ resources }) => resources !== undefined)
+      ? [
+          column('mean of a run', 'on disk', ({ results }) =>
+            formatBytes(meanOf(results.flatMap((run) => bytesOnDisk(run) ?? []))),
+          ),
+        ]
+      : []),
+  ];
+}
+
+/** Returns the sentences that a reader needs beside the table. */
+export function footnotesOf(rows: readonly ComparedRuns[]): string[] {
+  const settings = rows.flatMap(({ results: [first] }) =>
+    first && first.world === undefined ? settingsOf(first) : [],
+  );
+  const unmodelled = ['codec', 'shards', 'backend'].filter((name) =>
+    settings.some((one) => new RegExp(`^cluster(\\.|=.*\\b)${name}[=:]`).test(one)),
+  );
+  const lacksFigure = columnsOf(rows).some(({ cells, isText }) => !isText && cells.includes(NO_FIGURE));
+  return [
+    ...(lacksFigure
+      ? ['A dash marks a figure with too few runs or calls. A median needs 2, and a p99 needs 100.']
+      : []),
+    ...unmodelled.map(
+      (name) =>
+        `The simulator has no processor time and no real compression. Compare \`${name}\` on real processes, with --world processes.`,
+    ),
+  ];
+}
+
+export function percentileOfValues(values: readonly number[], percent: number): number | null {
+  return percentileOf(
+    values.map((value) => [value, 1] as const),
+    percent,
+  );
+}
+
+export function largestOf(values: readonly number[]): number | null {
+  return values.length === 0 ? null : values.reduce((a, b) => Math.max(a, b));
+}
+
+/** Formats a time with three significant digits. */
+export function formatMs(ms: number | null): string {
+  if (ms === null) return NO_FIGURE;
+  const rounded = Number(ms.toPrecision(3));
+  return rounded < 1000 ? `${withThreeDigits(rounded)} ms` : `${withThreeDigits(rounded / 1000)} s`;
+}
+
+function withThreeDigits(value: number): string {
+  return value >= 100 ? formatCount(Math.round(value)) : value.toFixed(value >= 10 ? 1 : 2);
+}
+
+function describeVerdicts(results: readonly RunResult[]): string {
+  return verdicts
+    .toReversed()
+    .map((verdict) => [verdict, results.filter((run) => run.verdict === verdict).length] as const)
+    .flatMap(([verdict, count]) => (count === 0 ? [] : `${formatCount(count)} ${verdict}`))
+    .join(', ');
+}
+
+/** Returns the size of the largest replica's directory, as it was last measured. */
+function bytesOnDisk({ resources = [] }: RunResult): number | null {
+  const latest = new Map(
+    resources.toSorted((a, b) => a.atMs - b.atMs).map(({ replica, diskBytes }) => [replica, diskBytes]),
+  );
+  return largestOf([...latest.values()]);
+}
+
+function meanOf(values: readonly number[]): number | null {
+  return values.length === 0 ? null : values.reduce((a, b) => a + b) / values.length;
+}
+
+function formatMean(values: readonly number[]): string {
+  const mean = meanOf(values);
+  if (mean === null) return NO_FIGURE;
+  // A rare event must not be rounded to none.
+  if (mean > 0 && mean < 0.1) return mean.toPrecision(1);
+  return mean < 100 ? mean.toFixed(1) : formatCount(Math.round(mean));
+}
+
+function formatBytes(bytes: number | null): string {
+  if (bytes === null) return NO_FIGURE;
+  return bytes < 1000 * 1024
+    ? `${withThreeDigits(bytes / 1024)} KiB`
+    : `${withThreeDigits(bytes / 1024 ** 2)} MiB`;
+}
