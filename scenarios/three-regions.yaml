@@ -25,3 +25,6 @@ duration: 15s
 
 timeline:
   - {at: 2s, for: 11s, partition: n1}
+
+expect:
+  unavailable-at-most: 10s

@@ -2,6 +2,7 @@ import type { z } from 'zod';
 import { spellingHint } from '../../src/common/did-you-mean.ts';
 import type { ScenarioProblem } from '../scenario/problems.ts';
 import type { Path, YamlDocument } from '../scenario/yaml-document.ts';
+import { adviceOnKey, adviceOnValue } from './other-words.ts';
 
 /**
  * A zod validation issue with its full path from the root of the scenario. Issues that zod nests inside a
@@ -34,21 +35,27 @@ export function explainIssue(document: YamlDocument, { path, issue }: FlatIssue)
       ...document.locateKey([...path, key]),
       where: formatPath(path),
       found: `the unknown key ${JSON.stringify(clip(key))}`,
-      expected: suggest(issue.message, key),
+      expected:
+        adviceOnKey(path, key, valueAt(document.value, [...path, key])) ?? suggest(issue.message, key),
     }));
   }
   const value = valueAt(document.value, path);
-  const expectsMapping = issue.code === 'invalid_type' && issue.expected === 'object';
   return [
     {
       ...document.locate(path),
       where: formatPath(path),
       found: describeFound(value),
-      expected: expectsMapping
-        ? `a mapping with any of the keys ${issue.message.replace('one of ', '')}`
-        : suggest(issue.message, value),
+      expected: expectationOf({ path, issue }, value),
     },
   ];
+}
+
+function expectationOf({ path, issue }: FlatIssue, value: unknown): string {
+  if (issue.code === 'invalid_type' && issue.expected === 'object')
+    return `a mapping with any of the keys ${issue.message.replace('one of ', '')}`;
+  if (value !== undefined) return adviceOnValue(path, value) ?? suggest(issue.message, value);
+  const advice = adviceOnKey(path.slice(0, -1), String(path.at(-1)));
+  return advice === null ? issue.message : `${issue.message}; add ${advice}`;
 }
 
 /** `['timeline', 2, 'partition']` -> `timeline[2].partition`. */

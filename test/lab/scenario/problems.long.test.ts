@@ -34,7 +34,11 @@ describe('a validation problem is reported with its position, what was found and
       'duration: 5s\ntimeline:\n  - at: 1s\n    partition:\n      on: leader\n      direktion: both',
       '6:7: timeline[0].partition: found the unknown key "direktion", expected one of on, from, direction, shape, flap; did you mean direction?',
     ],
-    ['a missing duration', 'name: x', `1:1: duration: found nothing, expected ${durationExpected}`],
+    [
+      'a missing duration',
+      'name: x',
+      `1:1: duration: found nothing, expected ${durationExpected}; add \`duration\`, at the top of the file, as in \`duration: 60s\``,
+    ],
     [
       'an empty duration',
       'duration:\nname: x',
@@ -113,7 +117,7 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a step without a start time',
       'duration: 5s\ntimeline: [{pause: n1}]',
-      `2:12: timeline[0].at: found nothing, expected ${durationExpected}`,
+      `2:12: timeline[0].at: found nothing, expected ${durationExpected}; add \`at\`, as in \`- {at: 5s, for: 10s, crash: leader}\``,
     ],
     [
       'a step without a fault',
@@ -283,7 +287,7 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a partition with neither on nor shape',
       'duration: 5s\ntimeline: [{at: 1s, partition: {direction: incoming}}]',
-      `2:32: timeline[0].partition.on: found nothing, expected ${selectorExpected}`,
+      `2:32: timeline[0].partition.on: found nothing, expected ${selectorExpected}; add \`on\`, as in \`- {at: 5s, for: 10s, crash: {on: [n1, n2]}}\``,
     ],
     [
       'a shape with a direction',
