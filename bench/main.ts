@@ -11,6 +11,7 @@ import { benchDefinitions, benchReplicate } from './definitions.ts';
 import { benchDiskState } from './disk-state.ts';
 import { OPERATIONS, type Operation } from './distance/workload.ts';
 import { benchDistance } from './distance.ts';
+import { benchFidelity } from './fidelity.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
 import { benchJobs } from './jobs.ts';
@@ -74,6 +75,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),
   builds: (rounds = 7) => benchBuilds(scratch, flags.other, rounds),
   simulator: () => benchSimulator(),
+  fidelity: (runs = 15) => benchFidelity(runs),
 };
 const addTo = (names: string, earlier: string[] = []): string[] => [...earlier, ...names.split(',')];
 const program = new Command('npm run bench --')
