@@ -20,15 +20,22 @@ async function node(cwd: string, ...args: string[]): Promise<string> {
   return stripVTControlCharacters(stdout);
 }
 
+function kontiki(command: string, cwd: string): Promise<string> {
+  return node(cwd, join(root, 'dist/cli/main.js'), ...command.replace('npx kontiki ', '').trim().split(' '));
+}
+
 /** `run` gets the block before the output, and `excerpt` selects the part that the page shows. */
 const outputs = [
   {
     page: 'faults.md',
     excerpt: /^.*?longest unavailable.*?\n/s,
-    run(command: string, cwd: string) {
-      const args = command.replace('npx kontiki ', '').trim().split(' ');
-      return node(cwd, join(root, 'dist/cli/main.js'), ...args);
-    },
+    run: kontiki,
+  },
+  {
+    page: 'choosing-settings.md',
+    excerpt: /^.*?(?=A dash marks)/s,
+    // One variant is undecided, so the command exits with 1.
+    run: (command: string, cwd: string) => kontiki(command, cwd).catch(({ stdout }) => stdout),
   },
   {
     page: 'testing-an-application.md',

@@ -129,8 +129,8 @@ describe('the command line', () => {
     expect(code).toBe(2);
     expect(err.split('\n')).toEqual([
       '--seed: found "-4", expected an integer from 0 to 4294967295',
-      'found the unknown option --turbo, expected one of --app, --machine, --command, --test, --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help',
-      'found the unknown option --run, expected one of --app, --machine, --command, --test, --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --runs?',
+      'found the unknown option --turbo, expected one of --app, --machine, --command, --test, --seed, --runs, --set, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help',
+      'found the unknown option --run, expected one of --app, --machine, --command, --test, --seed, --runs, --set, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --runs?',
       'Nothing was run. See `kontiki run --help` for usage.',
       '',
     ]);
