@@ -153,8 +153,8 @@ export class NodeParts<Command, Result, Query, Answer> {
         observer?.({ kind: 'applied', entry: applied, result: result ?? null });
         if (applied.kind === 'session') this.replica.running?.services.notify(Change.records);
         this.consistency.monitor.onApplied(applied, isRefused);
-        // A snapshot that the next line begins holds no old rows, and must not prolong the turn.
-        this.memory?.turn?.leave();
+        // A snapshot that the next line begins holds no old rows, and must not keep the migration slot.
+        this.memory?.slot?.leave();
         this.taker.onApplied(applied);
         this.reads.answerReady();
       },
@@ -194,7 +194,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       this.taker.migrationPause = new MigrationPause(clock, 10 * raft.electionTimeoutMaxMs, (written) =>
         this.applier.holdUntil(written),
       );
-    if (defined !== undefined) this.#migrateInTurns(defined);
+    if (defined !== undefined) this.#createMigrationSlot(defined);
     const queried =
       defined === undefined
         ? stateMachine
@@ -221,8 +221,8 @@ export class NodeParts<Command, Result, Query, Answer> {
     });
   }
 
-  #migrateInTurns({ evaluation }: DefinedHooks): void {
-    this.memory?.takeTurns({
+  #createMigrationSlot({ evaluation }: DefinedHooks): void {
+    this.memory?.createSlot({
       clock: this.clock,
       electionTimeoutMs: this.settings.raft.electionTimeoutMaxMs,
       // A migration with `replicate: 'commands'` reports no progress.
@@ -230,7 +230,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       snapshotInProgress: () => this.taker.inProgress,
       leads: () => this.replica.running?.state.role === 'leader',
     });
-    this.applier.turn = this.memory?.turn ?? null;
+    this.applier.migrationSlot = this.memory?.slot ?? null;
   }
 
   #snapshotToStore(stateMachine: StateMachine<Command, Result, Query, Answer>): AsyncIterable<Uint8Array> {

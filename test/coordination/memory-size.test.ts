@@ -31,10 +31,6 @@ it.each([
 ])('a store whose heap $heap is short of memory: $isShort', ({ storeMiB, usedMiB, isShort }) => {
   const keys = { size: 1, bytes: storeMiB * 2 ** 20, memoryBytes: storeMiB * 2 ** 20 };
   const state = { keys, leases: { size: 0 }, locks: { size: 0 } };
-  const memory = memoryOf(
-    () => state,
-    0,
-    () => ({ limit: 2 ** 30, used: usedMiB * 2 ** 20 }),
-  );
+  const memory = memoryOf(() => state, 0, { usage: () => ({ limit: 2 ** 30, used: usedMiB * 2 ** 20 }) });
   expect(memory.size() >= memory.capacity()).toBe(isShort);
 });

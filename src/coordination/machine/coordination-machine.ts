@@ -1,4 +1,4 @@
-import { memoryHooks, simulatedHeap } from '../../common/memory-hooks.ts';
+import { memoryHooks } from '../../common/memory-hooks.ts';
 import {
   hooks,
   InvalidOptions,
@@ -11,6 +11,7 @@ import {
 } from '../../index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { nodeClock } from '../../platform/system/node-clock.ts';
+import { heapOf } from '../../platform/system/node-heap.ts';
 import { checkOptions } from '../arguments.ts';
 import {
   type Bounds,
@@ -115,9 +116,8 @@ export class CoordinationMachine
       },
       clusterChanged: (meta) => runSteps(this.#clock, this.#onClusterChanged(meta)),
     };
-    // A simulation must not depend on the real heap.
-    const heap = Object(options.platform)[simulatedHeap];
-    if (options.platform?.clock === undefined || heap !== undefined)
+    const heap = heapOf(options.platform);
+    if (heap !== null)
       Object.assign(this[hooks], { [memoryHooks]: memoryOf(() => this.#state, historyBytes, heap) });
   }
 

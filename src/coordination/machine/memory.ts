@@ -1,5 +1,5 @@
 import { capacityOf, type MemoryHooks } from '../../common/memory-hooks.ts';
-import { oldGeneration } from '../../platform/system/node-heap.ts';
+import type { Heap } from '../../platform/heap.ts';
 import { JOB_KEY_PREFIX, JOB_REQUEST_PREFIX } from '../protocol.ts';
 import type { State } from './state.ts';
 
@@ -7,18 +7,14 @@ import type { State } from './state.ts';
 const ROW_BYTES = 200;
 
 /** @param historyBytes - The most that the history of changes keeps alive. */
-export function memoryOf(
-  state: () => State,
-  historyBytes: number,
-  heap: typeof oldGeneration = oldGeneration,
-): MemoryHooks {
+export function memoryOf(state: () => State, historyBytes: number, heap: Pick<Heap, 'usage'>): MemoryHooks {
   const size = (): number => {
     const { keys, leases, locks } = state();
     return keys.memoryBytes + ROW_BYTES * (keys.size + leases.size + locks.size);
   };
   return {
     size,
-    capacity(reading = heap()) {
+    capacity(reading = heap.usage()) {
       // The history is limited in bytes of UTF-8, and is taken to hold text like that of the store.
       const { bytes, memoryBytes } = state().keys;
       const history = bytes === 0 ? historyBytes : (historyBytes * memoryBytes) / bytes;

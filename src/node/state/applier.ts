@@ -53,8 +53,8 @@ export class Applier<Command, Result> {
   readonly library: LibraryState;
   /** Set before the first entry is applied, if the state machine keeps its state on disk. */
   persistent: PersistentState | null = null;
-  /** Set before the first entry is applied, if migrations take turns with those of other groups. See `MigrationTurn`. */
-  turn: { take(): Promise<void> | undefined; onStep(): void } | null = null;
+  /** Set before the first entry is applied, if migrations share a heap with those of other groups. See `MigrationSlot`. */
+  migrationSlot: { take(): Promise<void> | undefined; onStep(): void } | null = null;
   readonly #stateMachine: ApplyingStateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
   readonly #pending: PendingRequests;
@@ -96,7 +96,7 @@ export class Applier<Command, Result> {
     this.#records = recordHandlers(versions, timed, () => this.#pauseInEntry());
     versions.defined?.attach({
       pause: () => {
-        this.turn?.onStep();
+        this.migrationSlot?.onStep();
         return this.#pauseInEntry();
       },
       sleep: (delayMs, signal) => sleep(clock, delayMs, signal),
@@ -336,9 +336,9 @@ export class Applier<Command, Result> {
   /** Returns a promise if the entry must wait, because applying is paused or other groups are migrating. */
   #holdBefore(entry: Entry): Promise<void> | undefined {
     if (this.#held !== null) return this.#held;
-    if (this.turn === null || entry.kind !== 'session' || !isLibraryRecord(entry)) return undefined;
+    if (this.migrationSlot === null || entry.kind !== 'session' || !isLibraryRecord(entry)) return undefined;
     const table = entry.payload[1];
-    return table === CONTENT_TABLE || table === VERSIONS_TABLE ? this.turn.take() : undefined;
+    return table === CONTENT_TABLE || table === VERSIONS_TABLE ? this.migrationSlot.take() : undefined;
   }
 
   /** The applier yields only after a commit, so that a persistent state can be read in the meantime. */

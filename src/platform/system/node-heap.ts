@@ -1,5 +1,6 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
+import { type Heap, type HeapUsage, simulatedHeap } from '../heap.ts';
 import { cgroupMemoryLimit } from './node-cgroup.ts';
 
 const MIB = 2 ** 20;
@@ -10,8 +11,17 @@ const LIMIT_READ_EVERY_MS = 1000;
 let container = { limit: 0, readAt: Number.NEGATIVE_INFINITY };
 let recent = container;
 
-/** Returns how many bytes of long-lived objects this thread may have, and how many it has, including garbage. */
-export function oldGeneration(): { readonly limit: number; readonly used: number } {
+const nodeHeap: Heap = { usage: oldGeneration, recentLimit };
+
+/**
+ * Returns the heap that belongs to a `platform` option. A simulation must not depend on the real heap, so a platform with a
+ * clock of its own has no heap unless it brings one.
+ */
+export function heapOf(platform: { readonly clock?: unknown } | undefined): Heap | null {
+  return Object(platform)[simulatedHeap] ?? (platform?.clock === undefined ? nodeHeap : null);
+}
+
+function oldGeneration(): HeapUsage {
   // V8 reports only the sum of both generations' limits. Its flag overrides the limit of a worker.
   const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
   const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1)?.[1];
@@ -27,8 +37,7 @@ export function oldGeneration(): { readonly limit: number; readonly used: number
   };
 }
 
-/** Returns the `limit` of `oldGeneration`, quickly enough for every batch of commands. */
-export function recentHeapLimit(): number {
+function recentLimit(): number {
   if (performance.now() - recent.readAt >= LIMIT_READ_EVERY_MS)
     recent = { limit: oldGeneration().limit, readAt: performance.now() };
   return recent.limit;

@@ -14,7 +14,10 @@ it('while a member is short of memory, only what enlarges the state fails', () =
     await expect(api.put({ id: 7 }, { idempotencyKey: 'new' })).rejects.toMatchObject(short);
     await expect(api.later(['bump', 'b', 0])).rejects.toMatchObject(short);
     await expect(api.remove('absent', { idempotencyKey: 'only a record' })).rejects.toMatchObject(short);
-    expect(reports).toContainEqual({ member: 'n3', message: expect.stringContaining('Delete rows') });
+    expect(reports).toContainEqual({
+      member: 'n3',
+      message: expect.stringMatching(/the state takes.*part of the state is.*Delete rows/),
+    });
 
     await api.put({ id: 6, text: text.toUpperCase() });
     await api.later(['bump', 'a', 500]);

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
-import { simulatedHeap } from '../../../src/common/memory-hooks.ts';
+import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
+import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { eventsOf } from './shop.ts';
 
 export const text = 'x'.repeat(1_000_000);
@@ -7,7 +8,7 @@ export const text = 'x'.repeat(1_000_000);
 /** Restarts the members with heaps, of which that of the last has room for 6.4 MiB by default. */
 export async function restartWithHeaps(cluster, definition, smallestMiB = 40, ids = cluster.ids) {
   for (const id of ids) {
-    const heap = () => ({ limit: (id === cluster.ids.at(-1) ? smallestMiB : 4000) * 2 ** 20, used: 0 });
+    const heap = heapWithLimit((id === cluster.ids.at(-1) ? smallestMiB : 4000) * 2 ** 20);
     const { clock, random } = cluster.clientPlatform;
     await cluster.start(id, {
       stateMachine: definition.create(),

@@ -1,8 +1,8 @@
 import { OutcomeUnknown } from '../../../../src/common/errors.ts';
-import { simulatedHeap } from '../../../../src/common/memory-hooks.ts';
 import type { RaftHost } from '../../../../src/host/raft-host.ts';
 import { channels, type EventMessage } from '../../../../src/node/base/channels.ts';
 import type { Observation } from '../../../../src/node/base/observation.ts';
+import { simulatedHeap } from '../../../../src/platform/heap.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { Member } from '../../../../src/service/member.ts';
 import type { ToMember } from '../../../../src/service/messages.ts';
@@ -11,6 +11,7 @@ import type { MemberPlatform, Port, ServicePlatform } from '../../../../src/serv
 import { type Service, startOn } from '../../../../src/service/service.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import type { Transport } from '../../../../src/transport/contract.ts';
+import { heapWithLimit } from '../engine/heap.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { Hardware } from '../hardware.ts';
 import type { SimulatedNetwork } from '../network/network.ts';
@@ -185,7 +186,7 @@ export class ServiceProcess {
       host: {
         clock: worker.clock,
         random: worker.random.stream('host'),
-        ...(heapBytes !== undefined && { [simulatedHeap]: () => ({ limit: heapBytes, used: 0 }) }),
+        ...(heapBytes !== undefined && { [simulatedHeap]: heapWithLimit(heapBytes) }),
       },
       // The directory in the options has the form of this operating system's paths.
       fileStorage: (options) =>

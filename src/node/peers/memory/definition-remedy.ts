@@ -16,7 +16,7 @@ export function definitionRemedy(defined: DefinedHooks, delayBytes: number): str
   const effect = defined.evaluation?.isActive()
     ? 'Commands that enlarge the tables fail meanwhile'
     : "Only `replicate: 'writes'` keeps the tables from filling its heap";
-  return `The largest part of the store is ${name}, with about ${mibOf(largest.bytes)}. ${effect}. ${action}`;
+  return `The largest part of the state is ${name}, with about ${mibOf(largest.bytes)}. ${effect}. ${action}`;
 }
 
 export function mibOf(bytes: number): string {

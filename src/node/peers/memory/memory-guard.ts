@@ -1,4 +1,5 @@
 import { ProposalDropped } from '../../../common/errors.ts';
+import { DOUBLED_MARGIN, MARGIN, MIGRATION_CAPACITIES, SIZE_MIN } from '../../../common/memory-factors.ts';
 import type { MemoryStatus } from '../../../common/status/node-status.ts';
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { Clock } from '../../../platform/clock.ts';
@@ -18,19 +19,9 @@ const QUERY = 'capacity-query';
 /** The body is the sender's capacity in bytes, as a big-endian double. */
 const REPORT = 'capacity';
 const MIB = 2 ** 20;
-/** A smaller state cannot fill a heap by itself, so its replica asks for capacities only after it has received one. */
-const SIZE_MIN = 4 * MIB;
 const RENEW_EVERY_MS = 500;
 /** A member that has left this many queries unanswered is described as silent. */
 const SILENT_QUERIES = 3;
-/**
- * A shortage is severe once the state exceeds the capacity by this share. The excess uses the reserve for a second copy, so
- * the part of the state that is doubled anyway gets only the smaller margin.
- */
-const MARGIN = 0.5;
-const DOUBLED_MARGIN = 0.1;
-/** A state and the writes of its migration fill nine tenths of a heap at this multiple of the capacity. */
-const MIGRATION_CAPACITIES = 2.25;
 
 /**
  * Refuses commands that grow the state while it is larger than some member can hold. That member would run out of memory,
@@ -190,6 +181,7 @@ export class MemoryGuard implements BootService {
   #description(): string {
     const { id, capacity } = this.#smallest();
     const remedy = this.#memory.hooks.remedy?.() ?? 'Puts are refused until you delete keys';
+    const { noun = 'the store' } = this.#memory.hooks;
     const isShared = id === this.#state.self.id && capacity < this.#capacityAlone;
     const beside = isShared
       ? `, because all groups of its thread take ${mibOf(this.#memory.threadBytes)}`
@@ -199,7 +191,7 @@ export class MemoryGuard implements BootService {
         ? ''
         : `. ${id} does not answer, so deletions in its other groups count only once you start it. If it is gone, remove it`;
     return (
-      `member ${id} is short of memory: the store takes about ${mibOf(this.#size)}, and there is room for ` +
+      `member ${id} is short of memory: ${noun} takes about ${mibOf(this.#size)}, and there is room for ` +
       `${Math.floor(capacity / MIB)} MiB${beside}. ${remedy}, or restart ${id} with a larger heap (--max-old-space-size)${silence}`
     );
   }

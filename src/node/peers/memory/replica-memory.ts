@@ -1,29 +1,22 @@
-import {
-  capacityOf,
-  type Heap,
-  type MemoryHooks,
-  memoryHooks,
-  simulatedHeap,
-} from '../../../common/memory-hooks.ts';
-import { oldGeneration, recentHeapLimit } from '../../../platform/system/node-heap.ts';
+import { LASTING_COPIES_MAX } from '../../../common/memory-factors.ts';
+import { capacityOf, type MemoryHooks, memoryHooks } from '../../../common/memory-hooks.ts';
+import type { Heap } from '../../../platform/heap.ts';
+import { heapOf } from '../../../platform/system/node-heap.ts';
 import { type DefinedHooks, definedHooksOf } from '../../base/defined-hooks.ts';
 import type { StateMachineHooks } from '../../base/state-machine.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
 import { definitionRemedy } from './definition-remedy.ts';
-import { type MigratingReplica, MigrationTurn } from './migration-turn.ts';
-import { type ThreadMemory, threadMemory } from './thread-memory.ts';
+import { type MigratingReplica, MigrationSlot } from './migration-slot.ts';
+import { type ThreadMemory, threadMemoryOf } from './thread-memory.ts';
 
 type Platform = { readonly clock?: unknown } | undefined;
-
-/** A capacity leaves room for two copies, but V8 bears so full a heap only briefly. This many may last. */
-const LASTING_COPIES_MAX = 1.6;
 
 /** The memory of one replica's state, and its part in the sum of its thread. It lives as long as the node. */
 export class ReplicaMemory {
   readonly hooks: MemoryHooks;
   readonly #thread: ThreadMemory | null;
-  readonly #recentHeap: (() => Heap) | undefined;
-  #turn: MigrationTurn | null = null;
+  readonly #heap: Heap | null;
+  #slot: MigrationSlot | null = null;
   #isReleased = false;
 
   /** Returns null unless the state machine estimates its memory. */
@@ -32,29 +25,24 @@ export class ReplicaMemory {
     timed: TimedState,
     platform: Platform,
   ): ReplicaMemory | null {
-    const heap: typeof oldGeneration | undefined = Object(platform)[simulatedHeap];
-    const isReal = heap === undefined && platform?.clock === undefined;
+    const heap = heapOf(platform);
     const defined = definedHooksOf(given);
-    // A simulation must not depend on the real heap.
     const hooks: MemoryHooks | undefined =
-      defined === undefined
-        ? Reflect.get(given ?? {}, memoryHooks)
-        : definedMemory(defined, timed, isReal ? oldGeneration : heap);
-    if (hooks === undefined) return null;
-    return isReal
-      ? new ReplicaMemory(hooks, threadMemory, () => ({ limit: recentHeapLimit(), used: 0 }))
-      : new ReplicaMemory(hooks, null, heap);
+      defined === undefined ? Reflect.get(given ?? {}, memoryHooks) : definedMemory(defined, timed, heap);
+    return hooks === undefined ? null : new ReplicaMemory(hooks, heap);
   }
 
-  constructor(hooks: MemoryHooks, thread: ThreadMemory | null, recentHeap?: () => Heap) {
+  /** @param heap - Null in a simulation that has no heap. */
+  constructor(hooks: MemoryHooks, heap: Heap | null) {
     this.hooks = hooks;
-    this.#thread = thread;
-    this.#recentHeap = recentHeap;
+    this.#heap = heap;
+    this.#thread = heap && threadMemoryOf(heap);
   }
 
   /** Like `MemoryHooks.capacity`, from a reading that all groups share. It is infinite in a simulation that has no heap. */
   get recentCapacity(): number {
-    return this.#recentHeap ? this.hooks.capacity(this.#recentHeap()) : Number.POSITIVE_INFINITY;
+    if (this.#heap === null) return Number.POSITIVE_INFINITY;
+    return this.hooks.capacity({ limit: this.#heap.recentLimit(), used: 0 });
   }
 
   /** The size to which the other groups of this thread let the state grow, as of the latest `measure` of each. */
@@ -62,19 +50,19 @@ export class ReplicaMemory {
     return this.#thread?.capacityOf(this) ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The memory of all states on this thread, or 0 in a simulation. */
+  /** The memory of all states on this thread, or 0 without a heap. */
   get threadBytes(): number {
     return this.#thread?.heldBytes ?? 0;
   }
 
-  /** Null in a simulation, and unless the state machine is a definition. */
-  get turn(): MigrationTurn | null {
-    return this.#turn;
+  /** Null without a heap, and unless the state machine is a definition. */
+  get slot(): MigrationSlot | null {
+    return this.#slot;
   }
 
-  takeTurns(replica: Omit<MigratingReplica, 'measure'>): void {
+  createSlot(replica: Omit<MigratingReplica, 'measure'>): void {
     if (this.#thread !== null)
-      this.#turn = new MigrationTurn(this.#thread.turns, { ...replica, measure: () => this.measure() });
+      this.#slot = new MigrationSlot(this.#thread.slots, { ...replica, measure: () => this.measure() });
   }
 
   /** See `ThreadMemory.limitDraft`. */
@@ -85,7 +73,7 @@ export class ReplicaMemory {
   /** Returns the size of the state, and enters it in the sum of the thread. */
   measure(): number {
     const size = this.hooks.size();
-    const doubled = (this.hooks.doubledSize?.() ?? 0) + (this.#turn?.stalledBytes ?? 0);
+    const doubled = (this.hooks.doubledSize?.() ?? 0) + (this.#slot?.stalledBytes ?? 0);
     if (!this.#isReleased) this.#thread?.set(this, { size, doubled });
     return size;
   }
@@ -98,7 +86,7 @@ export class ReplicaMemory {
   release(): void {
     this.#isReleased = true;
     this.#thread?.delete(this);
-    this.#turn?.close();
+    this.#slot?.close();
   }
 }
 
@@ -106,19 +94,20 @@ export class ReplicaMemory {
 function definedMemory(
   defined: DefinedHooks,
   { timers }: TimedState,
-  heap: typeof oldGeneration | undefined,
+  heap: Heap | null,
 ): MemoryHooks | undefined {
-  if (heap === undefined) return undefined;
+  if (heap === null) return undefined;
   const size = (): number => defined.memoryBytes() + timers.memoryBytes;
   // A draft shares the rows, but has timers of its own.
   const doubledSize = (): number => (defined.evaluation?.isActive() ? timers.memoryBytes : 0);
   return {
     size,
     doubledSize,
-    capacity(reading = heap()) {
+    capacity(reading = heap.usage()) {
       const copies = 1 + doubledSize() / Math.max(1, size());
       return capacityOf(reading, size(), 0) * Math.min(1, LASTING_COPIES_MAX / copies);
     },
+    noun: 'the state',
     remedy: () => definitionRemedy(defined, timers.memoryBytes),
   };
 }

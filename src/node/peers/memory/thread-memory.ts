@@ -1,6 +1,14 @@
-import { BASE_BYTES } from '../../../common/memory-hooks.ts';
-import { recentHeapLimit } from '../../../platform/system/node-heap.ts';
-import { TurnQueue } from './turn-queue.ts';
+import {
+  BASE_BYTES,
+  DRAFTS_SHARE,
+  GROUP_BYTES,
+  GUARANTEED_SHARE,
+  RESERVE_SHARE_MIN,
+  STATES_SHARE,
+  WATCHES_SHARE,
+} from '../../../common/memory-factors.ts';
+import type { Heap } from '../../../platform/heap.ts';
+import { SlotQueue } from './slot-queue.ts';
 
 /** The memory of one group's state, in bytes. */
 export interface GroupMemory {
@@ -9,29 +17,14 @@ export interface GroupMemory {
   readonly doubled: number;
 }
 
-// These are shares of the heap beyond `BASE_BYTES`.
-/** All states and the reserve may take this share. V8 gives up if a heap stays much fuller than that. */
-const STATES_SHARE = 0.85;
-/** Many small groups keep at least this reserve, so that their garbage has room. */
-const RESERVE_SHARE_MIN = 0.1;
-/** The groups divide this share equally, and each may always use its part. So a large group does not stop a tiny one. */
-const GUARANTEED_SHARE = 0.05;
-/** The drafts of all leaders divide this share equally, and a draft may also use the part that the others leave free. */
-const DRAFTS_SHARE = 0.05;
-/** All watches may take this share, which they borrow from the reserve. */
-const WATCHES_SHARE = 0.1;
-
-/** The heap that a replica takes with an empty state. That of a definition takes up to a quarter more. */
-const GROUP_BYTES = 96 * 1024;
-
 const EMPTY: GroupMemory = { size: 0, doubled: 0 };
 
 /**
  * Adds up the states of the groups that share one heap. It reserves a second copy only for the largest, because a member
- * needs that copy only while it migrates a group, and large groups take turns at that.
+ * needs that copy only while it migrates a group, and only one large group has a migration slot at a time.
  */
 export class ThreadMemory {
-  readonly turns: TurnQueue = new TurnQueue(this);
+  readonly slots: SlotQueue = new SlotQueue(this);
   readonly #heapBytes: () => number;
   readonly #groups = new Map<object, GroupMemory>();
   /** The sum of the sizes, with their doubled parts. */
@@ -127,5 +120,11 @@ function reserveOf({ size, doubled }: GroupMemory): number {
   return Math.max(0, size - doubled);
 }
 
-/** The real replicas of this thread. A simulated one is not among them, because its runs must not affect each other. */
-export const threadMemory = new ThreadMemory(recentHeapLimit);
+const threads = new WeakMap<Heap, ThreadMemory>();
+
+/** Returns the one `ThreadMemory` of a heap. Each simulated process has its own heap, so runs do not affect each other. */
+export function threadMemoryOf(heap: Heap): ThreadMemory {
+  const thread = threads.get(heap) ?? new ThreadMemory(() => heap.recentLimit());
+  threads.set(heap, thread);
+  return thread;
+}

@@ -14,7 +14,7 @@ export interface TrialParts {
   readonly versions: AppliedVersions;
   readonly applier: Pick<Applier<unknown, unknown>, 'isIdle' | 'exclusively'>;
   readonly reads: { answerReady(): void };
-  readonly memory: Pick<ReplicaMemory, 'turn'> | null;
+  readonly memory: Pick<ReplicaMemory, 'slot'> | null;
 }
 
 export interface TrialSettings {
@@ -59,7 +59,7 @@ export class MigrationTrial {
   #notified: readonly NodeId[] = [];
   readonly #noticeTimer: Timer;
   readonly #startTimer: Timer;
-  #awaitsTurn = false;
+  #awaitsSlot = false;
   #hasEnded = false;
 
   constructor(
@@ -86,11 +86,11 @@ export class MigrationTrial {
     this.#notify();
   }
 
-  /** The trial starts from a timer, so that the messages of this turn leave before it blocks the event loop. */
+  /** The trial starts from a timer, so that the messages of this event-loop turn leave before it blocks the event loop. */
   startIfReady(): void {
-    if (this.#startTimer.isRunning || this.#awaitsTurn || !this.#isReady()) return;
+    if (this.#startTimer.isRunning || this.#awaitsSlot || !this.#isReady()) return;
     this.#startTimer.start(1, () => {
-      if (this.#isReady()) this.#runInTurn();
+      if (this.#isReady()) this.#runInSlot();
     });
   }
 
@@ -99,7 +99,7 @@ export class MigrationTrial {
     this.#hasEnded = true;
     this.#noticeTimer.stop();
     this.#startTimer.stop();
-    if (!this.isRunning) this.#parts.memory?.turn?.leave();
+    if (!this.isRunning) this.#parts.memory?.slot?.leave();
     this.#notices.send(this.#settings.members(), this.#settings.id, 0);
   }
 
@@ -119,12 +119,12 @@ export class MigrationTrial {
     this.startIfReady();
   }
 
-  #runInTurn(): void {
-    const waiting = this.#parts.memory?.turn?.take();
-    this.#awaitsTurn = waiting !== undefined;
-    if (!this.#awaitsTurn) this.#run();
+  #runInSlot(): void {
+    const waiting = this.#parts.memory?.slot?.take();
+    this.#awaitsSlot = waiting !== undefined;
+    if (!this.#awaitsSlot) this.#run();
     void waiting?.then(() => {
-      this.#awaitsTurn = false;
+      this.#awaitsSlot = false;
       this.startIfReady();
     });
   }
@@ -136,8 +136,8 @@ export class MigrationTrial {
     const beganAt = this.#clock.now();
     const finish = (failure: TrialOutcome['failure'], content?: TrialOutcome['content']): void => {
       if (!this.#hasEnded) this.#settings.onEnded({ failure, content, tookMs: this.#clock.now() - beganAt });
-      // An activation that was appended keeps the turn until it is applied.
-      if (log.lastIndex === lastIndex) memory?.turn?.leave();
+      // An activation that was appended keeps the migration slot until it is applied.
+      if (log.lastIndex === lastIndex) memory?.slot?.leave();
       reads.answerReady();
     };
     this.isRunning = true;

@@ -33,13 +33,13 @@ export async function activateVersion(
 
   const timer = new Timer(clock);
   const report = (): void => {
-    const progress = memory?.turn?.isWaiting ? NOT_BEGUN : evaluation.migrationProgress();
+    const progress = memory?.slot?.isWaiting ? NOT_BEGUN : evaluation.migrationProgress();
     if (progress !== null) call.progress(progress);
     timer.start(REPORT_EVERY_MS, report);
   };
-  // A leader waits for its turn only while the migration of another group makes progress.
+  // A leader waits for a migration slot only while the migration of another group makes progress.
   const mark = (): string | undefined =>
-    JSON.stringify(memory?.turn?.isWaiting ? clock.now() : (evaluation.migrationProgress() ?? undefined));
+    JSON.stringify(memory?.slot?.isWaiting ? clock.now() : (evaluation.migrationProgress() ?? undefined));
   report();
   await activate(target, call, {
     mark: (Object(watch) as MigrationWatch).waits ? mark : undefined,

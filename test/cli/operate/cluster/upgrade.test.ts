@@ -69,18 +69,18 @@ it('the command waits while the writes are slowly replicated', () =>
     { text: 'x'.repeat(34_000), options: { raft: slowLinks, commandBytesMax: 70_000 } },
   ));
 
-it('the command waits while another group of the leader has its turn', () =>
+it('the command waits while another group of the leader has the migration slot', () =>
   withMigration(
     () => 0,
     async (upgrade, cluster) => {
       await restartWithHeaps(cluster, shop({ versions: { 2: { migrate() {} } } }));
-      // Simulated replicas take no turns.
-      const granted = cluster.sleep(200_000).then(() => void Object.assign(turn, { isWaiting: false }));
-      const turn = { isWaiting: true, take: () => (turn.isWaiting ? granted : undefined), leave() {} };
-      const spy = vi.spyOn(ReplicaMemory.prototype, 'turn', 'get').mockReturnValue(turn as never);
+      // A simulated replica without a heap has no migration slot.
+      const granted = cluster.sleep(200_000).then(() => void Object.assign(slot, { isWaiting: false }));
+      const slot = { isWaiting: true, take: () => (slot.isWaiting ? granted : undefined), leave() {} };
+      const spy = vi.spyOn(ReplicaMemory.prototype, 'slot', 'get').mockReturnValue(slot as never);
       onTestFinished(() => spy.mockRestore());
       expect(await upgrade()).toMatchObject({ code: 0, out: 'Version 2 is active.\n' });
-      expect(turn.isWaiting).toBe(false);
+      expect(slot.isWaiting).toBe(false);
     },
   ));
 

@@ -1,3 +1,5 @@
+import { PEAK_SHARE, SMALL_CLAIMS_SHARE } from '../../../common/memory-factors.ts';
+
 /** One group's request for the memory of a migration. */
 export interface Claim {
   /** The size of the second copy. */
@@ -8,17 +10,12 @@ export interface Claim {
   onGranted(): void;
 }
 
-export interface TurnHeap {
+export interface SlotHeap {
   /** The heap beyond `BASE_BYTES`. */
   readonly roomBytes: number;
   /** The memory of all states, with what their stalled migrations hold. */
   readonly heldBytes: number;
 }
-
-/** All claims but the largest may take this share of the heap together, so small groups need not wait for a large one. */
-const SMALL_CLAIMS_SHARE = 0.05;
-/** The share that a heap can bear for the time of one migration. */
-const PEAK_SHARE = 0.95;
 
 /**
  * Decides which groups of a thread may migrate at the same time. It makes the assumption of `ThreadMemory` true, which reserves
@@ -26,19 +23,19 @@ const PEAK_SHARE = 0.95;
  *
  * No claim starves. Once the largest has ended, the others are within their share, so the first that waits is granted.
  *
- * A stalled migration has given up its claim, but not its memory (`MigrationTurn`). A large claim then also waits until the
+ * A stalled migration has given up its claim, but not its memory (`MigrationSlot`). A large claim then also waits until the
  * heap can hold both, because it would otherwise take all groups down. That wait cannot form a cycle, because the replicas that end
  * a stall are exempt: the stalled one itself, and a leader, which must apply its predecessor's parts before it can delete them.
  */
-export class TurnQueue {
-  readonly #heap: TurnHeap;
+export class SlotQueue {
+  readonly #heap: SlotHeap;
   readonly #granted = new Set<Claim>();
   readonly #waiting = new Set<Claim>();
   readonly #stalled = new Set<object>();
   #grantedBytes = 0;
   #largestBytes = 0;
 
-  constructor(heap: TurnHeap) {
+  constructor(heap: SlotHeap) {
     this.#heap = heap;
   }
 

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
-import type { Claim, TurnQueue } from './turn-queue.ts';
+import type { Claim, SlotQueue } from './slot-queue.ts';
 
-/** The parts of a replica that a turn uses. */
+/** The parts of a replica that a slot uses. */
 export interface MigratingReplica {
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
@@ -15,23 +15,23 @@ export interface MigratingReplica {
   leads(): boolean;
 }
 
-/** The holder of a turn is stalled after this many election timeouts without a step. A pause of the process counts as one. */
+/** The holder of a slot is stalled after this many election timeouts without a step. A pause of the process counts as one. */
 const IDLE_CHECKS_MAX = 10;
 
 /**
- * One replica's right to hold a second copy of its state (`TurnQueue`). A trial needs it, and so do the parts of a migration up to
+ * One replica's right to hold a second copy of its state (`SlotQueue`). A trial needs it, and so do the parts of a migration up to
  * their activation, also in a replay. A leader keeps it from the trial to the activation. So it has one large migration in flight,
  * and its failure leaves the parts of only one.
  *
- * **Why hosts do not deadlock.** A replica that waits for its turn still votes, stores entries and acknowledges them. A leader
- * appends the parts and their activation together, so the holder of a turn gets the rest of them even while other hosts wait.
+ * **Why hosts do not deadlock.** A replica that waits for its slot still votes, stores entries and acknowledges them. A leader
+ * appends the parts and their activation together, so the holder of a slot gets the rest of them even while other hosts wait.
  *
  * That leaves a migration that has no quorum, the parts of a deposed leader, which only an entry of its successor deletes, and a
- * trial that hangs. The holder then *stalls*: it gives up the turn, and its writes count as part of the thread's states. It needs
- * a new turn for its next part.
+ * trial that hangs. The holder then *stalls*: it gives up the slot, and its writes count as part of the thread's states. It needs
+ * a new slot for its next part.
  */
-export class MigrationTurn {
-  readonly #queue: TurnQueue;
+export class MigrationSlot {
+  readonly #queue: SlotQueue;
   readonly #replica: MigratingReplica;
   readonly #timer: Timer;
   #claim: Claim | null = null;
@@ -42,7 +42,7 @@ export class MigrationTurn {
   #awaitsSnapshot = false;
   #isClosed = false;
 
-  constructor(queue: TurnQueue, replica: MigratingReplica) {
+  constructor(queue: SlotQueue, replica: MigratingReplica) {
     this.#queue = queue;
     this.#replica = replica;
     this.#timer = new Timer(replica.clock);
@@ -52,12 +52,12 @@ export class MigrationTurn {
     return this.#waiting !== null;
   }
 
-  /** The memory that a migration holds without a turn. */
+  /** The memory that a migration holds without a slot. */
   get stalledBytes(): number {
     return this.#isStalled ? (this.#replica.migrationBytes() ?? 0) : 0;
   }
 
-  /** Returns a promise unless this replica has the turn. The caller must then wait for it, and call this again. */
+  /** Returns a promise unless this replica has the slot. The caller must then wait for it, and call this again. */
   take(): Promise<void> | undefined {
     this.onStep();
     if (this.#claim !== null || this.#isClosed) return this.#waiting?.ended;
@@ -79,7 +79,7 @@ export class MigrationTurn {
     this.#idleChecks = 0;
   }
 
-  /** Ends the turn or the wait for it, unless a migration still holds memory. */
+  /** Ends the slot or the wait for it, unless a migration still holds memory. */
   leave(): void {
     if ((this.#claim === null && !this.#isStalled) || this.#awaitsSnapshot) return;
     // A snapshot that began before the activation keeps the old rows alive.

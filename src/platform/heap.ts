@@ -1,0 +1,16 @@
+/** How many bytes of long-lived objects a thread may have, and how many it has, including garbage. */
+export interface HeapUsage {
+  readonly limit: number;
+  readonly used: number;
+}
+
+/** The heap of one thread. Replicas that get the same object share its memory. This interface is not public. */
+export interface Heap {
+  /** Takes a new reading, which is slow. */
+  usage(): HeapUsage;
+  /** Returns the `limit` of a recent reading, quickly enough for every batch of commands. */
+  recentLimit(): number;
+}
+
+/** The key under which the `platform` option of a simulated process holds its `Heap`. */
+export const simulatedHeap: unique symbol = Symbol.for('kontiki.heap');
