@@ -12,7 +12,7 @@ import type { RaftState } from '../state.ts';
 import { armElectionTimer, halveHeadStart } from './election-timer.ts';
 import { becomeLeader } from './leadership.ts';
 import { becomeFollower, endFailover, enterTerm, setLeader, setRole } from './roles.ts';
-import { endVoteWait, isStoringVote, onStoringVote, waitLonger } from './slow-votes.ts';
+import { endVoteWait, isStoringVote, onCandidateRefused, onStoringVote, waitLonger } from './slow-votes.ts';
 import { isStorageStalled } from './stall.ts';
 
 /**
@@ -167,6 +167,7 @@ export function handleRequestVote(context: Context, from: ReplicaId, message: Re
   const canVote = votedFor === null || sameMember(votedFor, from);
   if (!canVote || !isCandidateUpToDate(state, message)) {
     send(context, from, { kind: 'VoteResponse', term: state.hardState.term, granted: false });
+    onCandidateRefused(state);
     return;
   }
   if (votedFor === null) saveHardState(state, state.hardState.term, from);

@@ -50,6 +50,15 @@ export function onStoringVote({ now, leader, voteWait }: RaftState): void {
   if (leader === null) voteWait.storingSince ??= now;
 }
 
+/**
+ * A candidate with a stale log gets no extra time from this replica, just as it does not restart the election timer (paper
+ * 5.2). Without PreVote, it could otherwise renew that time with each of its terms, and the replicas that can win would
+ * never campaign. A replica that has voted in this term still waits for the candidate that it chose.
+ */
+export function onCandidateRefused(state: RaftState): void {
+  if (state.hardState.votedFor === null) state.voteWait = { ...noVoteWait, terms: state.voteWait.terms };
+}
+
 export function isStoringVote({ voteWait }: RaftState): boolean {
   return voteWait.storingSince !== null;
 }

@@ -91,6 +91,23 @@ describe('the ordinary timeout applies', () => {
     expect(Math.max(...timesMs)).toBeLessThanOrEqual(1000 + STEP_MS);
   });
 
+  test('to replicas that refuse a stale candidate in term after term', () => {
+    const cluster = new Cluster(ids, { options: { preVote: false } }).ledBy('n1', 300);
+    cluster.crash('n3');
+    cluster.transfer('n1', 'n2');
+    cluster.run(300);
+    cluster.crash('n2');
+    cluster.start('n2');
+    cluster.start('n3');
+    cluster.now += 1000;
+    for (let term = 0; term < 6; term += 1) {
+      cluster.fireTimer('n3');
+      cluster.settle();
+    }
+    expect(cluster.core('n1').state.voteWait.terms).toBe(5);
+    expect(timeToElect(cluster)).toBeLessThanOrEqual(2000);
+  });
+
   test('to a replica that has missed many terms', () => {
     const cluster = new Cluster(ids).ledBy('n1', 300);
     cluster.crash('n3');
