@@ -98,7 +98,8 @@ export class SimulatedLedger implements GroupDriver {
   start(): void {
     this.#track(this.#callUntilHealed());
     void this.#watches?.watchUntil(this.#ended.signal, () => this.#whyLedgerChanges !== null);
-    if (hasOperator(this.#run)) this.#track(this.#newOperator().correctUntil(this.#ended.signal));
+    if (hasOperator(this.#run))
+      this.#track(this.#newOperator().correctUntil(this.#ended.signal, this.#group.clients));
   }
 
   onHealed(): void {
@@ -147,7 +148,7 @@ export class SimulatedLedger implements GroupDriver {
           : cluster.machineIds[random.integer(0, cluster.machineIds.length)];
       const count = this.#group.clients.isPaused ? 0 : (bursts.take() ?? 1);
       for (let left = count; left > 0; left -= 1) this.#track(this.#call(calls, target as NodeId));
-      if (typeof target === 'string' && sessions?.chance(SESSION.perMille))
+      if (count > 0 && typeof target === 'string' && sessions?.chance(SESSION.perMille))
         this.#track(this.#callInSession(calls, target, sessions));
       await sleep(this.#group.clock, random.integer(1, INTERVAL_MS_MAX), signal);
     }

@@ -76,7 +76,8 @@ export class RowOperator {
     this.#random = random;
   }
 
-  async correctUntil(signal: AbortSignal): Promise<void> {
+  /** The operator rests while the clients do, because a slow learner may not catch up with its writes either. */
+  async correctUntil(signal: AbortSignal, clients: { readonly isPaused: boolean }): Promise<void> {
     for (let request = -1; !signal.aborted; request -= 1) {
       const work = this.#random.chance(IMPORTS.perMille)
         ? this.#import(request)
@@ -88,7 +89,8 @@ export class RowOperator {
           Object(error).reason === 'operation-failed';
         if (isBug) this.#checker.report(`a correction or an import threw ${error}`);
       });
-      await this.#pause(signal);
+      do await this.#pause(signal);
+      while (clients.isPaused && !signal.aborted);
     }
     this.#caller.close();
   }
