@@ -248,7 +248,8 @@ export class ReadQueue<Query, Answer> {
       for (const read of reads) read.batch = batch;
       this.#requestReadIndex(batch);
     }
-    if (this.#unsettled > 0) this.answerReady();
+    // Even without a read, `whenReadable` may be waiting for the end of a restore, which applies no entry.
+    this.answerReady();
   }
 
   /**

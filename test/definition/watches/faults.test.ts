@@ -76,6 +76,27 @@ it("a node's watch yields the result of a snapshot that the node installs", () =
     },
   ));
 
+it('a watch yields a snapshot whose restore takes several turns, although no entry or read follows it', () =>
+  withBoard(
+    { on: 'follower', snapshots: snapshotPolicy({ keepEntries: 0 }) },
+    async ({ cluster, desk, target, writer, calm }) => {
+      const viewer = new Viewer(desk.title.watch());
+      await calm();
+      const heal = cluster.isolate(target.id);
+      await writer.rename('new');
+      await cluster.sleep(120_000);
+      const { index } = await cluster.leader.snapshot();
+      const machine = cluster.machines.get(target.id);
+      const restore = machine.restore.bind(machine);
+      machine.restore = (...given) => restore(...given).then(() => cluster.sleep(10));
+      cluster.fate = ({ entries }) => (entries?.length > 0 ? 0 : 1);
+      heal();
+      await cluster.until(() => target.status().appliedIndex === index);
+      await calm();
+      expect(viewer.values).toEqual(['', 'new']);
+    },
+  ));
+
 it.each(['follower', 'client'])('timeoutMs on a %s counts only the time without a leader', (on) =>
   withBoard({ on }, async ({ cluster, desk, target, calm }) => {
     const [limited, patient] = [{ timeoutMs: 10_000 }, {}].map(
