@@ -207,9 +207,9 @@ export class Raft {
   }
 
   /** Makes a leader send its commit index in the next `takeEffects()` call, instead of with the next heartbeat. */
-  announceCommit(): void {
-    const { role, commitIndex, progress } = this.state;
-    if (role === 'leader') for (const peer of progress) recordAwaited(peer, commitIndex);
+  announceCommit(peers: RaftState['progress'] = this.state.progress): void {
+    const { role, commitIndex } = this.state;
+    if (role === 'leader') for (const peer of peers) recordAwaited(peer, commitIndex);
   }
 
   /**

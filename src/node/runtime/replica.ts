@@ -497,6 +497,7 @@ export class Replica implements ReplicaHandle {
 
   send(envelope: Envelope): void {
     this.#settings.observer?.({ kind: 'sent', envelope });
+    this.#running?.announcer?.onSent(envelope);
     this.#settings.transport.send(envelope);
   }
 }

@@ -4,6 +4,7 @@ import { BootClock } from '../base/boot-clock.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
+import { CommitAnnouncer } from '../peers/commit-announcer.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import { FitnessReports } from '../peers/fitness/fitness-reports.ts';
 import { MemoryGuard } from '../peers/memory/memory-guard.ts';
@@ -64,6 +65,8 @@ export class RunningBoot {
   readonly quarantines: QuarantineList;
   readonly forwarding: Forwarding;
   readonly effects: EffectRunner;
+  /** Null unless the state machine is a definition, because no other has watches. */
+  readonly announcer: CommitAnnouncer | null;
   readonly services: Services;
   readonly #clock: BootClock;
 
@@ -114,6 +117,7 @@ export class RunningBoot {
     const forwardingParts = { negotiation, gate: this.gate, stages: this.stages };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
+    this.announcer = defined === undefined ? null : new CommitAnnouncer(state, clock, actions.input);
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
     // Negotiation and forwarding must precede the repair, because they also use its kinds of message.
     const services = [
@@ -148,6 +152,7 @@ export class RunningBoot {
       state.options.checkQuorum ? null : parts.leaderTasks,
       stamps,
       parts.reads,
+      this.announcer,
     ];
     this.services = new Services(
       state,

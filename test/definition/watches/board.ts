@@ -80,7 +80,6 @@ export function withBoard(
     const target = on === 'client' ? client : cluster[on];
     const total = (metric: string): number =>
       cluster.nodes.reduce((sum, node) => sum + node.metrics()[metric], 0);
-    // A follower learns of a commit with the next heartbeat.
     const calm = () => cluster.sleep(500);
     const [desk, writer] = [board.bind(target), board.bind(cluster.leader)];
     await script({ cluster, board, runs, client, target, desk, writer, total, calm });

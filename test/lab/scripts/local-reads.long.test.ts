@@ -117,12 +117,14 @@ describe("a client's local read", () => {
     const withQueries = (queries) =>
       defineStateMachine({ replicate: 'writes', tables: { total: cell(0) }, commands: {}, queries });
     const [previous, stateMachine] = [withQueries({}), withQueries({ total: (db) => db.total.get() })];
-    return simulate({ previous, stateMachine, seed: 1, runs: 1 }, async (cluster) => {
+    return simulate({ previous, stateMachine, seed: 1, runs: 5 }, async (cluster) => {
       cluster.inject({ upgrade: { on: 'n1', do: 'deploy', version: 2 } });
       await cluster.sleep(3000);
       if ((await cluster.leader()).id !== 'n1') cluster.inject({ 'transfer-leadership': 'n1' });
       await cluster.sleep(1000);
       const { total } = stateMachine.bind(cluster.client());
+      // Until a new client has reached the leader, it sends its reads to the first member that answers.
+      await cluster.sleep(100);
       for (let count = 0; count < READS; count += 1) assert.equal(await total(undefined, LOCAL), 0);
     });
   });
