@@ -56,11 +56,17 @@ function lossIn(text: string): string | null {
   return null;
 }
 
-function isExact(given: string): boolean {
-  const text = given.replace(/\.0+$/, '');
-  const number = Number(text);
-  return (
-    Number.isFinite(number) &&
-    (/[.eE]/.test(text) || String(number) === text || BigInt(number) === BigInt(text))
-  );
+/**
+ * Beyond 2^53, a number must print with the digits that were given. It is not enough that it has the given value, because
+ * an application would show the id 2^60 with other digits. An exponent marks a value as approximate.
+ */
+function isExact(text: string): boolean {
+  const size = Math.abs(Number(text));
+  if (!Number.isFinite(size)) return false;
+  return size < 2 ** 53 || /[eE]/.test(text) || digitsOf(text) === digitsOf(size.toExponential());
+}
+
+/** Returns the significant digits of a number that is at least 1. */
+function digitsOf(text: string): string | undefined {
+  return /^\d*[1-9]/.exec(text.replace(/[-.]/g, ''))?.[0];
 }

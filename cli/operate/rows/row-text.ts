@@ -99,9 +99,15 @@ function untagged(json: unknown, source: string, path: Path): unknown {
   throw new InvalidInput(`${source}: ${fieldOf('row', [...path, tag])}: expected ${expected}`);
 }
 
-/** `Date` alone would read a time without a zone as local, and turn 30 February into a day of March. */
+/**
+ * `Date` alone would read a time without a zone as local, and turn 30 February into a day of March. Postgres prints a zone
+ * without its minutes, and microseconds, which are dropped as its driver drops them.
+ */
 function dateIn(given: string): Date | null {
-  const text = given.replace(' ', 'T').replace(/([+-]\d\d)(\d\d)$/, '$1:$2');
+  const text = given
+    .replace(' ', 'T')
+    .replace(/(\.\d{3})\d{1,6}/, '$1')
+    .replace(/([+-]\d\d)(\d\d)?$/, (_, hours, minutes = '00') => `${hours}:${minutes}`);
   const [, day] =
     /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
   const date = new Date(text);

@@ -71,6 +71,9 @@ it.each([
   ['{"a":1,"\\u0061":2}', 'appears twice'],
   ['{"a":9007199254740993}', 'cannot hold 9007199254740993'],
   ['{"a":9007199254740993.0}', 'cannot hold 9007199254740993.0'],
+  ['{"a":1212092628029698048}', 'cannot hold 1212092628029698048'],
+  ['{"a":-9007199254740993.25}', 'cannot hold -9007199254740993.25'],
+  ['{"a":{"$date":"2027-02-01"}}', 'with its zone'],
   ['{"a":1e999}', 'cannot hold 1e999'],
   ['{"a":{"$date":"2027-02-30T00:00:00Z"}}', 'row.a.$date: expected a valid time'],
   ['{"a":{"$date":"2027-02-01T10:00:00"}}', 'with its zone'],
@@ -83,6 +86,19 @@ it.each([
   ['{a:1}', 'a shell may have removed'],
   ['\n', 'it is empty'],
 ])('%j is refused', (given, message) => expect(() => itemFrom(given, 'row.json')).toThrow(message));
+
+it.each(['19.90', '0.33333333333333333333', '1.0e+20', '1212092628029698000', '1000000000000000000000.00'])(
+  'the number %s is accepted',
+  (given) => expect(parseValue(given, 'row')).toBe(Number(given)),
+);
+
+it.each([
+  '2026-03-04T10:38:41.999837+00:00',
+  '2026-03-04 11:38:41.9999+01',
+  '2026-03-04T10:38:41.999999999Z',
+])('the date %s is cut to milliseconds', (given) =>
+  expect(parseValue(`{"$date":"${given}"}`, 'row')).toEqual(new Date('2026-03-04T10:38:41.999Z')),
+);
 
 it('harmless spellings are accepted', () => {
   const given =
