@@ -2,6 +2,7 @@ import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type { Correction, Preview } from '../../../src/definition/admin/protocol.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { CommandFailed } from '../cluster/failures.ts';
 import type { Output } from '../cluster/output.ts';
 import type { ClusterRows } from './cluster-rows.ts';
 import { noSuchRow } from './print-rows.ts';
@@ -23,6 +24,9 @@ interface Sides {
 const DONE = { add: 'Added', replace: 'Replaced', delete: 'Deleted' } as const;
 const OTHER_KEY =
   'No row has this key yet. If you have edited the key, the old row stays until you delete it.';
+const KEEPS_CHANGING =
+  'If the application keeps changing this row, as it does a counter or a sum, every phrase will be out of date. ' +
+  'Pause those writes, or make the change with a command of your own.';
 
 /** Shows a correction, and makes it if its phrase was given. The phrase fits only this row, before and after. */
 export async function correctRow(
@@ -60,9 +64,15 @@ export async function correctRow(
     end(false, ...askToConfirm(phrase, confirm));
     return exitCode.refused;
   }
-  await rows.correct({ action, table, key, fingerprint }, row);
+  await rows.correct({ action, table, key, fingerprint }, row).catch(throwWithRemedy);
   end(true, `${DONE[verb]} ${subject}.`);
   return exitCode.ok;
+}
+
+function throwWithRemedy(error: unknown): never {
+  if (error instanceof CommandFailed && error.reason === 'row-changed')
+    error.message += `. ${KEEPS_CHANGING}`;
+  throw error;
 }
 
 function verbOf({ action }: Correction, { kind, before }: Preview): keyof typeof DONE {
@@ -99,7 +109,10 @@ function askToConfirm(phrase: string, given: string | undefined): string[] {
     '',
     ...(given === undefined
       ? []
-      : [`--confirm ${given} does not match. The stored row or your input may have changed.`]),
+      : [
+          `--confirm ${given} does not match. The stored row or your input may have changed.`,
+          KEEPS_CHANGING,
+        ]),
     'Nothing was changed. To accept this and continue, run the same command again with',
     `  --confirm ${phrase}`,
   ];

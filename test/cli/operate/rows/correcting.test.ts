@@ -58,7 +58,9 @@ it('a phrase survives other writes, but no change of its row or of the input', (
     const again = await rows(PUT, { confirm: first });
     expect(again).toMatchObject({
       code: 1,
-      out: expect.stringMatching(/paid \(removed\), by \(added\).*does not match/s),
+      out: expect.stringMatching(
+        /paid \(removed\), by \(added\).*does not match.*keeps changing this row.*Pause those writes/s,
+      ),
     });
     await api.put({ id: 2 });
     const done = await rows(PUT, { confirm: phraseIn(again), json: true });
@@ -68,7 +70,10 @@ it('a phrase survives other writes, but no change of its row or of the input', (
 it('the draft refuses a correction whose row changes at the last moment', () =>
   withRows(async ({ api, correct, cluster }) => {
     onCorrection(cluster, 'started', () => void api.put({ id: 1, by: 'handler' }));
-    expect(await correct(PUT)).toMatchObject({ code: 1, err: expect.stringContaining('has changed since') });
+    expect(await correct(PUT)).toMatchObject({
+      code: 1,
+      err: expect.stringMatching(/has changed since.*Pause those writes, or .* a command/),
+    });
     expect(await api.items()).toEqual([{ id: 1, by: 'handler' }]);
     expect((await correct(PUT)).code).toBe(0);
     await expectAgreement(cluster);
