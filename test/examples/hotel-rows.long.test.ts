@@ -1,10 +1,12 @@
 // Runs the guide's commands for loading rows and for undoing a deletion, as they are printed, on the template's hotel.
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { transformSync } from 'rolldown/utils';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { findPostgres, PostgresServers } from '../../bench/support/postgres-servers.ts';
+import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { Guide } from '../../tools/operations-campaign/guide.ts';
 import { DIST, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
@@ -48,6 +50,31 @@ async function bookThree(desk) {
   for (const room of ['101', '102', '103']) await desk.confirm((await desk.hold(stay(room))).id);
 }
 
+const GUEST = 'Zoë "Z"\nC:\\new';
+const BOOKINGS = `
+CREATE TABLE bookings (id bigint, room text, guest text, first_night int, nights int, price numeric(8, 2), state text,
+  payment_id bigint, booked_at timestamptz);
+INSERT INTO bookings VALUES
+  (2, '102', '${GUEST}', 1, 1, 19.90, 'confirmed', 1212092628029698049, '2026-03-04 11:38:41.492137+01:00'),
+  (3, '103', 'Ada', 1, 1, 80, 'confirmed', NULL, '2026-03-04 10:00:00+00:00');`;
+
+/** Checks and imports the export of `BOOKINGS`. */
+async function expectExactImport({ open, run }) {
+  const { desk, endpoints } = await open();
+  await desk.hold(stay('101'));
+  const checked = await run(guide.block('bookings.jsonl --dry-run'), endpoints);
+  expect(checked).toMatch(/^id +number +number$.*^paymentId +bigint, null +-$/ms);
+  expect(checked).not.toContain('Warning');
+  await run(guide.block('bookings bookings.jsonl\n'), endpoints);
+  expect(await desk.booking(2)).toMatchObject({
+    guest: GUEST,
+    price: 19.9,
+    paymentId: 1212092628029698049n,
+    bookedAt: new Date('2026-03-04T10:38:41.492Z'),
+  });
+  expect(await desk.booking(3)).toMatchObject({ paymentId: null, bookedAt: new Date('2026-03-04T10:00Z') });
+}
+
 describe.skipIf(process.platform === 'win32')("the guide's recipe", () => {
   it('loads existing rows, which the next booking then neither replaces nor overlaps', async () => {
     const { cwd, open, run } = await newProject();
@@ -55,11 +82,32 @@ describe.skipIf(process.platform === 'win32')("the guide's recipe", () => {
     const rows = [1, 5000].map((id) => ({ id, ...stay('101', id), price: 80, state: 'confirmed' }));
     writeFileSync(join(cwd, 'bookings.jsonl'), rows.map((row) => JSON.stringify(row)).join('\n'));
     await run(guide.block('rows put lastId'), endpoints);
-    expect(await run(guide.block('bookings.jsonl'), endpoints)).toContain('The cells are: lastId, revenue');
+    expect(await run(guide.block('bookings bookings.jsonl\n'), endpoints)).toContain(
+      'The cells are: lastId, revenue',
+    );
     expect((await desk.hold(stay('101', 2))).id).toBe(5001);
     expect(await desk.booking(1)).toEqual(rows[0]);
     await expect(desk.hold(stay('101'))).rejects.toThrow('room 101 is taken');
   });
+
+  it.skipIf(!findPostgres())('exports from Postgres without changing a value', async () => {
+    const project = await newProject();
+    const [port] = await freePorts(1);
+    const postgres = new PostgresServers(findPostgres(), join(temporaryFolder(), 'postgres'));
+    onTestFinished(() => postgres.close());
+    await postgres.start([{ near: port }], `SET synchronous_commit = local; ${BOOKINGS}`);
+    await project.run(`PGHOST=127.0.0.1 PGPORT=${port} PGUSER=postgres ${guide.block('psql')}`);
+    await expectExactImport(project);
+  });
+
+  it.skipIf(spawnSync('sqlite3', ['-version']).error)(
+    'exports from SQLite without changing a value',
+    async () => {
+      const project = await newProject();
+      await project.run(`sqlite3 hotel.db <<'SQL'${BOOKINGS}\nSQL\n${guide.block('sqlite3')}`);
+      await expectExactImport(project);
+    },
+  );
 
   it('brings back from a backup only the row that was deleted wrongly', async () => {
     const { cwd, open, run } = await newProject();

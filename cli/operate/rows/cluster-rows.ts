@@ -5,6 +5,7 @@ import { AdminRefused } from '../../../src/common/admin/errors.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type {
+  CheckedBatch,
   Correction,
   Import,
   ImportedBatch,
@@ -40,13 +41,18 @@ export class ClusterRows implements RowSource {
     return lastOf(this.#call(READ, { action: 'list' }));
   }
 
-  async read(selection: Selection | IndexSelection, sink: RowSink): Promise<void> {
+  read(selection: Selection | IndexSelection, sink: RowSink): Promise<void> {
     const request: ReadRequest =
       'index' in selection ? { action: 'get-by-index', ...selection } : { action: 'get', ...selection };
-    for await (const value of this.#call(READ, request)) {
-      if (types.isUint8Array(value)) await addChunk(value, sink);
-      else sink.begin(value as TableSummary);
-    }
+    return addAll(this.#call(READ, request), sink);
+  }
+
+  sample(table: string, sink: RowSink): Promise<void> {
+    return addAll(this.#call(PREVIEW, { action: 'sample', table }), sink);
+  }
+
+  check(table: string, rows: Uint8Array): Promise<CheckedBatch> {
+    return lastOf(this.#call(PREVIEW, { action: 'check-import', table }, rows));
   }
 
   preview(correction: Correction, row: Uint8Array | undefined): Promise<Preview> {
@@ -91,8 +97,13 @@ export class ClusterRows implements RowSource {
   }
 }
 
-/** A member of 0.8.0 has the operations, and refuses these actions with this text. */
-const LATER_ACTIONS: Readonly<Record<string, string>> = { import: 'import', 'get-by-index': '--index' };
+/** A member of 0.8.0 or 0.9.0 has the operations, and refuses the actions that it lacks with this text. */
+const LATER_ACTIONS: Readonly<Record<string, string>> = {
+  import: 'import',
+  'get-by-index': '--index',
+  sample: 'import --dry-run',
+  'check-import': 'import --dry-run',
+};
 const UNKNOWN_ACTION = 'this member does not know the request';
 
 function explained(error: unknown, member: string, action: string): unknown {
@@ -108,6 +119,13 @@ function explained(error: unknown, member: string, action: string): unknown {
     `${member} runs a release of Kontiki that has no \`kontiki rows\`. Upgrade every member, and activate \`replicate: 'writes'\``,
     { reason: error.reason },
   );
+}
+
+async function addAll(answer: AsyncIterable<unknown>, sink: RowSink): Promise<void> {
+  for await (const value of answer) {
+    if (types.isUint8Array(value)) await addChunk(value, sink);
+    else sink.begin(value as TableSummary);
+  }
 }
 
 async function addChunk(chunk: Uint8Array, sink: RowSink): Promise<void> {

@@ -20,6 +20,7 @@ export const rows = {
     '--backup <file>': 'read this backup instead of a running cluster',
     '--file <path>': 'for put, read the row from this file, or with - from standard input',
     '--confirm <phrase>': 'make the correction for which this phrase was printed',
+    '--dry-run': 'for import, compare the whole file with the table, and write nothing',
     ...connectionParameters,
   },
   ignores: [{ options: networkOptions, with: '--backup' }],
@@ -33,11 +34,14 @@ replace. They run no handler or schema, and emit no event.
 
 import reads an export or a JSON array, with - from standard input. It adds only
 rows whose keys are absent, so you can repeat it after an interruption. It runs
-no handler or schema either, and changes no counter: set those first with put.
+no handler or schema either, and changes no counter: set those first.
+With --dry-run, it shows each field's types beside the stored ones, and how many
+rows each index would leave out.
 
   kontiki rows
   kontiki rows users --backup monday.backup > users.jsonl
   kontiki rows users --index byEmail ada@example.org
+  kontiki rows import users users.jsonl --dry-run
   kontiki rows import users users.jsonl
   kontiki rows users 42 > row.json
   kontiki rows put users --file row.json

@@ -10,6 +10,7 @@ import { BackupRows } from './backup-rows.ts';
 import { ClusterRows } from './cluster-rows.ts';
 import type { rows } from './commands.ts';
 import { correctRow, type RequestedCorrection } from './correct-row.ts';
+import { tryImport } from './import/dry-run.ts';
 import { importRows } from './import/import-rows.ts';
 import { InputText } from './import/input-text.ts';
 import { printRows } from './print-rows.ts';
@@ -38,8 +39,13 @@ async function run(
   if (first === 'import' && second !== undefined && third !== undefined) {
     checkImport(args);
     const requested = { table: second, input: new InputText(third, env) };
-    return onCluster('rows import', args, env, (rows, context) => importRows(rows, requested, context));
+    const work = args.dryRun ? tryImport : importRows;
+    return onCluster('rows import', args, env, (rows, context) => work(rows, requested, context));
   }
+  if (args.dryRun)
+    throw new InvalidInput(
+      '--dry-run: expected `kontiki rows import TABLE FILE`. Without --confirm, put and delete change nothing',
+    );
   // Without a second word, `put` and `delete` can only be the names of tables.
   if ((first === 'put' || first === 'delete') && second !== undefined) {
     const requested = await correctionOf(first, args, env, own.signal);

@@ -33,10 +33,8 @@ const ROW_OVERHEAD_BYTES = 16;
  */
 export function importRows(tables: Tables, { request, data }: OperatorCall, limits: Limits): ImportedBatch {
   const { database } = tables;
-  const { store } = findTable(tables, (request as Import).table);
-  const declaration = declarationOf(tables, store);
-  if (declaration.kind === 'cell') throw new Error(`${store.name} is a cell, which has no rows`);
-  const batch = new Batch(store, declaration, limits);
+  const { store, keys } = importTarget(tables, (request as Import).table);
+  const batch = new Batch(store, keys, limits);
   const items = new ItemReader(bufferOf(data ?? new Uint8Array()));
   while (!items.isAtEnd && batch.taken < IMPORT_ROWS_MAX) {
     try {
@@ -48,6 +46,20 @@ export function importRows(tables: Tables, { request, data }: OperatorCall, limi
     }
   }
   return batch.counts;
+}
+
+/** @throws InvalidOptions or Error unless this code declares such a table. */
+export function importTarget(tables: Tables, table: string): { readonly store: Store; readonly keys: Keys } {
+  const { store } = findTable(tables, table);
+  const declaration = declarationOf(tables, store);
+  if (declaration.kind === 'cell') throw new Error(`${store.name} is a cell, which has no rows`);
+  return { store, keys: declaration };
+}
+
+/** @throws CommandRefused if the item is not a row. */
+export function importedRow(item: unknown, { name }: Store): object {
+  if (typeof item !== 'object' || item === null) throw invalidValue(name, 'takes only objects as rows');
+  return copyData(item, name);
 }
 
 class Batch {
@@ -71,9 +83,7 @@ class Batch {
   /** Nothing is counted if this throws, and the caller undoes the write. */
   take(item: unknown, undo: Undo | null): void {
     const store = this.#store;
-    if (typeof item !== 'object' || item === null)
-      throw invalidValue(store.name, 'takes only objects as rows');
-    const row = copyData(item, store.name);
+    const row = importedRow(item, store);
     const key = store.sortKeyOf(this.#keys.key(row as never));
     const stored = store.content.rows.get(key);
     if (stored === undefined) this.#add(key, row, undo);

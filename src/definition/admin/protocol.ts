@@ -53,14 +53,29 @@ export interface ImportedBatch {
   readonly examples: readonly (readonly [position: number, key: KeyParts])[];
 }
 
+/** How the functions of a table's key and indexes take a batch. Rows are named by their positions in the batch. */
+export interface CheckedBatch {
+  /** `invalid` has those of the rows left out that the index does not mean to leave out. */
+  readonly indexes: readonly {
+    readonly name: string;
+    readonly leftOut: number;
+    readonly invalid: readonly number[];
+  }[];
+  /** The number of rows that have no valid key, or for which an index throws. */
+  readonly refused: number;
+  readonly firstRefusal: { readonly position: number; readonly message: string } | null;
+}
+
 /**
  * The answer to `list` is one list of `TableSummary`, and that to a correction is one `Preview`. The answer to `get` and
- * `get-by-index` is a `TableSummary`, and then chunks of items, in which each row follows its own sort key.
+ * `get-by-index` is a `TableSummary`, and then chunks of items, in which each row follows its own sort key. So is that to
+ * `sample`, which selects rows from all over a table. The answer to `check-import` is one `CheckedBatch`.
  */
 export type ReadRequest =
   | { readonly action: 'list' }
   | ({ readonly action: 'get' } & Selection)
   | ({ readonly action: 'get-by-index' } & IndexSelection)
+  | { readonly action: 'sample' | 'check-import'; readonly table: string }
   | Correction;
 
 export interface TableSummary {

@@ -4,24 +4,29 @@ import type { OperatorCall } from '../../node/base/evaluation.ts';
 import type { Cell } from '../tables/declarations.ts';
 import { hasUnindexedRow } from '../tables/indexes.ts';
 import { type Encoded, encodeRow, itemOf } from '../tables/row-writer.ts';
-import type { Tree } from '../tables/tree.ts';
 import { previewOf } from './corrections.ts';
+import { checkImport } from './import-check.ts';
 import type { IndexSelection, ReadRequest, Selection, TableSummary } from './protocol.ts';
 import { CELL_KEY, indexRangeOf, rangeOf, rowKeyIn } from './selection.ts';
 import { findTable, type Tables, visibleTables } from './visible-tables.ts';
+
+/** A sample has fewer rows if they would exceed about this size. */
+const SAMPLE = { rowsMax: 1000, bytes: 4 * 2 ** 20 };
 
 /** Answers a `ReadRequest`. Later writes do not affect the answer, however slowly it is read. */
 export function readRows(tables: Tables, call: OperatorCall): Iterable<unknown> {
   const request = call.request as ReadRequest;
   if (request.action === 'list') return [visibleTables(tables)];
   if (request.action === 'get-by-index') return selectByIndex(tables, request);
+  if (request.action === 'sample') return sample(tables, request.table);
+  if (request.action === 'check-import') return [checkImport(tables, call)];
   return request.action === 'get' ? select(tables, request) : [previewOf(tables, call)];
 }
 
 function select(tables: Tables, selection: Selection): Iterable<unknown> {
   const { summary, store } = findTable(tables, selection.table);
-  const range = rangeOf(selection, summary.kind);
-  if (summary.kind === 'table') return chunksOf(summary, store.content.rows.clone(), range);
+  const { from, to } = rangeOf(selection, summary.kind);
+  if (summary.kind === 'table') return chunksOf(summary, store.content.rows.clone().entries(from, to));
   // A cell that was never set has no row, and shows its initial value.
   const cell: Cell<unknown> = Reflect.get(tables.database.tables, store.name);
   return [summary, Buffer.from(pairOf(CELL_KEY, encodeRow(cell.get()) as Encoded), 'latin1')];
@@ -42,19 +47,28 @@ function selectByIndex(tables: Tables, selection: IndexSelection): Iterable<unkn
       { reason: 'invalid-value' },
     );
   const entries = store.treeOf(index).clone();
-  const range = indexRangeOf(selection);
-  return chunksOf({ ...summary, rows: entries.count(range.from, range.to) }, entries, range, rowKeyIn);
+  const { from, to } = indexRangeOf(selection);
+  return chunksOf({ ...summary, rows: entries.count(from, to) }, entries.entries(from, to), rowKeyIn);
+}
+
+/** The rows are evenly spaced, because old and new rows often have different shapes. */
+function sample(tables: Tables, table: string): Iterable<unknown> {
+  const { summary, store } = findTable(tables, table);
+  const { rows, bytes } = summary;
+  const length = Math.min(rows, SAMPLE.rowsMax, Math.ceil((rows * SAMPLE.bytes) / Math.max(1, bytes)));
+  const step = (rows - 1) / Math.max(1, length - 1);
+  const entries = Array.from({ length }, (_, at) => store.content.rows.entryAt(Math.round(at * step)));
+  return chunksOf({ ...summary, rows: length }, entries);
 }
 
 function* chunksOf(
   summary: TableSummary,
-  tree: Tree,
-  { from, to }: ReturnType<typeof rangeOf>,
+  entries: Iterable<readonly [key: string, row: Encoded]>,
   rowKeyOf = (key: string): string => key,
 ): Generator<unknown> {
   yield summary;
   let chunk = '';
-  for (const [key, row] of tree.entries(from, to)) {
+  for (const [key, row] of entries) {
     chunk += pairOf(rowKeyOf(key), row);
     if (chunk.length < FRAME_BYTES) continue;
     yield Buffer.from(chunk, 'latin1');

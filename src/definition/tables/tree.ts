@@ -110,6 +110,19 @@ export class Tree {
     return Math.max(0, countBelow(this.#root, this.#height, to) - countBelow(this.#root, this.#height, from));
   }
 
+  /** Returns the entry that has `position` entries before it. The position must be less than `size`. */
+  entryAt(position: number): readonly [key: string, value: string] {
+    let node = this.#root;
+    let at = position;
+    for (let level = this.#height; level > 0; level -= 1)
+      for (const child of node.items as TreeNode[]) {
+        node = child;
+        if (at < child.size) break;
+        at -= child.size;
+      }
+    return [node.keys[at] as string, node.items[at] as string];
+  }
+
   keys(): Generator<string> {
     return keysIn(this.#root, this.#height);
   }

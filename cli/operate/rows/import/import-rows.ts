@@ -1,39 +1,52 @@
-import { IMPORT_ROWS_MAX, type TableSummary } from '../../../../src/definition/admin/protocol.ts';
+import type { TableSummary } from '../../../../src/definition/admin/protocol.ts';
 import { unknownTable } from '../../../../src/definition/admin/selection.ts';
-import { formatCount } from '../../../../src/tooling/quantities.ts';
 import { type ExitCode, exitCode } from '../../../exit-code.ts';
 import type { ClusterContext } from '../../cluster/cluster-command.ts';
 import { CommandFailed, type Failure, failureOf, InvalidInput } from '../../cluster/failures.ts';
 import type { ClusterRows } from '../cluster-rows.ts';
+import { batchesIn, bytesOf, describeProgress } from './batches.ts';
 import { ImportSummary } from './import-summary.ts';
-import { BadLine, type InputRow, placeOf, rowsIn } from './input-rows.ts';
+import { ImportWarning } from './import-warning.ts';
+import { BadLine, type InputRow, placeOf } from './input-rows.ts';
 import type { InputText } from './input-text.ts';
 
-/** A batch ends once it has this size. With the largest row on top, it still fits into an admin call. */
-const BATCH_BYTES = 256 * 1024;
+export interface RequestedImport {
+  readonly table: string;
+  readonly input: InputText;
+}
 
 /** `kontiki rows import`: adds the rows of an input whose keys the table lacks. */
 export async function importRows(
   cluster: ClusterRows,
-  { table, input }: { readonly table: string; readonly input: InputText },
+  { table, input }: RequestedImport,
   context: ClusterContext,
 ): Promise<ExitCode> {
   const tables = await cluster.list();
   checkTable(table, tables);
   const summary = new ImportSummary(table, tables);
-  const sender = new BatchSender(cluster, summary, () =>
-    context.output.progress(() => describeProgress(summary, input)),
-  );
+  const warning = new ImportWarning(cluster, table, context);
+  await warning.begin();
+  const unsent: InputRow[] = [];
   try {
-    await sender.sendAll(rowsIn(input, context.signal));
+    // One batch is sent at a time. So the first line of a key wins, and a stop leaves every earlier row imported.
+    for await (const rows of batchesIn(input, context.signal)) {
+      const addedBefore = summary.added;
+      unsent.push(...rows);
+      const checked = warning.check(rows);
+      await send(cluster, unsent, summary).finally(async () => {
+        const warnings = await checked;
+        if (summary.added > addedBefore) warning.show(warnings);
+      });
+      context.output.progress(() => `imported ${describeProgress(summary.taken, input)}`);
+    }
   } catch (error) {
-    return reportStop(error, { summary, input, line: sender.firstUnsentLine }, context);
+    return reportStop(error, { summary, input, line: unsent[0]?.line }, context);
   }
   context.output.result(summary.json, summary.taken === 0 ? [`${input.name} has no rows.`] : summary.lines);
   return exitCode.ok;
 }
 
-function checkTable(table: string, tables: readonly TableSummary[]): void {
+export function checkTable(table: string, tables: readonly TableSummary[]): void {
   const kind = tables.find(({ name }) => name === table)?.kind;
   if (kind === 'cell')
     throw new InvalidInput(`${table} is a cell, so set it with \`kontiki rows put ${table}\``);
@@ -45,56 +58,12 @@ function checkTable(table: string, tables: readonly TableSummary[]): void {
     );
 }
 
-function describeProgress({ taken }: ImportSummary, { size, bytesRead }: InputText): string {
-  const share = size ? `, ${Math.min(100, Math.floor((100 * bytesRead) / size))}% of the file` : '';
-  return `imported ${formatCount(taken)} rows${share}`;
-}
-
-/** Sends one batch at a time. So the first line of a key wins, and a stop leaves every earlier row imported. */
-class BatchSender {
-  readonly #cluster: ClusterRows;
-  readonly #summary: ImportSummary;
-  readonly #onSent: () => void;
-  readonly #rows: InputRow[] = [];
-  #bytes = 0;
-
-  constructor(cluster: ClusterRows, summary: ImportSummary, onSent: () => void) {
-    this.#cluster = cluster;
-    this.#summary = summary;
-    this.#onSent = onSent;
-  }
-
-  /** The line of the first row that has been read, and that the leader is not known to have taken. */
-  get firstUnsentLine(): number | undefined {
-    return this.#rows[0]?.line;
-  }
-
-  async sendAll(rows: AsyncIterable<InputRow>): Promise<void> {
-    try {
-      for await (const row of rows) {
-        this.#rows.push(row);
-        this.#bytes += row.item.length;
-        if (this.#rows.length === IMPORT_ROWS_MAX || this.#bytes >= BATCH_BYTES) await this.#flush();
-      }
-    } catch (error) {
-      if (error instanceof BadLine) await this.#flush();
-      throw error;
-    }
-    await this.#flush();
-  }
-
-  async #flush(): Promise<void> {
-    const summary = this.#summary;
-    while (this.#rows.length > 0) {
-      const data = Buffer.from(this.#rows.map(({ item }) => item).join(''), 'latin1');
-      const batch = await this.#cluster.import(
-        { action: 'import', table: summary.table, offset: summary.taken },
-        data,
-      );
-      summary.add(batch, this.#rows.splice(0, batch.added + batch.equal + batch.differing));
-      this.#onSent();
-    }
-    this.#bytes = 0;
+/** Sends rows until the leader has taken them all, and removes those that it has taken from the list. */
+async function send(cluster: ClusterRows, unsent: InputRow[], summary: ImportSummary): Promise<void> {
+  while (unsent.length > 0) {
+    const request = { action: 'import', table: summary.table, offset: summary.taken } as const;
+    const batch = await cluster.import(request, bytesOf(unsent));
+    summary.add(batch, unsent.splice(0, batch.added + batch.equal + batch.differing));
   }
 }
 
@@ -136,7 +105,7 @@ const INTERRUPTED: Failure = {
   exitCode: exitCode.interrupted,
 };
 
-function withKeyHint(message: string): string {
+export function withKeyHint(message: string): string {
   if (!/^\w+\.key must be/.test(message)) return message;
   return `${message}. Check that this is one row with the fields of its key, and not an object around the rows`;
 }

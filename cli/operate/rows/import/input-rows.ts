@@ -7,6 +7,7 @@ import { NoRow, RowSplitter, type RowText } from './row-splitter.ts';
 export interface InputRow {
   /** The encoded row, with one character for each byte. */
   readonly item: string;
+  readonly value: unknown;
   readonly line: number;
 }
 
@@ -49,7 +50,7 @@ function parse({ text, line }: RowText, input: InputText): InputRow {
       throw new InvalidInput(
         `${place}: found the error of a failed export, so rows are missing. Export them again`,
       );
-    return { item: itemFrom(value, place), line };
+    return { item: itemFrom(value, place), value, line };
   } catch (error) {
     throw error instanceof InvalidInput ? new BadLine(line, error.message) : error;
   }

@@ -1,11 +1,12 @@
-// The member `c` runs release 0.8.0, and the others run this build.
+// The member `c` runs an earlier release, and the others run this build.
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
 import { rowsCommand } from '../../../../cli/operate/rows/rows.ts';
-import { current, release0_8_0 } from '../../../promises/0.3.0-workloads.ts';
+import { current, release0_8_0, release0_9_0 } from '../../../promises/0.3.0-workloads.ts';
 import { expectAgreement, lead, members } from '../../../promises/definition-cluster.ts';
 import { Operator, served } from '../cluster/operator.ts';
+import { pipe } from './shop-operator.ts';
 
 const shopOf = ({ defineStateMachine, table, cell }, versions) =>
   defineStateMachine({
@@ -18,8 +19,8 @@ const shopOf = ({ defineStateMachine, table, cell }, versions) =>
   });
 
 /** Runs a script on a cluster with one row, whose members have then been restarted with these versions. */
-async function withMixedCluster(context, versionsOf, script) {
-  const old = await release0_8_0(context);
+async function withMixedCluster(context, versionsOf, script, release = release0_8_0) {
+  const old = await release(context);
   const operator = new Operator();
   const { cluster } = operator;
   const start = async (id, versions) => {
@@ -107,4 +108,30 @@ it('a member of 0.8.0 applies an import, and as the leader refuses both that and
       );
       expect((await api().items()).map(({ id }) => id)).toEqual([0, 1]);
     },
+  ));
+
+it('a leader of 0.9.0 refuses a dry run without writing, and imports without the checks', (context) =>
+  withMixedCluster(
+    context,
+    () => ({}),
+    async ({ operator, cluster, api }) => {
+      const world = {
+        operator,
+        rows: (words, flags, env) => operator.run(rowsCommand, { words, ...flags }, env),
+      };
+      await lead(cluster, 'c');
+      expect(await pipe(world, 'items', '{"id":1}', { dryRun: true })).toMatchObject({
+        code: 1,
+        err: expect.stringContaining(
+          'c runs a release of Kontiki that has no `kontiki rows import --dry-run`',
+        ),
+      });
+      expect(await api().items()).toHaveLength(1);
+      expect(await pipe(world, 'items', '{"id":1}')).toMatchObject({
+        code: 0,
+        err: expect.stringContaining('not checked: the leader runs an earlier release'),
+      });
+      expect(await api().items()).toHaveLength(2);
+    },
+    release0_9_0,
   ));

@@ -1,0 +1,75 @@
+// Tries the rows of an import on the functions of a table's key and indexes, which only a member has. It writes nothing.
+import { ItemReader } from '../../common/items/item-reader.ts';
+import type { OperatorCall } from '../../node/base/evaluation.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import { sortKey } from '../tables/sort-key.ts';
+import type { Keys } from '../tables/store.ts';
+import { refusalOfCorrection } from './corrections.ts';
+import { importedRow, importTarget } from './imports.ts';
+import { type CheckedBatch, IMPORT_ROWS_MAX, type Import } from './protocol.ts';
+import type { Tables } from './visible-tables.ts';
+
+/** @throws CommandRefused if nothing can be imported into the table. */
+export function checkImport(tables: Tables, { request, data }: OperatorCall): CheckedBatch {
+  try {
+    return checkRows(importTarget(tables, (request as Import).table), data ?? new Uint8Array());
+  } catch (error) {
+    throw refusalOfCorrection(error, 'import');
+  }
+}
+
+function checkRows({ store, keys }: ReturnType<typeof importTarget>, data: Uint8Array): CheckedBatch {
+  const indexes = Object.keys(keys.indexes).map((name) => ({ name, leftOut: 0, invalid: [] as number[] }));
+  let refused = 0;
+  let firstRefusal: CheckedBatch['firstRefusal'] = null;
+  const items = new ItemReader(bufferOf(data));
+  for (let position = 0; !items.isAtEnd && position < IMPORT_ROWS_MAX; position += 1) {
+    const item = items.read();
+    try {
+      const row = importedRow(item, store);
+      store.keyOf(row);
+      for (const { index, key } of indexes.map((index) => ({ index, key: keyIn(keys, index.name, row) }))) {
+        if (sortKey(key) !== null) continue;
+        index.leftOut += 1;
+        if (isInvalid(key, row, (probe) => keyIn(keys, index.name, probe))) index.invalid.push(position);
+      }
+    } catch (error) {
+      refused += 1;
+      firstRefusal ??= { position, message: messageOf(error).toWellFormed() };
+    }
+  }
+  return { indexes, refused, firstRefusal };
+}
+
+function keyIn({ indexes }: Keys, index: string, row: object): unknown {
+  try {
+    return indexes[index]?.(row as never);
+  } catch (cause) {
+    throw new Error(`the index ${index} threw: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/**
+ * Returns whether an index leaves a row out by mistake. Null, undefined and `false` are how an index means to leave one out.
+ * `Number(row.paidAt)` gives NaN both for a date as text and for an absent date, and only the first is a mistake.
+ */
+function isInvalid(key: unknown, row: object, keyOf: (row: object) => unknown): boolean {
+  const parts = [key].flat().filter((part) => (part ?? false) !== false);
+  if (parts.some((part) => typeof part !== 'string' && typeof part !== 'number')) return true;
+  return parts.some(Number.isNaN) && !readsEmptyField(row, keyOf);
+}
+
+function readsEmptyField(row: object, keyOf: (row: object) => unknown): boolean {
+  let isEmpty = false;
+  const observer: ProxyHandler<object> = {
+    get(target, name) {
+      const value: unknown = Reflect.get(target, name);
+      isEmpty ||= typeof name === 'string' && (value ?? false) === false;
+      const isNested = Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]';
+      return isNested ? new Proxy(value as object, observer) : value;
+    },
+  };
+  keyOf(new Proxy(row, observer));
+  return isEmpty;
+}
