@@ -122,9 +122,9 @@ it('the type declarations use no generic typed arrays, which TypeScript 5.4 cann
   expect(found).toEqual([]);
 });
 
-it('every test that asserts a type is included in tsconfig.check.json', () => {
+it('every test that asserts a type is included in tsconfig.json', () => {
   const cwd = resolve(import.meta.dirname, '..');
-  const list = ['node_modules/typescript/bin/tsc', '--project', 'tsconfig.check.json', '--listFilesOnly'];
+  const list = ['node_modules/typescript/bin/tsc', '--project', 'tsconfig.json', '--listFilesOnly'];
   const lines = execFileSync(process.execPath, list, { cwd, encoding: 'utf8' }).split(/\r?\n/);
   const compiled = new Set(lines.map((line) => resolve(line)));
   const assertion =

@@ -41,11 +41,11 @@ function changedFiles(since: string): string[] | null {
  * checks all sources a second time, so it is included only if one of those tests has changed.
  */
 function typeProjects(changed: readonly string[] | null): string[] {
-  const { include }: { include: string[] } = JSON.parse(readFileSync('tsconfig.check.json', 'utf8'));
+  const { include }: { include: string[] } = JSON.parse(readFileSync('tsconfig.json', 'utf8'));
   const typedTests = globSync(include.filter((pattern) => /^(test|vitest)/.test(pattern)));
   const pages = ['lab/report/viewer', 'lab/playground/page'];
   const isAffected = changed?.some((file) => typedTests.includes(file)) ?? true;
-  return isAffected ? [...pages, 'tsconfig.check.json'] : pages;
+  return isAffected ? [...pages, 'tsconfig.json'] : pages;
 }
 
 await runTool(definition, async ({ since }, env) => {

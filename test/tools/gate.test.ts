@@ -48,11 +48,11 @@ describe.skipIf(process.platform === 'win32')('the gate', () => {
   });
 
   it('reports the failures of all stages and background steps, each with its command', () => {
-    const FAILING = 'tsconfig.check|biome|long-core|compare-releases|bug.yaml';
+    const FAILING = 'tsconfig.json|biome|long-core|compare-releases|bug.yaml';
     const { status, summary } = gate([], { FAILING, KONTIKI_SEED: '7' });
     expect(status).toBe(1);
     expect(summary.match(/(?<=^KONTIKI_SEED=7 ).*/gm)).toEqual([
-      'npx --no-install tsc -p tsconfig.check.json --noEmit',
+      'npx --no-install tsc -p tsconfig.json --noEmit',
       'npx --no-install biome ci .',
       'node --env-file=test/built.env node_modules/vitest/vitest.mjs run test/one.test.ts',
       'node --env-file=test/built.env node_modules/vitest/vitest.mjs run test/two.test.ts',
