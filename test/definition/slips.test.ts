@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { Readable } from 'node:stream';
 import { table } from 'kontiki';
 import { describe, expect, it } from 'vitest';
 import { moduleWith } from '../service/support.ts';
@@ -79,6 +80,17 @@ describe.each(['writes', 'commands'])('with replicate: %s', (replicate) => {
     ],
   ])('a migration passes if it %s', async (_, migrate, copies) => {
     expect(await outcomeOf(migrate)).toEqual([null, ROWS, copies]);
+  });
+
+  it('a migration passes if it leaves a stream of its rows while that reads ahead', async () => {
+    const migrate = async (db) => {
+      // The buffer is so large that the stream is waiting for the next slice when the loop ends.
+      for await (const item of Readable.from(db.items, { highWaterMark: ROWS })) {
+        for (let left = 20 * ROWS; left > 0; left -= 1) await null;
+        if (db.copies.put(item)) break;
+      }
+    };
+    expect(await outcomeOf(migrate)).toEqual([null, ROWS, 1]);
   });
 
   it.each([

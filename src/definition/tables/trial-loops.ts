@@ -16,18 +16,25 @@ export class TrialLoops {
   #unfinished: string | undefined;
 
   watch(table: string, rows: AsyncGenerator<unknown>): AsyncIterableIterator<unknown> {
-    const step = (take: () => Promise<IteratorResult<unknown>>): Promise<IteratorResult<unknown>> => {
-      if (this.#hasReturned) return this.#park(loop, table);
-      this.#open.set(loop, table);
-      return take().then((result) => {
-        if (this.#hasReturned) return this.#park(loop, table);
-        if (result.done === true) this.#open.delete(loop);
-        return result;
-      });
-    };
+    let isLeft = false;
     const loop: AsyncIterableIterator<unknown> = {
-      next: () => step(() => rows.next()),
-      return: () => step(() => rows.return(undefined)),
+      next: () => {
+        if (isLeft) return rows.next();
+        if (this.#hasReturned) return this.#park(loop, table);
+        this.#open.set(loop, table);
+        return rows.next().then((result) => {
+          if (this.#hasReturned && !isLeft) return this.#park(loop, table);
+          if (result.done === true) this.#open.delete(loop);
+          return result;
+        });
+      },
+      // A loop ends as soon as it is left. A stream reads ahead, and nothing awaits the step that is still pending then.
+      return: () => {
+        if (this.#hasReturned && !isLeft) return this.#park(loop, table);
+        isLeft = true;
+        this.#open.delete(loop);
+        return rows.return(undefined);
+      },
       [Symbol.asyncIterator]: () => loop,
     };
     return loop;
