@@ -1,6 +1,8 @@
 import { resolve } from 'node:path';
+import { types } from 'node:util';
 import { CommandRefused, StateDamaged, StateMachineFailed } from '../../common/errors.ts';
 import { assertOptions } from '../../common/option-checks.ts';
+import { remedyOf, withRemedy } from '../../node/base/defined-hooks.ts';
 import type { StateCommit, StoredState } from '../../node/base/persistence.ts';
 import {
   type ApplyMeta,
@@ -296,7 +298,10 @@ export class Sqlite<Command, Result, Query, Answer>
   /** The marker makes the next start rebuild the database. A command that has found the damage reports it first. */
   #onDamage(cause: unknown): void {
     this.#directory.markDamaged(cause);
-    const why = `${this.path} is corrupt: ${messageOf(cause)}. This replica has stopped, and rebuilds the database when it restarts.`;
+    const remedy = 'This replica has stopped, and rebuilds the database when it restarts.';
+    if (types.isNativeError(cause) && remedyOf(cause) === undefined)
+      withRemedy(cause, `${this.path} is corrupt. ${remedy}`);
+    const why = `${this.path} is corrupt: ${messageOf(cause)}. ${remedy}`;
     const error = new StateMachineFailed(why, { reason: 'persistence-failed', cause });
     if (this.#hasOpened) this.#clock.endOfTurn(() => this.migrator.stopReplica?.(error));
   }

@@ -63,7 +63,7 @@ export async function sqlCluster({ size = 1, storage = () => memoryStorage(), ..
     await nodes[at]?.close();
     nodes[at] = await open(id, changed);
   };
-  return { nodes, first: nodes[0] as SqlNode, client, restart, network };
+  return { nodes, first: nodes[0] as SqlNode, client, restart, network, folder };
 }
 
 export async function valuesOf(db: Pick<SqlClient, 'execute'>, sql: string): Promise<unknown[][]> {

@@ -53,3 +53,15 @@ it('an array fills named parameters in the order of their first use', () =>
     }
     await expect(db.execute('SELECT $1, $2', ['a'])).rejects.toThrow('parameter 2');
   }));
+
+it("two statements in one text are refused with advice that names the client's methods", () =>
+  withClient(async (db) => {
+    const advice = /^SQLITE_ERROR: expected exactly one SQL statement: use executeMultiple\(\)/;
+    for (const text of ['SELECT 1; SELECT 2', 'DELETE FROM t; DELETE FROM t']) {
+      await expect(db.execute(text)).rejects.toThrow(advice);
+      await expect(db.batch([text])).rejects.toThrow(advice);
+      const transaction = await db.transaction();
+      await expect(transaction.execute(text)).rejects.toThrow(advice);
+      await transaction.rollback();
+    }
+  }));

@@ -44,6 +44,11 @@ export interface ResultSet {
   toJSON(): unknown;
 }
 
+/** This refusal is a replicated result, so its text cannot change. It names methods that a client does not have. */
+const ADVICE_OF_THE_ADAPTER = /^prepare\(\) takes exactly one SQL statement: use exec\(\) for several/;
+const ADVICE_OF_THE_CLIENT =
+  'expected exactly one SQL statement: use executeMultiple() for a script, or batch() for a list';
+
 /** An error of SQL, with the fields of libSQL's `LibsqlError`. */
 export class SqlError extends Error {
   override readonly name = 'SqlError';
@@ -60,7 +65,7 @@ export class SqlError extends Error {
     const failure = refusalIn(reported.message) ?? reported;
     const { message, code, rawCode, statementIndex } = failure;
     const primary = /^SQLITE_[A-Z]+/.exec(code)?.[0] ?? code;
-    super(`${primary}: ${message}`);
+    super(`${primary}: ${message.replace(ADVICE_OF_THE_ADAPTER, ADVICE_OF_THE_CLIENT)}`);
     this.code = primary;
     this.extendedCode = code;
     this.rawCode = rawCode;

@@ -1,5 +1,7 @@
 // The messages between a replica and its writer. Both run the same build, and nothing here is stored.
+
 import { CommandRefused, StateDamaged, StateMachineFailed } from '../../../common/errors.ts';
+import { remedyOf, withRemedy } from '../../../node/base/defined-hooks.ts';
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { isDiskFull } from '../../../storage/disk/refusals.ts';
@@ -26,6 +28,7 @@ export interface PackedError {
   readonly code: unknown;
   readonly reason: StateMachineFailed['reason'];
   readonly details: unknown;
+  readonly remedy: string | undefined;
 }
 
 /** A clone would lose the class and the fields of an error. */
@@ -40,12 +43,14 @@ export function packError(error: unknown): PackedError {
     code: isOutOfSpace(error) || isDiskFull(error) ? 'SQLITE_FULL' : codeOf(error),
     reason,
     details,
+    remedy: remedyOf(error),
   };
 }
 
-export function unpackError({ name, message, code, reason, details }: PackedError): Error {
+export function unpackError({ name, message, code, reason, details, remedy }: PackedError): Error {
   if (name === CommandRefused.name) return new CommandRefused(message, details);
   if (name === StateDamaged.name) return new StateDamaged(message);
   if (name === StateMachineFailed.name) return new StateMachineFailed(message, { reason });
-  return Object.assign(new Error(message), { code });
+  const error = Object.assign(new Error(message), { code });
+  return remedy === undefined ? error : withRemedy(error, remedy);
 }
