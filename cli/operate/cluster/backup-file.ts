@@ -48,6 +48,7 @@ export async function withBackupFile<T>(
         ? cause
         : new FileRefused(`${path}: ${describeWriteError(path, cause)}`, { cause });
     });
+  warnOfDash(path, output);
   // A broken pipe ends the process without running `finally`.
   const removeOnExit = (): void => rmSync(temporary, { force: true });
   process.on('exit', removeOnExit);
@@ -114,4 +115,12 @@ async function publish(temporary: string, path: string): Promise<void> {
     if (codeOf(error) === 'EEXIST' || (await lstat(path).catch(nullWhenMissing)) !== null) throw error;
     await rename(temporary, path);
   }
+}
+
+/** Many programs take `-` for standard output, so a pipe after this command would silently get no data. */
+export function warnOfDash(path: string, output: ClusterContext['output']): void {
+  if (path === '-')
+    output.note(
+      'Warning: this creates a file named "-", and writes no data to standard output. Read it as ./-',
+    );
 }

@@ -9,18 +9,17 @@ import { STATUS_TIMEOUT_MS } from './status.ts';
 
 const POLL_MS = 500;
 
+/** Returns the members as they are before an activation. Slow members must not cause one without the check. */
+export async function surveyMembers(admin: Admin, context: ClusterContext): Promise<Member[]> {
+  const members = await membersOf(admin, context, STATUS_TIMEOUT_MS);
+  return members.every(({ status }) => status === null) ? membersOf(admin, context, undefined) : members;
+}
+
 /**
  * Returns the first step that activating `version` needs, or null if that is no changeover. An interrupted changeover needs
  * only the wait for snapshots, and so does a sole member, which has no other to be compared with.
  */
-export async function changeoverAt(
-  version: number,
-  admin: Admin,
-  context: ClusterContext,
-): Promise<'check' | 'wait' | null> {
-  let members = await membersOf(admin, context, STATUS_TIMEOUT_MS);
-  // Slow members must not cause an activation without the check.
-  if (members.every(({ status }) => status === null)) members = await membersOf(admin, context, undefined);
+export function changeoverAt(version: number, members: readonly Member[]): 'check' | 'wait' | null {
   const statuses = members.flatMap(({ status }) => status ?? []);
   const changed = statuses.find(({ definition }) => definition?.replicate === 'writes');
   if (changed !== undefined) {

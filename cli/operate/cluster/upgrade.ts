@@ -8,7 +8,7 @@ import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
 import { adminCommand, groupCallerFor } from './admin-command.ts';
-import { awaitSnapshots, changeoverAt, checkAgreement } from './changeover.ts';
+import { awaitSnapshots, changeoverAt, checkAgreement, surveyMembers } from './changeover.ts';
 import type { ClusterContext } from './cluster-command.ts';
 import type { upgrade } from './commands.ts';
 import { formatBytes } from './formats.ts';
@@ -51,11 +51,18 @@ async function upgradeTo(
   { dryRun, stamps }: { readonly dryRun: boolean; readonly stamps: boolean | undefined },
 ): Promise<ExitCode> {
   const { output } = context;
-  const changeover = await changeoverAt(version, admin, context);
+  const members = await surveyMembers(admin, context);
+  const changeover = changeoverAt(version, members);
   const checked = changeover === 'check' ? await checkAgreement(admin, context) : exitCode.ok;
   if (checked !== exitCode.ok) return checked;
   output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
   const trial = await activateWatching(context, version, { dryRun, stamps });
+  const actives = members.flatMap(({ status }) => status?.versions.active ?? []);
+  const earlier = actives.find(
+    ({ stateMachine, stamped }) => stateMachine >= version && (stamped || !stamps),
+  );
+  if (earlier !== undefined)
+    output.note(`Version ${earlier.stateMachine} was already active, so no migration has run.`);
   if (dryRun)
     output.result({ version, dryRun, ...trial }, [
       `Version ${version} passed the dry run. Nothing was changed.`,

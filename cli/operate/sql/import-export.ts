@@ -11,7 +11,7 @@ import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from '../cluster/admin-command.ts';
-import { withBackupFile } from '../cluster/backup-file.ts';
+import { warnOfDash, withBackupFile } from '../cluster/backup-file.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 import { Output, printableJson } from '../cluster/output.ts';
 import { formatNewCluster } from '../offline/new-cluster.ts';
@@ -59,7 +59,9 @@ export async function sqlExportCommand(
   if (problems.length > 0) return refuse(env, 'sql-export', problems, 'created');
   const exportFrom = async (path: string, signal: AbortSignal): Promise<ExitCode> => {
     await exportDatabase({ backup: path, out, driver, signal });
-    new Output(env, args.json === true).result({ file: out }, [`Wrote ${out}.`]);
+    const output = new Output(env, args.json === true);
+    warnOfDash(out, output);
+    output.result({ file: out }, [`Wrote ${out}.`]);
     return exitCode.ok;
   };
   if (backup !== undefined) return offlineCommand('sql-export', env, (signal) => exportFrom(backup, signal));

@@ -40,6 +40,19 @@ function save(path: string, chunks: Chunks, overwrite = false) {
 }
 
 describe('a backup file', () => {
+  it.each([
+    ['-', [expect.stringContaining('creates a file named "-"')]],
+    ['./-', []],
+  ])('named %s causes a warning only if standard output may be meant', async (path, expected) => {
+    const [before, notes] = [process.cwd(), []];
+    process.chdir(temporaryFolder());
+    const output = { note: (line) => notes.push(line) };
+    await withBackupFile({ path, overwrite: false }, { output }, async () => {}).finally(() =>
+      process.chdir(before),
+    );
+    expect(notes).toEqual(expected);
+  });
+
   it('gets its name only when it is complete, and only its owner can read it', async () => {
     const folder = temporaryFolder();
     const path = join(folder, 'x.backup');

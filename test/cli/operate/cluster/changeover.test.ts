@@ -72,6 +72,7 @@ it('a member that is down does not hold up a repeated upgrade that has changed n
       expect(await operator.run(upgradeCommand, { version: '2' })).toMatchObject({
         code: 0,
         out: 'Version 2 is active.\n',
+        err: expect.stringContaining('Version 2 was already active'),
       });
     },
     () => ({ stateMachine: next.create() }),

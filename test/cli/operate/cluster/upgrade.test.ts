@@ -79,7 +79,11 @@ it('the command waits while another group of the leader has the migration slot',
       const slot = { isWaiting: true, take: () => (slot.isWaiting ? granted : undefined), leave() {} };
       const spy = vi.spyOn(ReplicaMemory.prototype, 'slot', 'get').mockReturnValue(slot as never);
       onTestFinished(() => spy.mockRestore());
-      expect(await upgrade()).toMatchObject({ code: 0, out: 'Version 2 is active.\n' });
+      expect(await upgrade()).toMatchObject({
+        code: 0,
+        out: 'Version 2 is active.\n',
+        err: expect.not.stringContaining('already'),
+      });
       expect(slot.isWaiting).toBe(false);
     },
   ));
