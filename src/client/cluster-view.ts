@@ -126,6 +126,8 @@ export class ClusterView {
     if (link === null || link !== this.#routeToLeader || link === this.leaderLink) return;
     this.#links.delete(link.id);
     this.#links.set(link.id, link);
+    // The current route would otherwise be kept if all followers are stuck.
+    this.#routeToLeader = null;
     this.#routeToLeader = this.#findRouteToLeader();
     if (this.#routeToLeader !== link) this.#onChange();
   }
@@ -134,7 +136,10 @@ export class ClusterView {
     const { leader } = this;
     if (leader === null) return null;
     const knowsLeader = (link: ReplicaLink): boolean => link.topology?.leader?.id === leader.id;
-    return this.#preferred(knowsLeader)[0] ?? null;
+    const links = this.#preferred(knowsLeader);
+    // A stuck leader hands over by itself. If all followers are stuck, moving between them gains nothing.
+    const route = links.find((link) => !link.notice.isStuck || link === this.leaderLink);
+    return route ?? links.find((link) => link === this.#routeToLeader) ?? links[0] ?? null;
   }
 
   /** Returns the suitable links, the leader's first. Silent links are included only if there is no other. */

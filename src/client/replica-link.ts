@@ -44,7 +44,7 @@ export interface LinkOwner {
    * read, so that a `local` read never sees an earlier state than a call that finished before it.
    */
   readonly progress: { seenIndex: Index };
-  /** Called when the replica reports its view of the leader and members, or the connection falls silent, recovers or closes. */
+  /** Called when the replica reports the leader, the members or whether it is stuck, or the connection falls silent, recovers or closes. */
   onTopologyUpdate(): void;
   /** Called with the id of the replica that has accepted the connection. */
   onWelcome?(id: NodeId): void;
@@ -319,7 +319,7 @@ export class ReplicaLink {
   #onMessage(message: Uint8Array): void {
     if (this.#rejected !== null) return;
     const answer = decodeClientAnswer(message);
-    if (answer.kind === 'answered' && answer.id === NOTICE_ID) this.notice = decodeNotice(answer.payload);
+    if (answer.kind === 'answered' && answer.id === NOTICE_ID) this.#onNotice(decodeNotice(answer.payload));
     if (this.notice.longQueries !== 'none') this.#receivedAt = this.#settings.clock.now();
     if (answer.kind === 'news') {
       this.#report = answer;
@@ -342,6 +342,12 @@ export class ReplicaLink {
     const { appliedIndex = 0 } = answer;
     if (appliedIndex > this.#owner.progress.seenIndex) this.#owner.progress.seenIndex = appliedIndex;
     handler.onOutcome(answer);
+  }
+
+  #onNotice(notice: Notice): void {
+    const hasChanged = notice.isStuck !== this.notice.isStuck;
+    this.notice = notice;
+    if (hasChanged && this.#report !== null) this.#owner.onTopologyUpdate();
   }
 
   #onClosed(reason: string, refusal: ClientRefusal | null, isAbsent: boolean): void {

@@ -42,6 +42,7 @@ import { scalingSnapshotPolicy } from './state/snapshots/scaling-policy.ts';
 import { snapshotPolicy } from './state/snapshots/snapshot-policy.ts';
 import { inSlices } from './state/snapshots/snapshot-source.ts';
 import { SnapshotTaker } from './state/snapshots/snapshot-taker.ts';
+import { Standstill } from './state/standstill.ts';
 import { withSnapshotHead } from './state/tables/snapshot-head.ts';
 import { TimedState } from './state/time/timed-state.ts';
 import { DiskSpace } from './storage/disk-space.ts';
@@ -79,6 +80,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
   readonly subscriptions: SubscriptionHub;
+  readonly standstill: Standstill = new Standstill(this, () => this.subscriptions.update());
   readonly watches: NodeWatches;
   readonly leaderTasks: LeaderTasks;
   readonly #blocking: BlockingWatch;

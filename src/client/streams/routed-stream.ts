@@ -1,6 +1,7 @@
 import { errorOf, type Failure } from '../../common/client-protocol/client-failure.ts';
 import type { StreamRequest } from '../../common/client-protocol/client-request.ts';
 import { Closed, NotLeader, ReadFailed } from '../../common/errors.ts';
+import { describeStuck } from '../../common/subscriptions/describe-stuck.ts';
 import type { ReaderTurns } from '../../common/subscriptions/reader-turns.ts';
 import type { Dispatcher } from '../dispatcher.ts';
 import type { Outcome, ReplicaLink, ResponseHandler } from '../replica-link.ts';
@@ -35,6 +36,10 @@ export abstract class RoutedStream implements ResponseHandler {
   /** Set during a backoff, and while the stream waits for its turn to move. */
   #isRouteDue = false;
   #isReleased = false;
+  /** The value that the reader was last given with `setServed`. */
+  #isReportedServed = false;
+  /** Set from leaving a stuck replica until another serves the stream. It could have waited there, so a lack of space must not end it. */
+  #hasLeftStuckReplica = false;
 
   constructor(parts: StreamParts, reader: StreamReader) {
     this.dispatcher = parts.dispatcher;
@@ -48,7 +53,9 @@ export abstract class RoutedStream implements ResponseHandler {
 
   /** Moves the stream to the client's current replica, unless it is there already. */
   route(): void {
+    this.#reportServed();
     if (!this.#mustMove) return;
+    this.#hasLeftStuckReplica ||= this.#unservedSince === null && !this.#isServed;
     const link = this.dispatcher.cluster.routeToLeader;
     const unservedSince = this.#detach();
     if (link !== null) {
@@ -61,7 +68,7 @@ export abstract class RoutedStream implements ResponseHandler {
 
   /** Calls `route` now or, if other streams have used up this turn's slice, in a later one. */
   routeSoon(): void {
-    if (this.#isRouteDue || !this.#mustMove) return;
+    if (this.#isRouteDue || (!this.#mustMove && this.#isServed === this.#isReportedServed)) return;
     if (this.#parts.moves.admit()) {
       this.route();
       return;
@@ -85,6 +92,7 @@ export abstract class RoutedStream implements ResponseHandler {
     else if (outcome.kind !== 'failed') this.#reader.fail(this.errorOf(outcome));
     else if (mayOtherReplicaServe(outcome.failure)) this.retry();
     else if (outcome.failure.reason === 'disk-nearly-full' && this.#passOver(link)) this.routeSoon();
+    else if (outcome.failure.reason === 'disk-nearly-full' && this.#hasLeftStuckReplica) this.retry();
     else this.#reader.fail(errorOf(outcome.failure));
   }
 
@@ -99,7 +107,8 @@ export abstract class RoutedStream implements ResponseHandler {
   }
 
   whyUnserved(): string {
-    return this.dispatcher.cluster.whyNoLeader;
+    const { routeToLeader: link, whyNoLeader } = this.dispatcher.cluster;
+    return link?.notice.isStuck === true ? describeStuck(link.id) : whyNoLeader;
   }
 
   /** Returns the request that attaches the stream to this replica, or null if the stream has failed or waits instead. */
@@ -116,7 +125,8 @@ export abstract class RoutedStream implements ResponseHandler {
     this.#unservedSince = null;
     this.#failures = 0;
     this.#refusedBy = null;
-    this.#reader.setServed(true);
+    this.#hasLeftStuckReplica = false;
+    this.#reportServed();
   }
 
   /** Sends a new request in the place of the current one. Unless it must move, the stream counts as served meanwhile. */
@@ -135,6 +145,15 @@ export abstract class RoutedStream implements ResponseHandler {
 
   protected fail(why: string, reason: ReadFailed['reason']): void {
     this.#reader.fail(new ReadFailed(`the ${this.noun} cannot be served: ${why}`, { reason }));
+  }
+
+  get #isServed(): boolean {
+    return this.#unservedSince === null && this.#attempt?.link.notice.isStuck !== true;
+  }
+
+  #reportServed(): void {
+    this.#isReportedServed = this.#isServed;
+    this.#reader.setServed(this.#isReportedServed);
   }
 
   get #mustMove(): boolean {
@@ -167,8 +186,8 @@ export abstract class RoutedStream implements ResponseHandler {
   #detach(): number {
     this.#attempt?.link.cancel(this.#attempt.id);
     this.#attempt = null;
-    this.#reader.setServed(false);
     this.#unservedSince ??= this.dispatcher.clock.now();
+    this.#reportServed();
     return this.#unservedSince;
   }
 

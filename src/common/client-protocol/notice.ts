@@ -1,8 +1,8 @@
 import { encodeOutcome } from './client-answer.ts';
 
 /**
- * What a replica announces at the start of each channel. The notice has the form of an answer to request 0, which no
- * client makes and earlier clients ignore, so it needs no new protocol version.
+ * What a replica announces at the start of each channel, and again when `isStuck` changes. The notice has the form of an
+ * answer to request 0, which no client makes and earlier clients ignore, so it needs no new protocol version.
  */
 export interface Notice {
   /** Unless this is `none`, the client may send the requests `short-read` and `withdraw`. */
@@ -13,6 +13,8 @@ export interface Notice {
   readonly takesBarriers: boolean;
   /** Whether the client may send the request `watch`. */
   readonly takesWatches: boolean;
+  /** Whether the replica is neither current nor catching up, so that its subscriptions and watches may be stale. */
+  readonly isStuck: boolean;
 }
 
 /**
@@ -28,9 +30,10 @@ export const NO_NOTICE: Notice = {
   takesPriority: false,
   takesBarriers: false,
   takesWatches: false,
+  isStuck: false,
 };
 
-/** On the wire, the notice has one byte for each field. The first is an index into this list. */
+/** On the wire, the notice has one byte for each field, and a missing byte means false. The first is an index into this list. */
 const SCOPES: readonly LongQueries[] = ['none', 'some', 'all'];
 
 export function encodeNotice({
@@ -38,12 +41,14 @@ export function encodeNotice({
   takesPriority,
   takesBarriers,
   takesWatches,
+  isStuck,
 }: Notice): Uint8Array {
   const payload = Uint8Array.of(
     SCOPES.indexOf(longQueries),
     Number(takesPriority),
     Number(takesBarriers),
     Number(takesWatches),
+    ...(isStuck ? [1] : []),
   );
   return encodeOutcome(NOTICE_ID, { kind: 'answered', payload });
 }
@@ -54,5 +59,6 @@ export function decodeNotice(payload: Uint8Array): Notice {
     takesPriority: payload[1] === 1,
     takesBarriers: payload[2] === 1,
     takesWatches: payload[3] === 1,
+    isStuck: payload[4] === 1,
   };
 }

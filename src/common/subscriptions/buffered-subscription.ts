@@ -175,7 +175,7 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
     this.#answerReaders();
   }
 
-  /** Reports whether a replica that knows a leader serves the subscription, which stops or starts the timeout. */
+  /** Reports whether a replica that is current or catching up serves the subscription, which stops or starts the timeout. */
   setServed(isServed: boolean): void {
     const timeoutMs = this.#timeoutMs;
     if (timeoutMs === undefined || this.#isEnded) return;

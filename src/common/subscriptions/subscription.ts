@@ -25,7 +25,7 @@ export interface SubscribeOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Ends the subscription with `ReadFailed`, whose reason is `timed-out`, once it has been without a replica that
-   * knows a leader for this many milliseconds. Default: it waits for as long as it takes.
+   * is current or catching up for this many milliseconds. Default: it waits for as long as it takes.
    */
   readonly timeoutMs?: number | undefined;
 }

@@ -103,7 +103,7 @@ export class Feed implements Sleeper {
     if (this.#waiting.size > 0) this.#grant();
   }
 
-  /** Reports whether a replica that knows a leader serves the feed, which stops or starts the viewers' timeouts. */
+  /** Reports whether a replica that is current or catching up serves the feed, which stops or starts the viewers' timeouts. */
   setServed(isServed: boolean): void {
     if (isServed === this.isServed) return;
     this.isServed = isServed;

@@ -36,8 +36,8 @@ export interface WatchOptions extends KeySelector, OriginOptions {
   /** Ends the watch. The iteration then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Ends the watch with `ReadFailed`, whose reason is `timed-out`, once it has been without a replica that knows a leader
-   * for this many milliseconds. Default: it waits for as long as it takes, and meanwhile its reader has old values.
+   * Ends the watch with `ReadFailed`, whose reason is `timed-out`, once it has been without a replica that is current or
+   * catching up for this many milliseconds. Default: it waits for as long as it takes, and meanwhile its reader has old values.
    */
   readonly timeoutMs?: number | undefined;
 }

@@ -14,8 +14,8 @@ export interface WatchOptions {
   /** Ends the loop with `ReadFailed`, whose reason is `aborted`. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Ends the loop with `ReadFailed`, whose reason is `timed-out`, once the watch has been without a replica that knows a leader
-   * for this many milliseconds. Default: it waits for as long as it takes.
+   * Ends the loop with `ReadFailed`, whose reason is `timed-out`, once the watch has been without a replica that is current or
+   * catching up for this many milliseconds. Default: it waits for as long as it takes.
    */
   readonly timeoutMs?: number | undefined;
 }

@@ -60,6 +60,8 @@ type Queried<Query, Answer> = Pick<StateMachine<never, unknown, Query, Answer>, 
  * scanning the other reads.
  */
 export class ReadQueue<Query, Answer> {
+  /** The number of read indexes that the core has granted. */
+  grants = 0;
   readonly #clock: Clock;
   readonly #slices: Slices;
   readonly #timers: SharedTimer;
@@ -258,6 +260,7 @@ export class ReadQueue<Query, Answer> {
    * that asked for confirmation by a quorum.
    */
   granted(readId: RequestId, index: Index): void {
+    this.grants += 1;
     const batch = this.#takeRequested(readId);
     if (batch === null) return;
     batch.index = index;

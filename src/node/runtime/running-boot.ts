@@ -40,6 +40,7 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly applier: EffectRunnerParts['applier'];
   readonly disk: BootService;
   readonly leaderTasks: BootService;
+  readonly standstill: BootService;
   readonly reads: BootService & VersionAgreementParts['reads'];
   readonly queue: ProposalQueue<unknown, unknown>;
   readonly instruments: Instruments;
@@ -153,6 +154,7 @@ export class RunningBoot {
       stamps,
       parts.reads,
       this.announcer,
+      timed.isDeclared || defined !== undefined ? parts.standstill : null,
     ];
     this.services = new Services(
       state,

@@ -55,6 +55,8 @@ export class Applier<Command, Result> {
   persistent: PersistentState | null = null;
   /** Set before the first entry is applied, if migrations share a heap with those of other groups. See `MigrationSlot`. */
   migrationSlot: { take(): Promise<void> | undefined; onStep(): void } | null = null;
+  /** Counts the steps of long work that leaves `appliedIndex` unchanged, such as a restore. */
+  steps = 0;
   readonly #stateMachine: ApplyingStateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
   readonly #pending: PendingRequests;
@@ -70,6 +72,8 @@ export class Applier<Command, Result> {
   #batch: readonly Entry[] | null = null;
   #appliedIndex: Index = 0;
   #replayIndex: Index = 0;
+  /** The latest entry of a migration that the applier has reached. */
+  #migrationIndex: Index = 0;
   #running: Promise<void> = Promise.resolve();
   /**
    * A promise that pauses the applier: no entry is applied until it resolves. It never rejects. Null while
@@ -152,6 +156,11 @@ export class Applier<Command, Result> {
    */
   get isTorn(): boolean {
     return this.#isTorn;
+  }
+
+  /** Whether a migration is being applied, or waits for those of other groups. */
+  get isMigrating(): boolean {
+    return this.#migrationIndex > this.#appliedIndex;
   }
 
   get isStopped(): boolean {
@@ -280,6 +289,9 @@ export class Applier<Command, Result> {
     this.#replayIndex = Math.max(this.#replayIndex, this.#appliedIndex);
     this.#midCommand = true;
     this.#isTorn = true;
+    content.onChunk = () => {
+      this.steps += 1;
+    };
     const slices = Slices.inBackground(this.#clock);
     const target = {
       stateMachine: this.#stateMachine,
@@ -336,9 +348,11 @@ export class Applier<Command, Result> {
   /** Returns a promise if the entry must wait, because applying is paused or other groups are migrating. */
   #holdBefore(entry: Entry): Promise<void> | undefined {
     if (this.#held !== null) return this.#held;
-    if (this.migrationSlot === null || entry.kind !== 'session' || !isLibraryRecord(entry)) return undefined;
+    if (entry.kind !== 'session' || !isLibraryRecord(entry)) return undefined;
     const table = entry.payload[1];
-    return table === CONTENT_TABLE || table === VERSIONS_TABLE ? this.migrationSlot.take() : undefined;
+    if (table !== CONTENT_TABLE && table !== VERSIONS_TABLE) return undefined;
+    this.#migrationIndex = entry.index;
+    return this.migrationSlot === null ? undefined : this.migrationSlot.take();
   }
 
   /** The applier yields only after a commit, so that a persistent state can be read in the meantime. */
@@ -352,6 +366,7 @@ export class Applier<Command, Result> {
    * its transaction ending within the turn. The promise never resolves once the applier is stopped.
    */
   #pauseInEntry(): Promise<void> | undefined {
+    this.steps += 1;
     if (this.persistent !== null || !this.#slices.isOver()) return undefined;
     return new Promise((resolve) => this.#slices.later(() => this.#stopped || resolve()));
   }

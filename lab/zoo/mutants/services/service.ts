@@ -140,9 +140,9 @@ export const serviceMutants: readonly Mutant[] = [
     file: 'src/client/cluster-view.js',
     edits: [
       {
-        find: 'return this.#preferred(knowsLeader)[0]',
+        find: 'const links = this.#preferred(knowsLeader);',
         plant:
-          "return this.#settings.group === 'sql' && !this.#settings.usesOnlySeeds ? this.leaderLink : this.#preferred(knowsLeader)[0]",
+          "if (this.#settings.group === 'sql' && !this.#settings.usesOnlySeeds) return this.leaderLink; const links = this.#preferred(knowsLeader);",
       },
     ],
   },

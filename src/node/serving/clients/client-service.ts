@@ -22,18 +22,18 @@ export class ClientService {
   readonly #node: ServingNode;
   #lastSent: TopologyKey | null = null;
   #isolation: string | null = null;
+  #isStuck = false;
   #encodeTopology = topologyEncoder({ term: 0, leader: null, members: [], membersSince: 0 }, null);
 
   constructor(node: ServingNode) {
     this.#node = node;
+    node.subscriptions.onStandstill = (isStuck) => this.#reportStandstill(isStuck);
   }
 
   accept(channel: ClientChannel): ChannelOwner {
     this.#node.channels.add(channel);
-    const { longQueries, takesBarriers } = this.#node;
     // A client sends no request before the first topology update, so it has the notice by then.
-    if (isExtendedVersion(channel.version))
-      channel.send(encodeNotice({ longQueries, takesPriority: true, takesBarriers, takesWatches: true }));
+    this.#sendNotice(channel);
     // An isolated replica sends no topology, because that would reset the client's backoff at every attempt.
     if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
     else channel.close(this.#isolation);
@@ -62,6 +62,26 @@ export class ClientService {
     const topology = { term, leader: leaderOf(state), members: listed, membersSince };
     this.#encodeTopology = topologyEncoder(topology, state.clusterId);
     for (const channel of this.#node.channels) channel.send(this.#encodeTopology(channel));
+  }
+
+  /** A stuck replica keeps its clients' subscriptions and watches, because a client may have no other replica to move to. */
+  #reportStandstill(isStuck: boolean): void {
+    this.#isStuck = isStuck;
+    for (const channel of this.#node.channels) this.#sendNotice(channel);
+  }
+
+  #sendNotice(channel: ClientChannel): void {
+    if (!isExtendedVersion(channel.version)) return;
+    const { longQueries, takesBarriers } = this.#node;
+    channel.send(
+      encodeNotice({
+        longQueries,
+        takesPriority: true,
+        takesBarriers,
+        takesWatches: true,
+        isStuck: this.#isStuck,
+      }),
+    );
   }
 }
 

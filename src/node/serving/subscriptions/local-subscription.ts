@@ -4,7 +4,6 @@ import { BufferedSubscription } from '../../../common/subscriptions/buffered-sub
 import type { EncodedEvent } from '../../../common/subscriptions/credit.ts';
 import { EventDecoder } from '../../../common/subscriptions/event-decoder.ts';
 import type { SubscribeOptions, Subscription } from '../../../common/subscriptions/subscription.ts';
-import { whyNoLeader } from '../../requests/why-no-leader.ts';
 import type { Outlet, Subscriber } from './subscriber.ts';
 import type { SubscriptionHub } from './subscription-hub.ts';
 
@@ -12,7 +11,7 @@ const decoder = new EventDecoder(msgpackCodec());
 
 /**
  * Subscribes to a stream of this process's replica. The reader cannot move to another replica, so the subscription
- * keeps waiting while this one has no leader.
+ * keeps waiting while this one has no leader or is stuck.
  */
 export function subscribeLocally<Event>(
   hub: SubscriptionHub,
@@ -35,7 +34,7 @@ export function subscribeLocally<Event>(
     deliver([listed]) {
       // The events of another cluster may come before the listener below has had its turn.
       checkCluster();
-      if (!isStarted) subscription.setServed(replica.leader !== null);
+      if (!isStarted) subscription.setServed(hub.isServing);
       isStarted = true;
       while (listed?.hasShipment === true) {
         const { events, sequence } = listed.take();
@@ -55,7 +54,7 @@ export function subscribeLocally<Event>(
       stopListening();
       if (subscriber !== null) hub.remove(subscriber);
     },
-    whyUnserved: () => whyNoLeader(replica),
+    whyUnserved: () => hub.whyUnserved(),
   });
   if (!isOpen) return subscription;
 
@@ -72,7 +71,7 @@ export function subscribeLocally<Event>(
     return subscription;
   }
   stopListening = hub.listen(() => {
-    if (isStarted) subscription.setServed(replica.leader !== null);
+    if (isStarted) subscription.setServed(hub.isServing);
     checkCluster();
   });
   start(subscriber);

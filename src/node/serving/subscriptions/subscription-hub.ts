@@ -1,10 +1,12 @@
 import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../../../common/errors.ts';
 import type { SubscriptionRequest } from '../../../common/subscriptions/buffered-subscription.ts';
 import { Compacted } from '../../../common/subscriptions/cursor-errors.ts';
+import { describeStuck } from '../../../common/subscriptions/describe-stuck.ts';
 import { ReaderTurns } from '../../../common/subscriptions/reader-turns.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Pacer, SLICE_MS, Slices } from '../../../platform/slices.ts';
 import type { ReadQueue } from '../../requests/read-queue.ts';
+import { whyNoLeader } from '../../requests/why-no-leader.ts';
 import type { Replica } from '../../runtime/replica.ts';
 import type { EventHistory } from '../../state/events/event-history.ts';
 import { catchUp } from './catch-up.ts';
@@ -19,6 +21,7 @@ export interface HubParts {
   readonly replica: Pick<Replica, 'stopped' | 'isClosing' | 'leader' | 'running' | 'lastState'>;
   readonly reads: Pick<ReadQueue<unknown, unknown>, 'barrier'>;
   readonly consistency: { readonly isolation: string | null };
+  readonly standstill: { readonly isStuck: boolean };
   readonly timed: { readonly events: { history(stream: string): EventHistory | null } };
 }
 
@@ -34,6 +37,8 @@ export class SubscriptionHub {
   delivered = 0;
   /** The number of subscriptions that failed with `Compacted`. */
   compactions = 0;
+  /** Called when the replica becomes stuck or recovers, before the listeners. */
+  onStandstill: ((isStuck: boolean) => void) | null = null;
   readonly #subscriptionsMax: number;
   /** The value cancels the read that finds the starting position, and is null once the subscriber has started. */
   readonly #subscribers = new Map<Subscriber, AbortController | null>();
@@ -49,6 +54,7 @@ export class SubscriptionHub {
   readonly #toDeliver = new Map<Outlet, Subscriber[]>();
   readonly #listeners = new Set<() => void>();
   #hasLeader = false;
+  #isStuck = false;
   #clusterId: string | null = null;
   #isFlushDue = false;
 
@@ -71,22 +77,42 @@ export class SubscriptionHub {
     return count;
   }
 
+  /** Whether the replica follows the cluster. While it does not, the timeouts of its subscriptions and watches run. */
+  get isServing(): boolean {
+    return this.parts.replica.leader !== null && !this.parts.standstill.isStuck;
+  }
+
+  whyUnserved(): string {
+    const { replica, standstill } = this.parts;
+    return replica.leader !== null && standstill.isStuck
+      ? describeStuck('this replica')
+      : whyNoLeader(replica);
+  }
+
   /**
-   * Calls `listener` whenever the replica gains or loses a known leader, changes its cluster id, or stops. With many
-   * listeners, the call may come some turns later.
+   * Calls `listener` whenever the replica gains or loses a known leader, becomes stuck or recovers, changes its cluster id, or
+   * stops. With many listeners, the call may come some turns later.
    */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Must be called whenever the replica's leader, cluster id or isolation may have changed, and when it stops. */
+  /** Must be called whenever the replica's leader, cluster id, standstill or isolation may have changed, and when it stops. */
   update(): void {
     const { leader, lastState, stopped } = this.parts.replica;
     const clusterId = lastState?.clusterId ?? null;
+    const { isStuck } = this.parts.standstill;
     const error = stopped === undefined ? this.#isolation() : new Closed(stopped);
     if (error !== null) this.endAll(this.#subscribers.keys(), error);
-    else if ((leader !== null) === this.#hasLeader && clusterId === this.#clusterId) return;
+    else if (
+      (leader !== null) === this.#hasLeader &&
+      clusterId === this.#clusterId &&
+      isStuck === this.#isStuck
+    )
+      return;
+    if (isStuck !== this.#isStuck) this.onStandstill?.(isStuck);
+    this.#isStuck = isStuck;
     this.#hasLeader = leader !== null;
     this.#clusterId = clusterId;
     this.#pacer.runEach([...this.#listeners], (listener) => this.#listeners.has(listener) && listener());

@@ -1,16 +1,15 @@
 import type { Feed, FeedSource } from '../../../common/watches/feed.ts';
-import { whyNoLeader } from '../../requests/why-no-leader.ts';
 import type { SubscriptionHub } from '../subscriptions/subscription-hub.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { Watcher, WatchOutlet } from './watched-query.ts';
 
 /**
  * Connects a feed to the replica of its own process. The feed cannot move to another replica, so it keeps waiting while this
- * one has no leader.
+ * one has no leader or is stuck.
  */
 export class LocalWatch implements FeedSource, WatchOutlet {
   readonly #hub: WatchHub;
-  readonly #replica: SubscriptionHub['parts']['replica'];
+  readonly #subscriptions: SubscriptionHub;
   readonly #feed: Feed;
   readonly #stopListening: () => void;
   #watcher: Watcher | null = null;
@@ -18,7 +17,7 @@ export class LocalWatch implements FeedSource, WatchOutlet {
 
   constructor(hub: WatchHub, subscriptions: SubscriptionHub, feed: Feed) {
     this.#hub = hub;
-    this.#replica = subscriptions.parts.replica;
+    this.#subscriptions = subscriptions;
     this.#feed = feed;
     this.#stopListening = subscriptions.listen(() => this.#reportServed());
   }
@@ -42,7 +41,7 @@ export class LocalWatch implements FeedSource, WatchOutlet {
   }
 
   whyUnserved(): string {
-    return whyNoLeader(this.#replica);
+    return this.#subscriptions.whyUnserved();
   }
 
   holds(): boolean {
@@ -60,6 +59,6 @@ export class LocalWatch implements FeedSource, WatchOutlet {
   }
 
   #reportServed(): void {
-    this.#feed.setServed(this.#wasAccepted && this.#replica.leader !== null);
+    this.#feed.setServed(this.#wasAccepted && this.#subscriptions.isServing);
   }
 }

@@ -20,7 +20,7 @@ export interface WatchHubParts extends Pick<HubParts, 'clock' | 'replica' | 'con
   readonly reads: Pick<ReadQueue<unknown, unknown>, 'uncountedBarrier' | 'whenReadable'>;
   readonly applier: { readonly readableIndex: number | null };
   readonly versions: { readonly defined: DefinedHooks | undefined };
-  readonly subscriptions: Pick<SubscriptionHub, 'listen'>;
+  readonly subscriptions: Pick<SubscriptionHub, 'listen' | 'isServing'>;
   readonly memory: ReplicaMemory | null;
 }
 
@@ -96,7 +96,8 @@ export class WatchHub {
     const watcher = new Watcher(id, outlet, keyOfCall(request.call), request);
     this.#watchers.add(watcher);
     this.#arrived.add(watcher);
-    this.#stopListening ??= subscriptions.listen(() => this.#endIfUnable());
+    this.#stopListening ??= subscriptions.listen(() => this.#onReplicaChanged());
+    this.#acceptEarly(watcher);
     this.#schedule();
     return watcher;
   }
@@ -310,8 +311,24 @@ export class WatchHub {
       : new ReadFailed(consistency.isolation, { reason: 'isolated' });
   }
 
-  #endIfUnable(): void {
+  /**
+   * Stops the timeout of a watch that continues here, without waiting for its read. That read takes as long as the replica needs
+   * to catch up, for example from a snapshot. A nearly full replica may be about to refuse the read, so it promises nothing.
+   */
+  #acceptEarly(watcher: Watcher): void {
+    const { subscriptions, replica } = this.#parts;
+    if (watcher.known === null || watcher.isAccepted || !this.#watchers.has(watcher)) return;
+    if (!subscriptions.isServing || replica.lastState?.stall.diskNearlyFull === true) return;
+    watcher.isAccepted = true;
+    watcher.outlet.send(watcher, ACCEPTED);
+  }
+
+  #onReplicaChanged(): void {
     const error = this.#obstacle();
     if (error !== null) this.endAll(this.#watchers, { error });
+    else {
+      const waiting = [...this.#watchers].filter(({ isAccepted }) => !isAccepted);
+      this.#pacer.runEach(waiting, (watcher) => this.#acceptEarly(watcher));
+    }
   }
 }

@@ -9,6 +9,8 @@ import { StorageRefused } from '../../../storage/errors.ts';
  * and before the iterator ends, so a state machine never takes corrupt content for a complete snapshot.
  */
 export class SnapshotContent {
+  /** Called after each chunk has been read. */
+  onChunk: (() => void) | null = null;
   readonly #snapshots: Pick<SnapshotStorage, 'read'>;
   readonly #meta: SnapshotMeta;
   readonly #chunkBytes: number;
@@ -65,6 +67,7 @@ export class SnapshotContent {
     if (chunk.length === 0) throw this.#fail(this.#damaged(`it ends at byte ${this.#offset}`));
     this.#offset += chunk.length;
     this.#digest.update(chunk);
+    this.onChunk?.();
     return chunk;
   }
 

@@ -1,0 +1,100 @@
+import { canLeadAlone } from '../../raft/membership/membership.ts';
+import { currentWithinMs } from '../../raft/reads/keeping-up.ts';
+import type { RaftState } from '../../raft/state.ts';
+import type { BootService } from '../base/service.ts';
+import type { Applier } from './applier.ts';
+
+interface StandstillParts {
+  readonly settings: { readonly applyStallMs: number };
+  readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'steps' | 'isIdle' | 'isMigrating'>;
+  readonly reads: { readonly grants: number };
+}
+
+/**
+ * Detects that a replica is stuck: it knows a leader, but is neither current nor catching up. A nearly full disk, a hung disk or
+ * state machine, and a link that carries only the leader's messages all cause that. The watches and subscriptions of such a replica
+ * look like those of a quiet cluster, so their timeouts must run. Nothing is refused or ended here.
+ *
+ * A replica is current while it gets new freshness proofs (raft/reads/freshness.ts), which heartbeats bring in an idle cluster too.
+ * Staleness alone would not do, because it also grows under overload, during a snapshot's transfer and during a migration.
+ *
+ * This class needs no timer. A replica that knows a leader sends or receives heartbeats, unless it is quiescent or the sole voter,
+ * and then no other replica has a later state.
+ */
+export class Standstill implements BootService {
+  isStuck = false;
+  readonly #parts: StandstillParts;
+  readonly #onChange: () => void;
+  /** The time since the replica was last current or made progress. */
+  #forMs = 0;
+  /** The time of the last check, or null if the time since then does not count. */
+  #checkedAt: number | null = null;
+  #provenAt: number | undefined;
+  #applied = 0;
+  #stored = 0;
+  /** The value of `reads.grants` when `#forMs` was last reset. */
+  #grants = 0;
+
+  constructor(parts: StandstillParts, onChange: () => void) {
+    this.#parts = parts;
+    this.#onChange = onChange;
+  }
+
+  afterDrain(state: RaftState): boolean {
+    const { now, leader, rests, options } = state;
+    // A longer gap shows that this process was paused or blocked, or that its storage was being reopened.
+    const elapsedMs = Math.min(now - (this.#checkedAt ?? now), options.electionTimeoutMinMs);
+    // Without a leader, the timeouts run anyway.
+    this.#checkedAt = leader === null || rests ? null : now;
+    const hasAdvanced = this.#hasAdvanced(state);
+    if (this.#isCurrent(state) || (hasAdvanced && this.#isHeard(state))) {
+      this.#forMs = 0;
+      this.#grants = this.#parts.reads.grants;
+      this.#setStuck(false);
+    } else {
+      this.#forMs += Math.max(0, elapsedMs);
+      if (this.#forMs > this.#limitMs(state)) this.#setStuck(true);
+    }
+    return true;
+  }
+
+  #isCurrent(state: RaftState): boolean {
+    const provenAt = state.freshness.proven?.at;
+    const isNew = provenAt !== undefined && provenAt !== this.#provenAt;
+    this.#provenAt = provenAt;
+    return isNew || state.rests || (state.role === 'leader' && canLeadAlone(state));
+  }
+
+  #hasAdvanced({ commitIndex, appliedIndex, durable, receiving }: RaftState): boolean {
+    const { applier } = this.#parts;
+    const applied = applier.appliedIndex + applier.steps;
+    const stored = durable.index + (receiving?.writtenOffset ?? 0);
+    // The log of a replica whose state machine hangs keeps growing, and so does that of a leader that cannot commit.
+    const awaitsStorage = commitIndex <= appliedIndex && durable.index <= commitIndex;
+    const hasAdvanced =
+      applied > this.#applied || (stored > this.#stored && (awaitsStorage || receiving !== null));
+    this.#applied = applied;
+    this.#stored = stored;
+    return hasAdvanced || applier.isMigrating;
+  }
+
+  /** A replica that its leader cannot hear still gets entries for a while. They do not reach a watch that waits for a read. */
+  #isHeard({ reads }: RaftState): boolean {
+    return reads.length === 0 || this.#parts.reads.grants > this.#grants;
+  }
+
+  /** One command, a slow disk's operation or the wait for a snapshot's next chunk can take much longer than a heartbeat. */
+  #limitMs(state: RaftState): number {
+    const { applier, settings } = this.#parts;
+    const isApplying = !applier.isIdle || state.applyingIndex > state.appliedIndex;
+    const isWriting = state.writes.length > 0 && !state.stall.storageStalled;
+    const isBusy = isApplying || isWriting || state.receiving?.term === state.hardState.term;
+    return Math.max(currentWithinMs(state), isBusy ? settings.applyStallMs : 0);
+  }
+
+  #setStuck(isStuck: boolean): void {
+    if (isStuck === this.isStuck) return;
+    this.isStuck = isStuck;
+    this.#onChange();
+  }
+}
