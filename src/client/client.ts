@@ -65,9 +65,10 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     const onEnded = this.#onEnded;
     this.#settings = settings;
     this.#dispatcher = dispatcher;
-    (settings as RouteOption)[ROUTE_READER]?.(() => dispatcher.cluster.routeToLeader);
+    (settings as InternalSettings)[ROUTE_READER]?.(() => dispatcher.cluster.routeToLeader);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
     this.#streams = new RemoteStreams(dispatcher);
+    (settings as InternalSettings)[STREAMS_READER]?.(this.#streams);
     this.#readContext = {
       dispatcher,
       answerOf: (outcome) => {
@@ -236,6 +237,10 @@ export type Route = () => ClusterView['routeToLeader'];
 /** The key of an internal setting: a function to which a new client passes its `Route`. */
 export const ROUTE_READER = Symbol('route reader');
 
-interface RouteOption {
+/** The key of an internal setting: a function to which a new client passes its subscriptions and watches. */
+export const STREAMS_READER = Symbol('streams reader');
+
+interface InternalSettings {
+  readonly [STREAMS_READER]?: (streams: RemoteStreams) => void;
   readonly [ROUTE_READER]?: (route: Route) => void;
 }

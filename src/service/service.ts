@@ -5,7 +5,7 @@ import type {
   MetricsSource,
   ServiceMetricsSource,
 } from '../adapters/metrics-source.ts';
-import { Client, ROUTE_READER, type Route } from '../client/client.ts';
+import { Client, ROUTE_READER, type Route, STREAMS_READER } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import { log } from '../common/plain-logger.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
@@ -37,6 +37,7 @@ import type { MachineTypes, MemberModule, ServiceGroup, ServiceOptions } from '.
 import type { ServicePlatform } from './platform.ts';
 import { realClock } from './real-time.ts';
 import { RemoteMembers } from './remote-members.ts';
+import { RemovedWatches } from './removed-watches.ts';
 import type { AnyClient, AnyClientSettings, Role } from './role.ts';
 import { type MemberSettings, memberSettings } from './settings.ts';
 import { createTemporaryDirectory } from './temporary-directory.ts';
@@ -124,6 +125,7 @@ export class Service<Value = unknown, Module = unknown>
   readonly #clients = new Map<ServiceGroup, AnyClient>();
   readonly #routes = new Map<ServiceGroup, Route>();
   readonly #stoppedBy = new Map<ServiceGroup, unknown>();
+  readonly #removedWatches = new RemovedWatches();
   readonly #calls = new CallCounter();
   readonly #monitor: HealthMonitor;
   readonly #stopLogging: (() => void) | undefined;
@@ -336,12 +338,12 @@ export class Service<Value = unknown, Module = unknown>
     return new MemberThread(this.#platform, {
       onReport: (report) => {
         if (report.kind === 'log') log(this.#logger, report.level, unpackErrors(report.fields), report.text);
-        else
-          this.emit('event', {
-            group: report.group,
-            name: report.name,
-            event: unpackErrors(report.event),
-          } as never);
+        else {
+          const { group, name } = report;
+          const event = unpackErrors(report.event);
+          if (group === 'machine') this.#removedWatches.onEvent(name, event);
+          this.emit('event', { group, name, event } as never);
+        }
       },
       onFailed: (error) => this.#fail(error),
       onIsolated: (group, error) => this.#isolate(group, error),
@@ -432,7 +434,12 @@ export class Service<Value = unknown, Module = unknown>
     const { requestTimeoutMs, pendingRequestsMax } = this.#options.node ?? {};
     const options = { ...codecs, group, requestTimeoutMs, pendingRequestsMax };
     const stoppedBy = (): unknown => this.#stoppedBy.get(group);
-    const own = { progress, stoppedBy, [ROUTE_READER]: (route: Route) => this.#routes.set(group, route) };
+    const own = {
+      progress,
+      stoppedBy,
+      [ROUTE_READER]: (route: Route) => this.#routes.set(group, route),
+      [STREAMS_READER]: group === 'machine' ? this.#removedWatches.attach : undefined,
+    };
     const client = new Client({ ...this.#member.clientSettings(options, this.id), ...own });
     this.#clients.set(group, client);
     if (group === 'machine') this.#machine = this.#calls.counted(group, client, ['propose', 'read']);

@@ -26,6 +26,7 @@ export class RemoteStreams implements StreamParts {
   readonly #feeds: Feeds;
   readonly #open = new Set<RoutedStream>();
   readonly #timer: Timer;
+  #watchRefusal: Closed | null = null;
 
   constructor(dispatcher: Dispatcher) {
     const { clock } = dispatcher;
@@ -33,7 +34,9 @@ export class RemoteStreams implements StreamParts {
     this.moves = new ReaderTurns(clock);
     this.#timer = new Timer(clock);
     this.#turns = new ReaderTurns(clock);
-    this.#feeds = new Feeds(clock, (feed) => this.#add(new RemoteWatch(this, feed)));
+    this.#feeds = new Feeds(clock, (feed) =>
+      this.#add(new RemoteWatch(this, feed, () => this.#watchRefusal)),
+    );
     dispatcher.onClusterChange = () => {
       for (const stream of this.#open) stream.routeSoon();
     };
@@ -54,6 +57,14 @@ export class RemoteStreams implements StreamParts {
     const pacer = new Pacer(this.dispatcher.clock);
     pacer.runEach([...this.#open], (stream) => stream.interrupt(error));
     return pacer.afterBacklog();
+  }
+
+  /** Ends the watches of queries with this error, and refuses new ones until it is called with null. */
+  refuseWatches(error: Closed | null): void {
+    this.#watchRefusal = error;
+    if (error === null) return;
+    const watches = [...this.#open].filter((stream) => stream instanceof RemoteWatch);
+    new Pacer(this.dispatcher.clock).runEach(watches, (watch) => watch.interrupt(error));
   }
 
   onReleased(stream: RoutedStream): void {

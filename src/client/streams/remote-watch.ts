@@ -13,16 +13,19 @@ export class RemoteWatch extends RoutedStream implements FeedSource {
   readonly takesSeveralOutcomes = true;
   protected readonly noun = 'watch';
   readonly #feed: Feed;
+  readonly #refusal: () => Closed | null;
   /** The time since which the route has led only to replicas without watches. */
   #refusedSince: number | null = null;
 
-  constructor(parts: StreamParts, feed: Feed) {
+  constructor(parts: StreamParts, feed: Feed, refusal: () => Closed | null) {
     super(parts, feed);
     this.#feed = feed;
+    this.#refusal = refusal;
   }
 
   renew(): void {
-    if (this.dispatcher.isClosing) this.interrupt(new Closed(null, 'client'));
+    const refusal = this.dispatcher.isClosing ? new Closed(null, 'client') : this.#refusal();
+    if (refusal !== null) this.interrupt(refusal);
     else this.attachAgain();
   }
 
