@@ -118,3 +118,18 @@ it('no timer can be set after the migration has ended', () => {
     },
   );
 });
+
+it('a delay that is set just after an activation does not include the idle time before it', () =>
+  withDeployed(
+    setting(() => {}),
+    async (cluster, api) => {
+      await api.add(0);
+      await cluster.sleep(60_000);
+      await cluster.leader.activateVersion(2);
+      await api.later(['bump', 'a', 1000]);
+      await cluster.sleep(950);
+      expect(await api.total()).toBe(10);
+      await cluster.sleep(150);
+      expect(await api.total()).toBe(11);
+    },
+  ));

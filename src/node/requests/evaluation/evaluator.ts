@@ -100,6 +100,15 @@ export class Evaluator implements Appender {
   }
 
   /**
+   * A handler adds the age of the last time record to its delays (`lagMs`), because the next record covers that time. An entry
+   * such as an activation restarts the count of `TimeKeeper`, which then sees no need for a record. Without a new one, a delay
+   * would grow by all the time for which the cluster had been idle.
+   */
+  wantsRecord(now: number): boolean {
+    return now - this.#recordedAt >= TIME_STEP_MS && this.#hooks.isActive();
+  }
+
+  /**
    * Brings the draft to the end of the log. Returns false if this replica leads, and proposals must wait for that. An entry
    * that is not applied yet may change the mode, so a new leader waits in both modes.
    */

@@ -85,6 +85,10 @@ export class MemberTurns implements BootService, AdmissionStage, Appender {
     return result;
   };
 
+  wantsRecord(now: number): boolean {
+    return this.#parts.evaluator.wantsRecord(now);
+  }
+
   extend(member: NodeId, extension: Extension): void {
     this.#turn = this.#newTurn(member);
     this.#extendLater(this.#turn, extension);

@@ -14,6 +14,8 @@ export interface Appender {
   propose(...parameters: Parameters<Raft['propose']>): Appended;
   /** True while the next proposals must directly follow the previous ones, with no record between them. */
   readonly isExtending?: boolean;
+  /** Whether the next proposals need a time record before them, even if `TimeKeeper` has counted less than a step. */
+  wantsRecord?(now: number): boolean;
 }
 
 /** The rest of a forwarded batch, of which the leader has appended the beginning. */

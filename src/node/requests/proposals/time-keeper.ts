@@ -108,7 +108,7 @@ export class TimeKeeper implements BootService {
     const elapsedMs = Math.floor(now - this.#countsFrom);
     const needsRecord = isFirst || elapsedMs >= TIME_STEP_MS || elapsedMs < 0 || proposals.length === 0;
     let result: Appended;
-    if (needsRecord && !this.#appender?.isExtending) {
+    if ((needsRecord || this.#appender?.wantsRecord?.(now)) && !this.#appender?.isExtending) {
       const settings = isFirst ? { cluster: clusterId ?? '', streams: this.#timed.events.declared } : null;
       const payload = encodeTimeRecord({ elapsedMs: Math.max(0, elapsedMs), settings });
       result = core.propose(now, [{ kind: 'session', payload }, ...proposals], forwardedBy, isReserved);
