@@ -28,6 +28,8 @@ export interface Feature extends SimulatedFeature, ProcessFeature {
   generateLast?(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument;
   /** Changes a share of the finished scenarios. No other generator follows, so the rest of each scenario stays as it is. */
   vary?(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument;
+  /** Generates the whole scenario of a run that focuses on this feature. No other generator runs. */
+  generateAlone?(random: SimulatedRandom): ScenarioDocument;
   /**
    * Whether a generated scenario has the feature. The fuzzer then combines it with every other such feature, and
    * counts a pair in the runs that reach one of the `situations` of each. To get

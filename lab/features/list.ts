@@ -22,13 +22,14 @@ import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
 import { lastingLinksFeature, progressFeature, refusalsFeature } from './progress/feature.ts';
 import { readsFeature } from './reads/feature.ts';
-import { serviceFeature } from './service/feature.ts';
+import { serviceFeature, serviceWritesFeature } from './service/feature.ts';
 import { sizesFeature } from './sizes/feature.ts';
 import { slicesFeature } from './slices/feature.ts';
 import { slowDisksFeature } from './slow-disks/feature.ts';
 import { damageFeature, divergenceFeature, limitsFeature, standardFeatures } from './standard.ts';
 import { slowTcpFeature, tcpFeature } from './tcp/feature.ts';
 import { telemetryFeature } from './telemetry/feature.ts';
+import { tenantsFeature } from './tenants/feature.ts';
 import { hookFeatures, upgradesFeature } from './upgrades/feature.ts';
 import { volumesFeature } from './volumes/feature.ts';
 
@@ -78,4 +79,6 @@ export const features: readonly Feature[] = [
   writesFeature,
   watchesFeature,
   slowDisksFeature,
+  serviceWritesFeature,
+  tenantsFeature,
 ];

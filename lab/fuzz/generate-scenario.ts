@@ -38,6 +38,7 @@ export function generateFocused(random: SimulatedRandom, focus: Feature | undefi
       wanted: random.chance(COMBINED_PER_MILLE) ? drawCombination(random) : [],
       isSmall: false,
     });
+  if (focus.generateAlone !== undefined) return focus.generateAlone(random);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const companions = features.filter(
       ({ name }) => focus.companions?.includes(name) && random.chance(COMPANION_PER_MILLE),

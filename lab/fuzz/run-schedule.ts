@@ -1,5 +1,7 @@
 import type { Feature } from '../features/contract.ts';
 import { writesFeature } from '../features/definition/writes/feature.ts';
+import { serviceWritesFeature } from '../features/service/feature.ts';
+import { tenantsFeature } from '../features/tenants/feature.ts';
 import type { ScenarioDocument } from '../generators/document.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { type Candidate, readDocument } from './candidate.ts';
@@ -15,13 +17,19 @@ export interface GeneratedRun {
 }
 
 const CYCLE = 50;
-/** The guide teaches replicated writes, so these runs of each cycle focus on them. */
-const WRITES_SLOTS: readonly number[] = [1, 7, 13, 20, 26, 32, 38, 45];
+/** These runs of each cycle always have the same focus. The guide teaches replicated writes, and calls them through `start()`. */
+const FIXED_SLOTS: ReadonlyMap<number, Feature> = new Map([
+  ...[1, 7, 13, 20, 26, 32, 38, 45].map((slot) => [slot, writesFeature] as const),
+  ...[43, 46, 48].map((slot) => [slot, serviceWritesFeature] as const),
+  [49, tenantsFeature],
+]);
 const LEAD_IN_MS = 600;
-const otherSlots = Array.from({ length: CYCLE }, (_, slot) => slot).filter(
-  (slot) => !WRITES_SLOTS.includes(slot),
+const otherSlots = Array.from({ length: CYCLE }, (_, slot) => slot).filter((slot) => !FIXED_SLOTS.has(slot));
+const owners = new Map(
+  focusable
+    .filter((one) => one !== serviceWritesFeature && one !== tenantsFeature)
+    .map((feature, at) => [otherSlots[at], feature]),
 );
-const owners = new Map(focusable.map((feature, at) => [otherSlots[at], feature]));
 
 /**
  * Generates the runs of a campaign, in order. A run depends only on the seed and its number, and never on results.
@@ -55,7 +63,7 @@ export class RunSchedule {
 
   #dueFeature(): Feature | undefined {
     const slot = this.#number % CYCLE;
-    if (WRITES_SLOTS.includes(slot)) return writesFeature;
+    if (FIXED_SLOTS.has(slot)) return FIXED_SLOTS.get(slot);
     const owner = owners.get(slot);
     return owner !== undefined && this.#number - (this.#latest.get(owner) ?? -1) > CYCLE ? owner : undefined;
   }

@@ -146,6 +146,14 @@ export interface TcpSpec {
   };
 }
 
+/** The settings under `workload.tenants`. See docs/internals/lab-features.md#tenants. */
+export interface TenantsSpec {
+  readonly groups: number;
+  /** The heap of the last host, which is the smallest. */
+  readonly heapBytes: number;
+  readonly migrateAtMs: number;
+}
+
 /** The settings under `workload.placement`. See docs/internals/lab-features.md#placement. */
 export interface PlacementSpec {
   readonly zones?: number | undefined;
@@ -165,6 +173,9 @@ export interface ServiceSpec {
   readonly machine?: boolean | undefined;
   /** Whether that state machine is the ledger of `workload.definition`. */
   readonly definition?: boolean | undefined;
+  /** The mode of that ledger, and whether the instances watch it. */
+  readonly replicate?: 'commands' | 'writes' | undefined;
+  readonly watches?: boolean | undefined;
   readonly probes?: boolean | undefined;
   /** The heap of the last initial member, in bytes. */
   readonly heap?: number | undefined;

@@ -14,6 +14,7 @@ import type {
   ServiceRelease,
   ServiceSpec,
   TcpSpec,
+  TenantsSpec,
 } from './feature-specs.ts';
 import type { DurationRange } from './values/duration-range.ts';
 
@@ -216,6 +217,7 @@ export interface WorkloadSpec {
   readonly definition?: DefinitionSpec | undefined;
   /** The operators who move groups between hosts. Default: none. */
   readonly placement?: PlacementSpec | undefined;
+  readonly tenants?: TenantsSpec | undefined;
   readonly service?: ServiceSpec | undefined;
 }
 

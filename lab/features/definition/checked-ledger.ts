@@ -17,7 +17,7 @@ import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Checker } from '../../checkers/checker.ts';
 import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
 import { type LedgerOptions, ledgerOptions, type Transfer, VIEWS, type ViewName } from './ledger.ts';
-import { type ModelState, type Outcome, outcomeOf, PlainModel } from './plain-model.ts';
+import { type DueTime, type ModelState, type Outcome, outcomeOf, PlainModel } from './plain-model.ts';
 
 /** What the replicas of one run share. */
 export class LedgerChecker implements Checker {
@@ -28,6 +28,8 @@ export class LedgerChecker implements Checker {
   readonly idempotencyMs: number;
   readonly treeEntriesMax: number | undefined;
   readonly report: (message: string) => void;
+  /** See the constructor of `PlainModel`. */
+  readonly retries = new Map<string, number>();
   /** The outcomes that each request has had on any replica, as JSON. */
   readonly #outcomes = new Map<number, Set<string>>();
   readonly #indexes = new Map<number, Index>();
@@ -91,7 +93,7 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
     const plain = ledgerOptions(versions, checker.idempotencyMs);
     const plan = planOf((code?.machine ?? plain) as unknown as Options);
     this.machine = new DefinedMachine({ ...plan, treeEntriesMax: checker.treeEntriesMax });
-    this.model = new PlainModel((code?.model ?? plain) as unknown as Options);
+    this.model = new PlainModel((code?.model ?? plain) as unknown as Options, checker.retries);
     this.checker = checker;
     const own = this.machine[hooks] as Required<StateMachineHooks>;
     this.internals = definedHooksOf(own) as MachineInternals;
@@ -123,6 +125,10 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
 
   get expectsTimers(): boolean {
     return Object.keys(this.model.state.timers).length > 0;
+  }
+
+  latestDueTimes(): [name: string, due: DueTime][] {
+    return this.model.latestDueTimes();
   }
 
   apply(command: DefinedCall, meta: ApplyMeta): unknown {

@@ -69,10 +69,16 @@ export const definitionFeature: Feature = {
   }),
   simulate(run) {
     const spec = run.scenario.workload.definition;
+    let ledger: SimulatedLedger | undefined;
     return (
       spec && {
         onProcessStart: () => (hasOperator(run) ? { serveAdmin: { insecure: true } } : undefined),
-        drive: (group) => (group.name === firstGroup ? new SimulatedLedger(spec, run, group) : undefined),
+        drive(group) {
+          if (group.name !== firstGroup) return undefined;
+          ledger = new SimulatedLedger(spec, run, group);
+          return ledger;
+        },
+        sample: () => ledger?.sample(),
       }
     );
   },

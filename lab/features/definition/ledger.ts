@@ -104,6 +104,11 @@ export const VIEWS = {
   count: (db: Readable) => db.holds.count({ index: 'payer', prefix: [0] }),
 };
 
+/** Returns a text that depends on a value, and exceeds the 16 KiB from which ports, frames and the log treat bytes separately. */
+export function paddingOf(value: unknown): string {
+  return ''.padEnd(17_000, JSON.stringify(value));
+}
+
 export type ViewName = keyof typeof VIEWS;
 export type CommandName = keyof typeof commands;
 export const COMMAND_NAMES = Object.keys(commands) as CommandName[];
@@ -154,6 +159,10 @@ export function ledgerOptions({ min, max }: VersionRange, idempotencyMs: number)
         return account;
       },
       view: (db: Readable, name: ViewName) => VIEWS[name](db),
+      largeView(db: Readable, name: ViewName) {
+        const value = VIEWS[name](db);
+        return { value, padding: paddingOf(value) };
+      },
     },
     versions: Object.fromEntries(
       Array.from({ length: max - min }, (_, at) => [min + 1 + at, step(min + 1 + at)]),

@@ -11,12 +11,14 @@ import { commandsOf } from './ledger.ts';
 /** A result or a refusal. A failure, or a refusal of Kontiki's own, has only its reason. */
 export type Outcome = { readonly result?: unknown } | { readonly refusal: unknown };
 
+/** The log's time at which a pending timer is due, or its date. */
+export type DueTime = number | { readonly dateMs: number };
+
 /** All that the model knows, as JSON. */
 export interface ModelState {
   /** The rows of each table, in no order. A cell has at most one. */
   tables: Record<string, unknown[]>;
-  /** The log's time at which each pending timer is due, or its date. */
-  timers: Record<string, number | { readonly dateMs: number }>;
+  timers: Record<string, DueTime>;
   /** The last sequences of the streams `moved` and `audited`. */
   sequence: number;
   audited?: number;
@@ -35,6 +37,8 @@ const RETRY_MS_MIN = 1000;
 type Range = { index?: string; prefix?: readonly unknown[]; reverse?: boolean; limit?: number };
 
 const copy = <Value>(value: Value): Value => JSON.parse(JSON.stringify([value]))[0];
+
+const keyOfTimer = (name: string, due: DueTime): string => JSON.stringify([name, due]);
 
 export function outcomeOf(call: () => unknown): Outcome {
   try {
@@ -59,8 +63,11 @@ export class PlainModel {
   checksUnique = true;
   readonly db: Record<string, Record<string, (argument?: unknown) => unknown>>;
   readonly #options: Options;
+  readonly #retries: Map<string, number>;
 
-  constructor(options: Options) {
+  /** @param retries - The delay of each retry, by `keyOfTimer`. All replicas of a run share it, because snapshots lack it. */
+  constructor(options: Options, retries: Map<string, number> = new Map()) {
+    this.#retries = retries;
     this.#options = options;
     const handles = Object.entries(options.tables).map(([name, one]) => [name, this.#handleOf(name, one)]);
     this.db = Object.fromEntries(handles);
@@ -105,8 +112,20 @@ export class PlainModel {
     delete this.state.timers[name];
     const [timer = '', id] = name.split(':');
     const outcome = this.#run(this.#options.timers?.[timer] as Handler, id, meta, true);
-    if (outcome === FAILED) this.state.timers[name] = meta.time + RETRY_MS_MIN;
+    if (outcome !== FAILED) return outcome;
+    const retryAt = meta.time + RETRY_MS_MIN;
+    const lastDelayMs = this.#retries.get(keyOfTimer(name, due)) ?? 0;
+    this.state.timers[name] = retryAt;
+    this.#retries.set(keyOfTimer(name, retryAt), Math.max(RETRY_MS_MIN, 2 * lastDelayMs));
     return outcome;
+  }
+
+  /** Returns the pending timers, each with the time from which it counts as overdue. The delay of a retry doubles each time. */
+  latestDueTimes(): [name: string, due: DueTime][] {
+    return Object.entries(this.state.timers).map(([name, due]) => {
+      const delayMs = this.#retries.get(keyOfTimer(name, due));
+      return [name, delayMs === undefined ? due : Number(due) - RETRY_MS_MIN + delayMs];
+    });
   }
 
   query([, name, input]: Envelope): Outcome {

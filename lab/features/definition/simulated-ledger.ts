@@ -10,6 +10,7 @@ import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { besideKv, withLedger } from './beside-kv.ts';
 import { CheckedLedger, LedgerChecker } from './checked-ledger.ts';
 import { LedgerCalls } from './ledger-calls.ts';
+import { OverdueTimers } from './overdue-timers.ts';
 import { LedgerWatches } from './watches/ledger-watches.ts';
 import { WatchChecker } from './watches/watch-checker.ts';
 import { CheckedWrites } from './writes/checked-writes.ts';
@@ -30,7 +31,7 @@ export function hasOperator({ scenario: { workload } }: SimulatedRun): boolean {
 
 /** `workload.definition`: calls the ledger on random members, and through a client if the workload has any. */
 export class SimulatedLedger implements GroupDriver {
-  readonly checkers: readonly [LedgerChecker, ...WatchChecker[]];
+  readonly checkers: readonly [LedgerChecker, OverdueTimers, ...WatchChecker[]];
   readonly #run: SimulatedRun;
   readonly #group: CheckedGroup;
   readonly #ended = new AbortController();
@@ -44,7 +45,7 @@ export class SimulatedLedger implements GroupDriver {
   constructor(spec: DefinitionSpec, run: SimulatedRun, group: CheckedGroup) {
     const { replicate = 'commands' } = spec;
     const watchCheckers = spec.watches === true ? [new WatchChecker(run.report)] : [];
-    this.checkers = [new LedgerChecker(spec, run.report), ...watchCheckers];
+    this.checkers = [new LedgerChecker(spec, run.report), new OverdueTimers(run), ...watchCheckers];
     this.#watches = watchCheckers[0] && new LedgerWatches(watchCheckers[0], run, group);
     this.#run = run;
     this.#group = group;
@@ -59,7 +60,7 @@ export class SimulatedLedger implements GroupDriver {
     withLedger(inner, (versions) => {
       const ledger = this.#newLedger(versions);
       this.#ledgers.set(machine, ledger);
-      this.checkers[1]?.follow(ledger);
+      this.checkers[2]?.follow(ledger);
       return ledger;
     });
 
@@ -67,11 +68,18 @@ export class SimulatedLedger implements GroupDriver {
     if (world.kind !== 'replica') return;
     const ledger = this.#ledgers.get(world.replica);
     if (world.observation.kind === 'applied' && ledger !== undefined)
-      this.checkers[1]?.onApplied(world.replica, ledger, world.observation.entry.index);
+      this.checkers[2]?.onApplied(world.replica, ledger, world.observation.entry.index);
     if (!this.#changesOver || world.observation.kind !== 'step') return;
     const { role, hardState } = world.observation.state;
     if (role === 'leader' && !(ledger instanceof CheckedWrites))
       this.#runs?.termsOfOldCode.add(hardState.term);
+  }
+
+  sample(): void {
+    const { cluster } = this.#run;
+    const leader = cluster.leader();
+    const status = leader === null ? undefined : cluster.machine(leader).node?.status();
+    this.checkers[1].sample(status, leader === null ? undefined : this.#ledgers.get(leader));
   }
 
   /** A new cluster takes commands only once all of its members have been running. */

@@ -51,12 +51,22 @@ export function findConflicts({
   const ofService = (...keys: string[]): Paths =>
     keys.filter((key) => service[key]).map((key) => ['workload', 'service', key]);
   const { alone, sql = true, machine, load, 'clients-on': clientsOn = [] } = service;
-  const has = new Map<string, unknown>(Object.entries({ default: true, sql, machine }));
+  const has = new Map<string, unknown>(
+    Object.entries({ default: true, sql, machine: machine || service.definition }),
+  );
   const isMachine = (id: unknown): boolean =>
     replicas === null ||
     spares === null ||
     idsUpTo(replicas + spares).includes(String(id).trim().toLowerCase());
   const always = [
+    ...refuse(
+      'this only with `workload.service.definition`',
+      service.definition ? [] : ofService('replicate', 'watches'),
+    ),
+    ...refuse(
+      "this only without `workload.service.heap`, because the ledger's model has no shortages",
+      service.heap ? ofService('replicate', 'watches') : [],
+    ),
     ...refuse(
       'this only with `workload.service.load`',
       faults(({ kind }) => kind === 'surge' && !load),

@@ -1,6 +1,6 @@
 import type { Feature, Situations } from '../contract.ts';
 import { findConflicts } from './conflicts.ts';
-import { generateService } from './generate.ts';
+import { generateService, generateServiceWrites } from './generate.ts';
 import { serviceParts } from './parts/list.ts';
 import { Services } from './services.ts';
 import { service, steps } from './settings.ts';
@@ -43,6 +43,25 @@ export const serviceFeature: Feature = {
     '`workload.service`: no service is started': workload.service !== undefined,
   }),
   simulate: (run) => run.scenario.workload.service && new Services(run, run.scenario.workload.service),
+};
+
+/** A service with the ledger, as the guide teaches it: with replicated writes and watches. `serviceFeature` runs it. */
+export const serviceWritesFeature: Feature = {
+  name: 'service-writes',
+  generateAlone: generateServiceWrites,
+  isUsed: ({ workload }) => Object(workload.service).replicate === 'writes',
+  excludes: 'all',
+  situations: {
+    'src/service/port-channel.js': {
+      'a large message follows a batch': [
+        'this.#sentInTurn += 1;',
+        'message.length >= LARGE_BYTES && this.#batchBytes > 0',
+      ],
+    },
+    'lab/features/service/parts/definition-watches.js': {
+      'a watch yields over 16 KiB': 'const { value, padding } = Object(result);',
+    },
+  },
 };
 
 function withThoseOfParts(own: Situations): Situations {

@@ -4,12 +4,14 @@ import { generateLoss, type Loss } from '../../generators/generate-loss.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { drawRegions } from '../distance/feature.ts';
 import { serviceParts } from './parts/list.ts';
+import { withSettings } from './parts/with-settings.ts';
 import { mistakes } from './schema.ts';
 
 const DURATION_MS = 8000;
 const MIGRATION_NUMBERS_MAX = 9;
 const MEMBERS = ['n1', 'n2', 'n3'];
 const LEADERS = ['leader of sql', 'leader of sql', 'leader of default'];
+const MACHINE_LEADERS = ['leader of machine', 'leader of machine', 'leader of machine'];
 const CLIENT_MACHINE = 'n5';
 const TCP = [{}, { buffer: '8KiB', resets: '0.1%' }, { 'dns-timeout': '1s' }];
 const LOSSES: readonly Loss[] = [
@@ -31,10 +33,29 @@ export function generateService(random: SimulatedRandom): ScenarioDocument {
   );
 }
 
-function generateBase(random: SimulatedRandom): ScenarioDocument {
+/** Generates a service whose ledger replicates writes and is watched. Most have no SQL, which would take most of their time. */
+export function generateServiceWrites(random: SimulatedRandom): ScenarioDocument {
+  const base = generateBase(random, { leaders: MACHINE_LEADERS, alonePerMille: 1000 });
+  const sql = random.chance(150);
+  const document = withSettings(base, { sql, definition: true, replicate: 'writes', watches: true });
+  const steps = base.timeline.filter(({ fault }) => sql || !('writer' in fault));
+  return {
+    ...document,
+    cluster: { ...document.cluster, ...(random.chance(500) && { failover: {} }) },
+    workload: { ...document.workload, bursts: { every: '3s' } },
+    // The instances first get a second to open watches and set timers, so that the faults have something to break.
+    duration: base.duration + 1,
+    timeline: steps.map((step) => ({ ...step, at: step.at + 1000 })),
+  };
+}
+
+function generateBase(
+  random: SimulatedRandom,
+  { leaders = LEADERS, alonePerMille = 900 } = {},
+): ScenarioDocument {
   const victim = pick(random, MEMBERS);
   // Beside the key-value cluster, the faults begin before the service has started.
-  const alone = random.chance(900);
+  const alone = random.chance(alonePerMille);
   // A member that forgets a membership change is outside the fault model.
   const changes = alone && random.chance(250) ? generateChanges(random, victim) : [];
   const loss =
@@ -60,7 +81,7 @@ function generateBase(random: SimulatedRandom): ScenarioDocument {
     timeline: [
       ...loss,
       ...changes,
-      ...generateFaults(random, [...MEMBERS, ...LEADERS, ...clientMachines]),
+      ...generateFaults(random, [...MEMBERS, ...leaders, ...clientMachines]),
       ...generateDeploys(random),
       ...generateWriterFaults(random),
       ...generateRestores(random.stream('restores')),

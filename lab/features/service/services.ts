@@ -308,6 +308,7 @@ export class Services implements Extension {
         this.#until(() => this.#jobs.hasFinishedSince(nowMs)),
       );
     await this.#awaitReadiness();
+    for (const part of this.#parts) await part.checkLive?.();
     await this.#step('agree on its state before its last deploy', () => this.#checkConsistency());
     restoreDelays();
   }

@@ -228,7 +228,7 @@ describe('randomly generated scenarios', () => {
     expect(await requestsOf(6, false)).not.toEqual(requests);
   });
 
-  it.each([1, 2])('have every feature, and 15 with replicated writes, in any 100 runs of seed %i', (seed) => {
+  it.each([1, 2])('have every feature, and replicated writes, in any 100 runs of seed %i', (seed) => {
     const schedule = new RunSchedule(seed, undefined);
     const runs = Array.from({ length: 260 }, () => schedule.next());
     for (let from = 0; from + 100 <= runs.length; from += 1) {
@@ -237,6 +237,8 @@ describe('randomly generated scenarios', () => {
       const withWrites = window.filter(({ candidate }) => candidate.document.workload.definition?.replicate);
       expect(focusable.filter((one) => !had.has(one))).toEqual([]);
       expect(withWrites.length).toBeGreaterThanOrEqual(15);
+      const services = window.map(({ request }) => request.scenario.workload.service);
+      expect(services.filter((one) => one?.replicate === 'writes' && one.watches)).toHaveLength(6);
     }
   });
 

@@ -4,7 +4,7 @@ import { CommandRefused } from '../../../../src/common/errors.ts';
 import type { AnyHandlerMeta } from '../../../../src/definition/handler-meta.ts';
 import type { MigrationMeta } from '../../../../src/definition/migration-meta.ts';
 import { stream, type Tables, table, unique } from '../../../../src/definition/tables/declarations.ts';
-import type { LedgerOptions, Transfer } from '../ledger.ts';
+import { type LedgerOptions, paddingOf, type Transfer } from '../ledger.ts';
 import { PlannedFailure } from '../plain-model.ts';
 
 /** The choices of one run of a handler. The model repeats the run from them. */
@@ -13,6 +13,8 @@ export interface Draw {
   readonly isEdited: boolean;
   readonly tip: number;
   readonly ending: 'returns' | 'throws' | 'writes-too-much';
+  readonly hasLargeResult: boolean;
+  readonly entryBytesMax: number;
 }
 
 /** Where the handlers and migrations get their choices from. */
@@ -22,8 +24,6 @@ export interface DrawSource {
   bonusOf(version: number): number;
 }
 
-/** The limit of the ledger's entries. A scenario's `commandBytesMax` can be so small that no timer would ever end. */
-export const ENTRY_BYTES_MAX = 4096;
 /** Only the edited code has this command. */
 export const NEW_COMMAND = 'audit';
 
@@ -94,8 +94,9 @@ function erratic(handler: Handler, source: DrawSource): Handler {
     const result = handler(db, input, meta);
     if (draw.ending === 'throws') throw new PlannedFailure('this handler has a bug');
     if (draw.ending === 'writes-too-much')
-      db.notes.put({ id: 'padding', amount, padding: 'x'.repeat(ENTRY_BYTES_MAX) });
-    return { result: result ?? null, amount, seating, index: meta.index, time: meta.time };
+      db.notes.put({ id: 'padding', amount, padding: 'x'.repeat(draw.entryBytesMax) });
+    const padding = draw.hasLargeResult && { padding: paddingOf(amount) };
+    return { result: result ?? null, amount, seating, index: meta.index, time: meta.time, ...padding };
   };
 }
 

@@ -10,7 +10,7 @@ import type { Index, Term } from '../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../src/storage/library-format.ts';
 import { isForeignCommand } from '../../../workload/kv.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
-import { type Draw, type DrawSource, ENTRY_BYTES_MAX } from './erratic-ledger.ts';
+import type { Draw, DrawSource } from './erratic-ledger.ts';
 import type { GuestCorrection, GuestImport } from './row-operator.ts';
 
 /** The input of a leader's draft for one entry, and its digest afterwards. */
@@ -29,6 +29,30 @@ export interface NumberedEntry {
   readonly entry: Uint8Array;
 }
 
+/** How the ledger is embedded in its group. */
+interface Embedding {
+  /** The limit of the ledger's entries. A scenario's `commandBytesMax` can be so small that no timer would ever end. */
+  readonly entryBytesMax: number;
+  readonly hasLargeResults: boolean;
+  /** Returns the ledger's part of a command, or undefined if the command belongs to the key-value map. */
+  unwrap(command: unknown): unknown;
+  wrap(entry: NumberedEntry): unknown;
+}
+
+const BESIDE_KV: Embedding = {
+  entryBytesMax: 4096,
+  hasLargeResults: false,
+  unwrap: (command) => (isForeignCommand(command) ? Object(command).call : undefined),
+  wrap: (call) => ({ call, sentAtMs: 0 }),
+};
+
+export const IN_SERVICE: Embedding = {
+  entryBytesMax: 65_536,
+  hasLargeResults: true,
+  unwrap: (command) => command,
+  wrap: (entry) => entry,
+};
+
 const FAILURES_PER_MILLE = { command: 100, timer: 200 };
 const codec = msgpackCodec<unknown>();
 
@@ -40,8 +64,10 @@ export class HandlerRuns {
   /** Handlers stop failing after the faults, so that all timers end. */
   mayFail = true;
   readonly #runs: HandlerRun[] = [];
+  readonly #embedding: Embedding;
 
-  constructor(random: SimulatedRandom) {
+  constructor(random: SimulatedRandom, embedding: Embedding = BESIDE_KV) {
+    this.#embedding = embedding;
     this.random = random;
   }
 
@@ -55,19 +81,21 @@ export class HandlerRuns {
       ...inner,
       draft: (context) => this.#draftOf(inner, context, isEdited, source),
       isEntryOf: (logged, command) => {
-        const { call } = Object(logged);
-        return isNumbered(call) && inner.isEntryOf(this.open(call).entry, Object(command).call);
+        const { unwrap } = this.#embedding;
+        const call = unwrap(logged);
+        return isNumbered(call) && inner.isEntryOf(this.open(call).entry, unwrap(command));
       },
     };
   }
 
   #draftOf(inner: EvaluationHooks, context: DraftContext, isEdited: boolean, source: DrawSource): Draft {
+    const { entryBytesMax, wrap, unwrap } = this.#embedding;
     let stamp: Stamp | undefined;
     const newStamp = (): Stamp => {
       stamp = context.newStamp();
       return stamp;
     };
-    const draft = inner.draft({ ...context, entryBytesMax: ENTRY_BYTES_MAX, newStamp });
+    const draft = inner.draft({ ...context, entryBytesMax, newStamp });
     const record = (cause: HandlerRun['cause'], index: Index, evaluate: () => Evaluated): Evaluated => {
       const draw = this.#draw(typeof cause === 'string' ? 'timer' : 'command', isEdited);
       source.draw = draw;
@@ -75,7 +103,7 @@ export class HandlerRuns {
       source.draw = null;
       const call: NumberedEntry = { run: this.#runs.length, entry: evaluated.entry };
       this.#runs.push({ cause, index, draw, stamp, digest: draft.digest() });
-      return { ...evaluated, entry: codec.encode({ call, sentAtMs: 0 }) };
+      return { ...evaluated, entry: codec.encode(wrap(call)) };
     };
     return {
       dates: draft.dates,
@@ -85,9 +113,8 @@ export class HandlerRuns {
       correct: (call, index) =>
         record(call.request as GuestCorrection | GuestImport, index, () => draft.correct(call, index)),
       run(bytes, index, isInSession) {
-        const command = codec.decode(bytes);
-        if (!isForeignCommand(command)) return { entry: bytes, handler: 'kv', rowsRead: 0, rowsWritten: 0 };
-        const { call } = Object(command);
+        const call = unwrap(codec.decode(bytes)) as Envelope | undefined;
+        if (call === undefined) return { entry: bytes, handler: 'kv', rowsRead: 0, rowsWritten: 0 };
         return record(call, index, () => draft.run(codec.encode(call), index, isInSession));
       },
     };
@@ -97,7 +124,9 @@ export class HandlerRuns {
     const tip = this.random.integer(0, 100);
     const fails = this.mayFail && this.random.chance(FAILURES_PER_MILLE[kind]);
     const failure = tip < 25 ? 'writes-too-much' : 'throws';
-    return { isEdited, tip, ending: fails ? failure : 'returns' };
+    const { entryBytesMax, hasLargeResults } = this.#embedding;
+    const hasLargeResult = hasLargeResults && tip >= 92;
+    return { isEdited, tip, ending: fails ? failure : 'returns', hasLargeResult, entryBytesMax };
   }
 }
 

@@ -81,6 +81,8 @@ export interface ServiceDriver {
   stopLoad?(): void;
   /** Called as soon as the faults have healed, before any instance is restarted. Any other workload must end here. */
   heal?(): Promise<void> | void;
+  /** Called before the last deploy, when the instances that have lived through the faults are ready. */
+  checkLive?(): Promise<void>;
   /** Called after the last deploy, when every instance is ready. */
   check?(): Promise<void>;
 }

@@ -1,13 +1,20 @@
+import type { VersionRange } from '../../../../src/common/status/node-status.ts';
+import type { Observation } from '../../../../src/node/base/observation.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import type { MemberModule } from '../../../../src/service/options.ts';
-import { flag } from '../../../scenario/settings.ts';
+import type { MemberModule, ServiceGroup } from '../../../../src/service/options.ts';
+import type { Checker } from '../../../checkers/checker.ts';
+import { flag, keyword } from '../../../scenario/settings.ts';
 import type { Bursts } from '../../../workload/bursts.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
 import { CheckedLedger, LedgerChecker } from '../../definition/checked-ledger.ts';
 import { defineLedger, ledgerOptions } from '../../definition/ledger.ts';
 import { LedgerCalls } from '../../definition/ledger-calls.ts';
+import { OverdueTimers } from '../../definition/overdue-timers.ts';
+import { CheckedWrites } from '../../definition/writes/checked-writes.ts';
+import { HandlerRuns, IN_SERVICE } from '../../definition/writes/handler-runs.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
+import { ServiceWatches } from './definition-watches.ts';
 import { withSettings } from './with-settings.ts';
 
 const IDEMPOTENCY_MS = 2000;
@@ -22,6 +29,14 @@ export const definitionPart: ServicePart = {
       .describe(
         'Gives the service the ledger of `workload.definition`, in place of `machine`. A member that restarts gets its version 2. Default: false.',
       ),
+    replicate: keyword(['commands', 'writes'])
+      .optional()
+      .describe(
+        'The option `replicate` of that ledger. With `writes`, some results exceed 16 KiB. Default: `commands`.',
+      ),
+    watches: flag()
+      .optional()
+      .describe('Whether the instances watch queries of that ledger. Default: false.'),
   },
   situations: {
     'src/service/module.js': {
@@ -37,7 +52,11 @@ export const definitionPart: ServicePart = {
 
 /** Calls the ledger through `start()`, on members and client instances. */
 class ServiceLedger implements ServiceDriver {
-  readonly checkers: readonly [LedgerChecker];
+  readonly checkers: readonly [LedgerChecker, OverdueTimers, ...Checker[]];
+  /** Null if the ledger replicates commands. */
+  readonly #runs: HandlerRuns | null;
+  readonly #watches: ServiceWatches | null;
+  readonly #ledgers = new Map<NodeId, CheckedLedger>();
   readonly #context: ServiceRun;
   readonly #calls: LedgerCalls;
   readonly #bursts: Bursts;
@@ -46,10 +65,19 @@ class ServiceLedger implements ServiceDriver {
   #isStopped = false;
 
   constructor(context: ServiceRun) {
-    const { run } = context;
-    this.checkers = [new LedgerChecker({ idempotencyMs: IDEMPOTENCY_MS }, run.report)];
+    const { run, spec } = context;
+    const hasWrites = spec.replicate === 'writes';
+    this.#runs = hasWrites
+      ? new HandlerRuns(run.simulation.random.stream("the ledger's handlers"), IN_SERVICE)
+      : null;
+    this.#watches = spec.watches ? new ServiceWatches(context) : null;
+    this.checkers = [
+      new LedgerChecker({ idempotencyMs: IDEMPOTENCY_MS }, run.report),
+      new OverdueTimers(run),
+      ...(this.#watches === null ? [] : [this.#watches.checker]),
+    ];
     this.#context = context;
-    this.#calls = new LedgerCalls(this.checkers[0], run.simulation.random.stream('the ledger'));
+    this.#calls = new LedgerCalls(this.checkers[0], run.simulation.random.stream('the ledger'), hasWrites);
     this.#bursts = run.bursts('the ledger');
   }
 
@@ -61,7 +89,7 @@ class ServiceLedger implements ServiceDriver {
     const isFirst = !this.#started.has(id) && this.#context.run.cluster.bootstrapIds.includes(id);
     const versions = { min: 1, max: isFirst ? 1 : 2 };
     const definition = defineLedger(ledgerOptions(versions, IDEMPOTENCY_MS));
-    const machine = { ...definition, create: () => new CheckedLedger(versions, this.checkers[0]) };
+    const machine = { ...definition, create: () => this.#newLedger(id, versions) };
     const node: MemberModule['node'] = (group) => ({
       ...options.module?.node?.(group),
       ...(group === 'machine' && { versionActivation: 'automatic' }),
@@ -72,7 +100,9 @@ class ServiceLedger implements ServiceDriver {
     };
   }
 
-  async onReady({ service, threads, signal }: Running): Promise<void> {
+  async onReady(running: Running): Promise<void> {
+    const { service, threads, signal } = running;
+    void this.#watches?.watchOn(running, () => this.#isStopped);
     this.#started.add(threads.machine.id);
     while (!this.#isStopped && !signal.aborted) {
       await this.#bursts.make(() => this.#calls.make(service.machine(), TIMEOUT_MS));
@@ -80,20 +110,52 @@ class ServiceLedger implements ServiceDriver {
     }
   }
 
+  observe(member: NodeId, group: ServiceGroup, observation: Observation): void {
+    const ledger = this.#ledgers.get(member);
+    if (group === 'machine' && observation.kind === 'applied' && ledger !== undefined)
+      this.#watches?.checker.onApplied(member, ledger, observation.entry.index);
+  }
+
+  sample(): void {
+    const { viewOf, instances } = this.#context;
+    const leader = instances().find(({ id }) => id === viewOf('machine')?.leader());
+    this.checkers[1].sample(
+      leader?.host?.nodes.get('machine')?.status(),
+      leader && this.#ledgers.get(leader.id),
+    );
+  }
+
   heal(): void {
     this.#isStopped = true;
+    if (this.#runs !== null) this.#runs.mayFail = false;
+  }
+
+  async checkLive(): Promise<void> {
+    const watches = this.#watches;
+    if (watches !== null) await this.#context.step('update its watches', () => watches.catchUp());
   }
 
   async check(): Promise<void> {
     const { step, instances } = this.#context;
     const ledger = defineLedger(ledgerOptions({ min: 1, max: 1 }, IDEMPOTENCY_MS));
-    for (const { running } of instances())
+    for (const [at, { running }] of instances().entries())
       await step('serve its definition', () =>
         ledger
           .bind((running as Running).service.machine())
-          .transfer({ request: 0, from: 0, to: 0, amount: 0 })
+          .transfer({ request: -1 - at, from: 0, to: 0, amount: 0 })
           .catch(ignoreRefusal),
       );
+  }
+
+  #newLedger(member: NodeId, versions: VersionRange): CheckedLedger {
+    const [checker] = this.checkers;
+    const ledger =
+      this.#runs === null
+        ? new CheckedLedger(versions, checker)
+        : new CheckedWrites(versions, checker, this.#runs, 1);
+    this.#ledgers.set(member, ledger);
+    this.#watches?.checker.follow(ledger);
+    return ledger;
   }
 }
 

@@ -1,0 +1,74 @@
+import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
+import type { Fault } from '../../scenario/scenario.ts';
+import { duration, integer, section, size } from '../../scenario/settings.ts';
+import type { Feature } from '../contract.ts';
+import { generateTenants } from './generate.ts';
+import { SimulatedTenants } from './simulated-tenants.ts';
+
+const tenants = section({
+  groups: integer(3, 6).default(4).describe('The number of groups on each host.'),
+  heap: size('32MiB')
+    .refine((bytes) => bytes <= 64 * 2 ** 20, { error: 'at most 64MiB' })
+    .prefault('32MiB')
+    .describe(
+      'The heap of the last host, from 32MiB to 64MiB. Each host before it has 4MiB more than the next.',
+    ),
+  'migrate-at': duration({ positive: true })
+    .prefault('1s')
+    .describe('When all groups begin to activate a version that rewrites their rows.'),
+})
+  .transform(({ groups, heap, 'migrate-at': migrateAtMs }) => ({ groups, heapBytes: heap, migrateAtMs }))
+  .optional()
+  .describe(
+    'Each machine also runs a host whose groups are definitions that fill one small heap, and migrate together. Only in the simulator.',
+  );
+
+/** `workload.tenants`. See docs/internals/lab-features.md#tenants. */
+export const tenantsFeature: Feature = {
+  name: 'tenants',
+  settings: { workload: { tenants } },
+  findConflicts,
+  generateAlone: generateTenants,
+  isUsed: ({ workload }) => 'tenants' in workload,
+  excludes: 'all',
+  situations: {
+    'src/node/peers/memory/migration-slot.js': {
+      'a group waits for a migration slot': 'this.#waiting = { ended, end };',
+      'a stalled migration loses its slot': ['this.#isStalled = isStalled;', 'isStalled'],
+    },
+    'src/node/peers/memory/memory-guard.js': {
+      'the groups of a thread fill its heap together': [
+        'this.#isOwnShortage = isOwnShortage;',
+        'isOwnShortage',
+      ],
+    },
+  },
+  notOnProcesses: ({ workload }) => ({
+    '`workload.tenants`: no tenants run': workload.tenants !== undefined,
+  }),
+  simulate: (run) =>
+    run.scenario.workload.tenants && new SimulatedTenants(run, run.scenario.workload.tenants),
+};
+
+const EXCLUDED_SETTINGS = [
+  ['cluster', 'groups'],
+  ['cluster', 'spares'],
+  ['network', 'tcp'],
+  ['workload', 'service'],
+] as const;
+
+/** The hosts have no operator, so their members, addresses and data must stay. */
+function isTolerated(fault: Fault): boolean {
+  if (fault.kind === 'disk') return fault.how === 'hangs' || fault.how === 'slows';
+  if (fault.kind === 'crash') return fault.moves !== true;
+  return ['partition', 'network', 'pause', 'suspend'].includes(fault.kind);
+}
+
+function findConflicts({ written, timeline }: PartialScenario): Contradiction[] {
+  if (written.workload.tenants === undefined) return [];
+  const paths = [
+    ...EXCLUDED_SETTINGS.filter(([part, key]) => written[part][key] !== undefined),
+    ...timeline.filter(({ step }) => !isTolerated(step.fault)).map(({ faultPath }) => faultPath),
+  ];
+  return paths.map((path) => ({ path, expected: 'this only without `workload.tenants`' }));
+}
