@@ -339,7 +339,7 @@ describe('a violation found by the fuzzer', () => {
   });
 
   it('is reported once per kind of violation, with the smallest scenario that showed it', async () => {
-    const pool = fakePool((text) => text.includes('crash'));
+    const pool = fakePool((text) => text.includes('"kind":"crash"'));
     const { findings } = await runCampaign({ pool, seed: 1, shouldStop: ({ runs }) => runs >= 320 });
     const [only, ...others] = findings.values();
     expect(others).toEqual([]);
