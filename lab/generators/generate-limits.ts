@@ -67,7 +67,10 @@ export function withServiceableLimits(document: ScenarioDocument): ScenarioDocum
   let cluster: Settings = document.cluster;
   // These workloads write until every member has caught up, so each snapshot would be outdated on arrival.
   const { snapshotPinnedEntriesMax } = Object(Object(cluster.options).raft);
-  if (snapshotPinnedEntriesMax !== undefined && ('coordination' in workload || 'calls' in workload))
+  if (
+    snapshotPinnedEntriesMax !== undefined &&
+    ['coordination', 'calls', 'definition'].some((name) => name in workload)
+  )
     cluster = withValue(cluster, ['options', 'raft', 'snapshotPinnedEntriesMax'], 1_000);
   // Job instances that keep evicting each other's sessions cannot renew their leases. One more has a wrong date.
   const { jobs, ttl } = Object(workload.coordination);

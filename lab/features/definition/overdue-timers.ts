@@ -21,8 +21,8 @@ const DATE_CHECK_MS = 1000;
  * because the log's time stands still if the leader fails to record it.
  *
  * A timer may be late by the leader's backlog, which the load and the speed of disks and links decide. So lateness is counted
- * in *rounds*. A round lasts at least `ROUND_MS`, and until the leader has applied all that its log held at the round's start.
- * In each round, the leader has thus had the chance to fire at least one timer.
+ * in *rounds*. A round lasts at least `ROUND_MS`, and until the leader has stored and applied all that its log held at the
+ * round's start. In each round, the leader has thus had the chance to fire at least one timer.
  */
 export class OverdueTimers implements Checker {
   readonly name = 'timers-on-time';
@@ -49,8 +49,9 @@ export class OverdueTimers implements Checker {
       this.#round = null;
       return;
     }
+    const doneIndex = Math.min(status.appliedIndex, status.durableIndex);
     if (round?.term !== status.term) this.#timers.clear();
-    else if (status.appliedIndex < round.lastIndex || Math.round(nowMs - round.beganAtMs) < ROUND_MS) return;
+    else if (doneIndex < round.lastIndex || Math.round(nowMs - round.beganAtMs) < ROUND_MS) return;
     this.#round = { term: status.term, lastIndex: status.lastIndex, beganAtMs: nowMs };
     this.#countRound(status.id, this.#follow(status, ledger));
   }

@@ -46,6 +46,15 @@ describe('a definition in a service', () => {
     await expectPassed(scenario, ['definition', 'watches', 'timers-on-time']);
   });
 
+  it.each(['membership: {remove: n3}', 'delete-directory: {on: n3}'])(
+    'may close the watches of a member after %s',
+    async (fault) => {
+      const service =
+        'bursts: {every: 1s}, service: {alone: true, sql: false, definition: true, watches: true}';
+      await expectPassed(scenarioOf(service, { steps: `{at: 2s, ${fault}}` }), ['watches']);
+    },
+  );
+
   it.each([
     ['watches: true', 'only with `workload.service.definition`'],
     ['definition: true, replicate: writes, heap: 40MiB', 'only without `workload.service.heap`'],

@@ -1,3 +1,4 @@
+import { codeOf } from '../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import { pick } from '../../../generators/families.ts';
 import type { Bursts } from '../../../workload/bursts.ts';
@@ -22,6 +23,8 @@ export class ServiceWatches {
   readonly #random: SimulatedRandom;
   readonly #bursts: Bursts;
   readonly #viewers = new Map<CheckedViewer, Running>();
+  /** A member that fails or is removed closes its watches before its supervisor knows, so these errors are judged later. */
+  readonly #closed = new Map<Running, unknown>();
 
   constructor(context: ServiceRun) {
     const { run } = context;
@@ -42,6 +45,11 @@ export class ServiceWatches {
   /** Requires the viewers that have lived through the faults to get their latest results. */
   async catchUp(): Promise<void> {
     await this.#context.until(() => this.#viewerBehind === undefined, CATCH_UP_WITHIN_MS);
+    for (const [running, error] of this.#closed)
+      if (this.#serves(running))
+        this.checker.report(
+          `${running.threads.machine.id} still serves, but a watch on it ended with ${error}`,
+        );
     const behind = this.#viewerBehind;
     if (behind !== undefined)
       this.checker.report(`the view ${behind.view} on ${behind.place} did not get its latest result`);
@@ -67,7 +75,8 @@ export class ServiceWatches {
     } catch (error) {
       const { reason } = Object(error);
       const isExplained = !this.#serves(running) || (reason === 'timed-out' && timeoutMs !== undefined);
-      if (!isExplained) this.checker.report(`a watch on ${viewer.place} ended with ${error}`);
+      if (codeOf(error) === 'KONTIKI_CLOSED') this.#closed.set(running, error);
+      else if (!isExplained) this.checker.report(`a watch on ${viewer.place} ended with ${error}`);
     }
     this.#viewers.delete(viewer);
   }
