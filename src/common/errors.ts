@@ -1,4 +1,4 @@
-import { recognizeAcrossCopies } from '../platform/copies.ts';
+import { keepNames, recognizeAcrossCopies } from '../platform/copies.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { TransferRefusal } from '../raft/election/leadership-transfer.ts';
 import type { MemberId, NodeId } from '../raft/identity.ts';
@@ -445,5 +445,34 @@ export class StateDamaged extends KontikiError {
   readonly code = 'KONTIKI_STATE_DAMAGED';
   readonly outcomeKnown = true;
 }
+
+keepNames({
+  KontikiError,
+  ErrorWithReason,
+  NotLeader,
+  ProposalDropped,
+  ValueRefused,
+  CommandRefused,
+  CommandFailed,
+  OutcomeUnknown,
+  Overloaded,
+  SessionExpired,
+  SessionRefused,
+  ReadFailed,
+  TooStale,
+  TransferFailed,
+  StepDownRefused,
+  BackupFailed,
+  RepairFailed,
+  Closed,
+  InvalidOptions,
+  MembershipRefused,
+  MembershipAborted,
+  ActivationRefused,
+  Removed,
+  Retired,
+  StateMachineFailed,
+  StateDamaged,
+});
 
 export { messageOf };

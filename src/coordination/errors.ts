@@ -1,4 +1,5 @@
 import { KontikiError } from '../common/errors.ts';
+import { keepNames } from '../platform/copies.ts';
 
 /** See docs/reference/coordination.md for how to handle each reason. */
 export type CoordinationRefusal =
@@ -49,3 +50,5 @@ export class LeaseLost extends KontikiError {
     this.reason = reason;
   }
 }
+
+keepNames({ CoordinationRefused, LeaseLost });

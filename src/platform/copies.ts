@@ -16,6 +16,14 @@ export function sharedByCopies<Value>(name: string, initial: Value): Value {
 
 type ErrorClass = abstract new (...args: never[]) => Error;
 
+/**
+ * Names each class after its key. A minifier renames classes but not keys, and the name of an error class gives its errors
+ * their `name`, and identifies them in other copies and threads. A subclass keeps its own name.
+ */
+export function keepNames(classes: Readonly<Record<string, ErrorClass>>): void {
+  for (const [name, type] of Object.entries(classes)) Object.defineProperty(type, 'name', { value: name });
+}
+
 const isOwnInstance = (type: ErrorClass, value: unknown): boolean =>
   Object.prototype.isPrototypeOf.call(type.prototype, value as object);
 
@@ -32,7 +40,7 @@ export function recognizeAcrossCopies(base: ErrorClass, codes = /^KONTIKI_/): vo
   Object.defineProperty(base, Symbol.hasInstance, { value: hasInstance });
 }
 
-/** The code identifies an error whose class a bundler has renamed. */
+/** The code identifies an error of a release before 0.10.0 whose class a bundler has renamed. */
 const codeFor = (name: string): string => `KONTIKI${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
 
 function extendsNamed(value: object, name: string): boolean {

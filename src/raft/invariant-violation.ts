@@ -1,3 +1,5 @@
+import { recognizeByCode } from './recognize-by-code.ts';
+
 /**
  * Thrown when a property that Raft guarantees does not hold. The replica must stop, because continuing could
  * produce wrong results.
@@ -9,3 +11,4 @@ export class InvariantViolation extends Error {
     this.name = 'InvariantViolation';
   }
 }
+recognizeByCode(InvariantViolation, 'KONTIKI_INVARIANT_VIOLATION');

@@ -1,6 +1,7 @@
 import * as commonErrors from '../common/errors.ts';
 import { ErrorWithReason } from '../common/errors.ts';
 import * as cursorErrors from '../common/subscriptions/cursor-errors.ts';
+import { keepNames } from '../platform/copies.ts';
 import { InvariantViolation } from '../raft/invariant-violation.ts';
 import * as storageErrors from '../storage/errors.ts';
 import * as transportErrors from '../transport/errors.ts';
@@ -15,6 +16,7 @@ export class MemberFailed extends ErrorWithReason<
   readonly code = 'KONTIKI_MEMBER_FAILED';
   readonly outcomeKnown = false;
 }
+keepNames({ MemberFailed });
 
 const errorClasses = {
   ...commonErrors,

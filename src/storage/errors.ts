@@ -1,4 +1,4 @@
-import { recognizeAcrossCopies } from '../platform/copies.ts';
+import { keepNames, recognizeAcrossCopies } from '../platform/copies.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 
 export type StorageRefusal =
@@ -132,6 +132,16 @@ export class SnapshotMismatch extends Error {
     this.name = 'SnapshotMismatch';
   }
 }
+
+keepNames({
+  StorageRefused,
+  RecoveryRefused,
+  InspectionRefused,
+  StorageFailed,
+  EntriesGone,
+  SnapshotDamaged,
+  SnapshotMismatch,
+});
 
 /** How many quarantined copies a replica keeps. If it is damaged again after that, it refuses to start. */
 export const QUARANTINES_MAX = 10;

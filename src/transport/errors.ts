@@ -1,4 +1,4 @@
-import { recognizeAcrossCopies } from '../platform/copies.ts';
+import { keepNames, recognizeAcrossCopies } from '../platform/copies.ts';
 /**
  * A transport endpoint could not be opened, for example because its port is in use. The error message says
  * how to fix the problem.
@@ -24,5 +24,7 @@ export class MalformedFrame extends Error {
     this.reason = reason;
   }
 }
+
+keepNames({ TransportFailed, MalformedFrame });
 
 for (const type of [TransportFailed, MalformedFrame]) recognizeAcrossCopies(type);

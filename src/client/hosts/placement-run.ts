@@ -2,6 +2,7 @@ import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
 import type { InterruptionReason, ReasonOptions } from '../../common/error-reasons.ts';
 import { ErrorWithReason, KontikiError } from '../../common/errors.ts';
 import { backoffMs } from '../../platform/backoff.ts';
+import { keepNames } from '../../platform/copies.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { AdminServers } from '../admin/admin-servers.ts';
@@ -47,6 +48,7 @@ export class PlacementIncomplete extends ErrorWithReason<'stalled' | Interruptio
     this.problems = problems;
   }
 }
+keepNames({ PlacementIncomplete });
 
 /** Returns what remains to be done. A phase that has steps runs before the phases after it. */
 export type Phase = (layout: Layout, declines: Declines) => Plan;

@@ -1,3 +1,4 @@
+import { keepNames } from '../../platform/copies.ts';
 import type { InterruptionReason } from '../error-reasons.ts';
 import { ErrorWithReason } from '../errors.ts';
 
@@ -39,3 +40,5 @@ export class AdminFailed extends ErrorWithReason<
   readonly code = 'KONTIKI_ADMIN_FAILED';
   readonly outcomeKnown = true;
 }
+
+keepNames({ AdminRefused, AdminFailed });

@@ -1,3 +1,4 @@
+import { keepNames } from '../../platform/copies.ts';
 import { KontikiError } from '../errors.ts';
 
 /**
@@ -29,3 +30,5 @@ export class ForeignCursor extends KontikiError {
     super(`the cursor belongs to cluster ${cursorCluster}, but this is cluster ${cluster}`);
   }
 }
+
+keepNames({ Compacted, ForeignCursor });

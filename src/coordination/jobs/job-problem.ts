@@ -1,4 +1,5 @@
 import { KontikiError } from '../../common/errors.ts';
+import { keepNames } from '../../platform/copies.ts';
 
 /** Reports that a job did not run as scheduled. It is passed to `onError`, or else logged and emitted as a process warning. */
 export class JobProblem extends KontikiError {
@@ -32,3 +33,4 @@ export class JobProblem extends KontikiError {
     this.occurrences = occurrences;
   }
 }
+keepNames({ JobProblem });

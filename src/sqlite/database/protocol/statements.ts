@@ -2,7 +2,7 @@
 
 import { types } from 'node:util';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
-import { recognizeAcrossCopies } from '../../../platform/copies.ts';
+import { keepNames, recognizeAcrossCopies } from '../../../platform/copies.ts';
 import { formatValue } from '../../../raft/option-validation.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
 import { kindOf } from '../../rules/statement-rules.ts';
@@ -73,6 +73,7 @@ export class SqlError extends Error {
     if (rawCode !== undefined) failures.set(this, { ...failure, rawCode });
   }
 }
+keepNames({ SqlError });
 recognizeAcrossCopies(SqlError, /^SQLITE_|_CLOSED$/);
 
 const failures = new WeakMap<object, Failure>();
