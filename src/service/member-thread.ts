@@ -8,13 +8,14 @@ import { StorageRefused } from '../storage/errors.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { MemberFailed, unpackErrors } from './errors.ts';
 import type { Answers, FromMember, Opened, ToMember } from './messages.ts';
-import { loadersFor, loadModule, moduleFailed } from './module.ts';
-import type { ServiceGroup, ServiceOptions } from './options.ts';
+import { loadModule, moduleFailed } from './module.ts';
+import { runsOnMain, type ServiceGroup, type ServiceOptions } from './options.ts';
 import type { Port, ServicePlatform } from './platform.ts';
 import { PortChannel } from './port-channel.ts';
 import type { AnyClientSettings, Role } from './role.ts';
 import { serveMember } from './serve-member.ts';
 import type { MemberSettings } from './settings.ts';
+import { loadersFor } from './tsx.ts';
 import { installedEntries, MODULE_FAILED, WORKER_SCRIPT } from './worker-script.ts';
 
 export interface MemberOwner {
@@ -61,7 +62,7 @@ export class MemberThread implements Role {
   async open(settings: MemberSettings, options: ServiceOptions): Promise<Opened> {
     const port = this.#ports.port2;
     if (this.#platform.startMember) this.#platform.startMember(port, settings);
-    else if (options.thread === 'main') {
+    else if (runsOnMain(options)) {
       const module = await loadModule(settings, options);
       if (this.#isClosed) throw new Closed();
       serveMember(port as MessagePort, settings, module);
@@ -70,7 +71,7 @@ export class MemberThread implements Role {
       const script = entries === null ? (await import('./embedded.ts')).memberScript : null;
       if (this.#isClosed) throw new Closed();
       this.#startWorker(
-        { port, settings, entries, script, loaders: loadersFor(settings) },
+        { port, settings, entries, script, loaders: loadersFor(settings.module) },
         options.resourceLimits,
       );
     }

@@ -1,5 +1,3 @@
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { isMainThread, type MessagePort } from 'node:worker_threads';
 import type { Logger } from 'pino';
@@ -37,6 +35,7 @@ import { type MemberModule, type ServiceGroup, suppliedOptions } from './options
 import type { MemberPlatform, Port } from './platform.ts';
 import { PortChannel } from './port-channel.ts';
 import type { MemberSettings } from './settings.ts';
+import { openOnAnyPort } from './standalone-port.ts';
 import { StoppedGroups } from './stopped-groups.ts';
 
 const WAS_REMOVED =
@@ -132,12 +131,18 @@ export class Member {
   }
 
   async #open(): Promise<Opened> {
-    const { id, directory, zone, insecure, alsoIpv6 = false, module: url } = this.#settings;
-    const logger = this.#logger({});
+    const { listen, module: url } = this.#settings;
     checkHooks(this.#module, url !== null);
-    checkNames(this.#module, (message) => logger.warn(message));
+    checkNames(this.#module, this.#logger({}).warn);
+    return listen === null
+      ? openOnAnyPort(this.#settings, (chosen) => this.#openOn(chosen))
+      : this.#openOn(listen);
+  }
+
+  async #openOn(listen: string): Promise<Opened> {
+    const { id, directory, zone, insecure, alsoIpv6 = false } = this.#settings;
+    const logger = this.#logger({});
     const tls = tlsOf(this.#settings, this.#module);
-    const listen = this.#settings.listen ?? (await freeAddress());
     const members = this.#settings.members ?? [{ id, address: listen }];
     const { address } = members.find((member) => member.id === id) as { address: string };
     const isServed = tls !== undefined || insecure || isLoopback(parseAddress(listen) as Address);
@@ -356,15 +361,6 @@ function stepsOf(migrations: string | readonly string[] | undefined): readonly s
 function whyNoReplica(error: unknown): string {
   if (error instanceof Removed) return WAS_REMOVED;
   return error ? `its replica has stopped: ${messageOf(error)}` : 'this member has no replica of it';
-}
-
-/** A bootstrap list cannot have port 0, so the port is chosen before the transport listens on it. */
-async function freeAddress(): Promise<string> {
-  const server = createServer().listen({ host: '127.0.0.1', port: 0, exclusive: true });
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
 }
 
 async function activateHighest(

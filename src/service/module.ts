@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
 import type { Definition } from '../definition/define.ts';
 import { isDefinition } from '../node/base/defined-hooks.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
+import { formatValue } from '../raft/option-validation.ts';
 import type { TlsOptions } from '../transport/index.ts';
 import { encryptedKeyProblem } from './inputs/certificate-files.ts';
 import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
@@ -14,6 +14,12 @@ import type { MemberSettings } from './settings.ts';
 /** Loads the application's module on this thread. */
 export async function loadModule(settings: MemberSettings, options: ServiceOptions): Promise<MemberModule> {
   if (settings.module === null) return (options.module ?? {}) as MemberModule;
+  // A bundler can turn `new URL('counter.js', import.meta.url)` into the address of an asset.
+  if (!settings.module.startsWith('file:'))
+    throw new InvalidOptions([
+      LOADING_ADVICE,
+      `module: expected the URL of a file, found ${formatValue(settings.module)}`,
+    ]);
   try {
     const loaded = await load(settings.module);
     return { ...loaded.default, ...loaded };
@@ -33,34 +39,18 @@ async function load(url: string): Promise<MemberModule & { readonly default?: Me
   }
 }
 
-/**
- * Returns the URLs of the loaders that the worker must register before it imports the module. Other loaders reach a
- * worker through Node's flags, but tsx registers itself only on the main thread.
- */
-export function loadersFor({ module }: MemberSettings): string[] {
-  const from = module !== null && /\.[cm]?tsx?$/.test(module) ? findTsx() : null;
-  if (from === null) return [];
-  // `require` finds the CommonJS builds, one of which fails to register its hooks on Node.js 20.
-  const paths = ['tsx/cjs/api', 'tsx/esm/api'].map((name) => createRequire(from).resolve(name));
-  return paths.map((path) => pathToFileURL(path.replace(/\.cjs$/, '.mjs')).href);
-}
+/** The codes and names of the errors in resolving or parsing a module, as opposed to those that its own code throws. */
+const NOT_LOADABLE =
+  /MODULE_NOT_FOUND$|^ERR_(UNKNOWN_(FILE|MODULE)|UNSUPPORTED|PACKAGE|IMPORT|REQUIRE_ESM|INVALID_(MODULE|TYPESCRIPT))|^(Syntax|Transform)Error$/;
+const LOADING_ADVICE =
+  'module: Node.js loads this file without your framework, bundler or test runner. If the path is right, import the ' +
+  'definition and call `start({ module: { machine } })`. To keep the worker thread, name a compiled file, or run the program with tsx';
 
-/** If tsx runs this program, returns a file from which it can be resolved. */
-function findTsx(): string | null {
-  const flags = [...process.execArgv, ...(process.env.NODE_OPTIONS?.split(/\s+/) ?? [])];
-  const preloads = flags.map((flag) => flag.replace(/^--\w+=/, ''));
-  if (preloads.some((name) => /^tsx(\/esm)?$/.test(name))) return resolve('package.json');
-  return preloads.find((name) => /^file:.*\/tsx\/dist\//.test(name)) ?? null;
-}
-
+/** @param error - The error of the import, or the worker's report of it, which has its code or name as `kind`. */
 export function moduleFailed(error: unknown): InvalidOptions {
-  const advice =
-    'module: Node.js cannot load this kind of file; run the program with tsx, or name a compiled file';
-  const why = messageOf(error);
-  return new InvalidOptions([
-    ...(why.includes('ERR_UNKNOWN_FILE_EXTENSION') ? [advice] : []),
-    `module: ${why}`,
-  ]);
+  const { kind, code, name } = Object(error);
+  const needsAdvice = NOT_LOADABLE.test(String(kind ?? code ?? name));
+  return new InvalidOptions([...(needsAdvice ? [LOADING_ADVICE] : []), `module: ${messageOf(error)}`]);
 }
 
 /** Replaces a definition in `machine` with the function that a hand-written state machine has there. */

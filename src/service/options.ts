@@ -5,6 +5,7 @@ import type { Anything } from '../common/requests/read-options.ts';
 import type { CoordinatorOptions } from '../coordination/index.ts';
 import type { Definition } from '../definition/define.ts';
 import type { AnyGroupOptions } from '../host/host-options.ts';
+import { isPromiseLike } from '../platform/promise-like.ts';
 import {
   aBoolean,
   andThen,
@@ -127,7 +128,10 @@ export interface ServiceOptions {
         readonly client?: SqlClientOptions | undefined;
       })
     | undefined;
-  /** The path or URL of a module that the worker loads. With `thread: 'main'`, it can also be the exports themselves. */
+  /**
+   * The path or URL of a module that the worker loads. It can also be the exports themselves, as in `{ machine }`, and the
+   * replicas then run on the application's thread.
+   */
   readonly module?: string | URL | MemberModule | DefinitionModule | undefined;
   /** Options for the nodes of all groups, such as `raft`. They cannot contain functions; see `module`. */
   readonly node?: NodeOptions | undefined;
@@ -140,7 +144,7 @@ export interface ServiceOptions {
    * that group fail, and the member stays ready. Default: `stop`, which closes the service and emits `error`.
    */
   readonly onGroupFailure?: 'stop' | 'isolate' | undefined;
-  /** Where the replicas run. Default: `worker`. */
+  /** Where the replicas run. Default: `worker`, or `main` if `module` is an object of exports. */
   readonly thread?: 'worker' | 'main' | undefined;
   /** The limits of the worker's heap. Default: Node's, but with a `maxYoungGenerationSizeMb` of 24. */
   readonly resourceLimits?: ResourceLimits | undefined;
@@ -194,6 +198,25 @@ const crossing = andThen(anObject, (name, value) => {
 /** Jest has a URL class of its own, so `instanceof` is not enough. */
 export const isUrl = (value: unknown): value is URL => isOptions(value) && typeof value.href === 'string';
 
+const isExports = (module: unknown): boolean => isOptions(module) && !isUrl(module);
+
+/** Functions cannot reach a worker, so a module that is given as its exports runs on the application's thread by default. */
+export function runsOnMain({ thread, module, resourceLimits }: ServiceOptions): boolean {
+  return thread === undefined ? isExports(module) && resourceLimits === undefined : thread === 'main';
+}
+
+const aModule: Check = (name, value, options) => {
+  if (isText(value) || isUrl(value)) return [];
+  if (isPromiseLike(value)) return [`${name}: found a promise; await it first`];
+  if (!isExports(value))
+    return [`${name}: expected the path or URL of a module, or its exports, as in \`{ machine }\``];
+  if (runsOnMain(options as ServiceOptions)) return [];
+  return [
+    `${name}: expected the path or URL of a module, because functions cannot reach the worker. To run these exports on the ` +
+      "application's thread, omit `thread` and `resourceLimits`",
+  ];
+};
+
 const supplied: Check = (name) => [`${name}: the service sets this option itself`];
 
 export const serviceOptions: OptionTable<ServiceOptions> = {
@@ -208,10 +231,7 @@ export const serviceOptions: OptionTable<ServiceOptions> = {
   allowStandalone: aBoolean,
   insecure: aBoolean,
   sql: crossing,
-  module: (name, value, { thread }) =>
-    isText(value) || isUrl(value) || (thread === 'main' && isOptions(value))
-      ? []
-      : [`${name}: expected the path or URL of a module, because functions cannot reach the worker`],
+  module: aModule,
   node: crossing,
   storage: nested<Partial<FileStorageOptions>>('an object', {
     ...(storageOptions as OptionTable<Partial<FileStorageOptions>>),

@@ -25,7 +25,8 @@ export async function realClock(needsGlobals: boolean): Promise<Clock> {
   if (!(isStopped || needsGlobals) || (await runs(nodeClock()))) return captured;
   throw new InvalidOptions([
     'fake timers have stopped the clock that the service needs. Enable them only after `kontiki/service` has been ' +
-      "imported, and do not combine them with `thread: 'main'`. To test in simulated time, use `serviceUnderFaults`",
+      "imported, and do not combine them with `thread: 'main'` or a `module` that is an object. " +
+      'To test in simulated time, use `serviceUnderFaults`',
   ]);
 }
 

@@ -24,7 +24,7 @@ import type { AddressOf } from '../sqlite/database/protocol/direct-address.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
-import { writeStandaloneFile } from './inputs/standalone-file.ts';
+import { deleteStandaloneFile, writeStandaloneFile } from './inputs/standalone-file.ts';
 import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
 import { loadModule } from './module.ts';
@@ -33,13 +33,19 @@ import { CallCounter } from './monitoring/call-counter.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
 import { HealthMonitor, type Observed } from './monitoring/health-monitor.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
-import type { MachineTypes, MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
+import {
+  type MachineTypes,
+  type MemberModule,
+  runsOnMain,
+  type ServiceGroup,
+  type ServiceOptions,
+} from './options.ts';
 import type { ServicePlatform } from './platform.ts';
 import { realClock } from './real-time.ts';
 import { RemoteMembers } from './remote-members.ts';
 import { RemovedWatches } from './removed-watches.ts';
 import type { AnyClient, AnyClientSettings, Role } from './role.ts';
-import { type MemberSettings, memberSettings } from './settings.ts';
+import { isForDevelopment, type MemberSettings, memberSettings } from './settings.ts';
 import { createTemporaryDirectory } from './temporary-directory.ts';
 
 /** The answer to a probe. Send `status` as the HTTP status, and `reason` as the body. */
@@ -133,7 +139,6 @@ export class Service<Value = unknown, Module = unknown>
   #machine: AnyClient | null = null;
   #opened: Opened | null = null;
   #deleteDirectory: (() => void) | null = null;
-  #deleteStandaloneFile: (() => void) | undefined;
   #backups: InstanceBackups | null = null;
   #areClientsClosed = false;
   #isStarted = false;
@@ -148,7 +153,8 @@ export class Service<Value = unknown, Module = unknown>
     // This precedes the first wait, because the caller may then change the options or variables for another member.
     const settings = memberSettings(options, process.env);
     labHooks()?.checkService(settings);
-    return Service.#start(nodePlatform(await realClock(options.thread === 'main')), settings, options);
+    const hasReplicasHere = settings.role !== 'client' && runsOnMain(options);
+    return Service.#start(nodePlatform(await realClock(hasReplicasHere)), settings, options);
   }
 
   static async #start<Value>(
@@ -361,6 +367,9 @@ export class Service<Value = unknown, Module = unknown>
     const { address, groups, hasCodecs } = this.#opened;
     const { codecs } = hasCodecs ? await loadModule(settings, options) : { codecs: {} };
     if (this.#closing !== null) throw new Closed();
+    // The member holds its directory by now, so the file cannot be that of a running member.
+    if (this.#member.hasReplicas && !isForDevelopment(settings))
+      this.#platform.deleteStandaloneFile?.(settings.directory);
     if (groups.includes('machine') && !this.#clients.has('machine')) this.#connect('machine', codecs);
     if (settings.members === null && options.allowStandalone !== true && !settings.isTemporary) {
       this.#logger.warn(
@@ -386,15 +395,14 @@ export class Service<Value = unknown, Module = unknown>
 
   /** Lets the command line find a standalone member in development. The member works without that, so this never rejects. */
   async #announce(): Promise<void> {
-    const { members, allowStandalone, isTemporary, directory } = this.#settings;
     const write = this.#platform.writeStandaloneFile;
-    if (write === undefined || members !== null || allowStandalone || isTemporary) return;
+    if (write === undefined || !isForDevelopment(this.#settings)) return;
     const client = this.#clients.get('default') as AnyClient;
     try {
       await client.waitForLeader();
       if (this.#areClientsClosed || client.clusterId === null) return;
       const connection = { endpoints: `${this.id}=${this.address}`, clusterId: client.clusterId };
-      this.#deleteStandaloneFile = write(directory, connection);
+      write(this.#settings.directory, connection);
     } catch (error) {
       if (this.#closing === null)
         this.#logger.warn(`the command line will need --endpoints for this member: ${messageOf(error)}`);
@@ -497,8 +505,6 @@ export class Service<Value = unknown, Module = unknown>
 
   async #closeMember(): Promise<void> {
     this.#areClientsClosed = true;
-    // This precedes the release of the directory, after which the file may be that of the next member.
-    this.#deleteStandaloneFile?.();
     this.#backups?.close();
     this.#sql?.close();
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
@@ -516,6 +522,7 @@ const nodePlatform = (clock: Clock): ServicePlatform => ({
   processName: processName(),
   logProcessWarnings,
   writeStandaloneFile,
+  deleteStandaloneFile,
   channel: () => new MessageChannel(),
   dialChild,
 });

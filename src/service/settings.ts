@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { resolve } from 'node:path';
@@ -6,6 +5,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
 import { anId, assertOptions, validateMembers } from '../common/option-checks.ts';
 import { log } from '../common/plain-logger.ts';
+import { randomHex } from '../platform/system/node-random.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { formatValue } from '../raft/option-validation.ts';
 import { stepsOf } from '../sqlite/migrations/steps/folder.ts';
@@ -18,6 +18,7 @@ import { existingPath } from './inputs/paths.ts';
 import { cleanValue, type Found, SettingsReader, type Variables } from './inputs/reader.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
 import { isUrl, type ServiceOptions, serviceOptions } from './options.ts';
+import { withSourceFallback } from './tsx.ts';
 
 /** All that a member needs to start. It is plain data, so that it can reach the worker. */
 export interface MemberSettings {
@@ -117,6 +118,11 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
   return settings;
 }
 
+/** Whether this is a standalone member in development, which has a `connection.json`. */
+export function isForDevelopment({ members, allowStandalone, isTemporary }: MemberSettings): boolean {
+  return members === null && !allowStandalone && !isTemporary;
+}
+
 function roleOf(sources: Sources): MemberSettings['role'] {
   const { value = 'member', source } = sources.find('role') ?? {};
   const role = value.toLowerCase();
@@ -177,7 +183,7 @@ function listenOf(sources: Sources, own: BootstrapMember | undefined): Listener 
 }
 
 function directoryOf(sources: Sources, isStandalone: boolean, id: string): string {
-  if (sources.options.temporary) return resolve(tmpdir(), `kontiki-${randomUUID()}`);
+  if (sources.options.temporary) return resolve(tmpdir(), `kontiki-${randomHex()}`);
   const found = sources.read('directory');
   const { path, warning, doubt } = dataDirectory(found, sources.variables);
   if (warning !== undefined) sources.warnings.push(warning);
@@ -274,6 +280,6 @@ function sqlSettings({
 }
 
 function moduleUrl(module: ServiceOptions['module']): string | null {
-  if (typeof module === 'string') return module.startsWith('file:') ? module : pathToFileURL(module).href;
-  return isUrl(module) ? module.href : null;
+  if (typeof module !== 'string') return isUrl(module) ? withSourceFallback(module.href) : null;
+  return withSourceFallback(module.startsWith('file:') ? module : pathToFileURL(module).href);
 }

@@ -10,17 +10,16 @@ export const MODULE_FAILED = 'module-failed';
  *
  * The replicas run in the copy of Kontiki that the application's module has imported, whichever copy has started the
  * worker. For an installed package, that is the form that was loaded last (`src/platform/copies.ts`). A module that was
- * bundled with Kontiki must export `serveMember`, because a minifier can remove the names by which two copies recognize
- * each other's errors.
+ * bundled with Kontiki must export `serveMember`, because the worker has no other way to reach that copy.
  */
 export const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: { port, settings, entries, script, loaders } }) => {
-  const refuse = (why) => { throw Object.assign(new Error(why), { code: '${MODULE_FAILED}' }); };
+  const refuse = (why, kind) => { throw Object.assign(new Error(why), { code: '${MODULE_FAILED}', kind }); };
   for (const loader of loaders) (await import(loader)).register();
-  const loaded = settings.module && await import(settings.module).catch((error) => refuse(error?.stack ?? String(error)));
+  const loaded = settings.module && await import(settings.module).catch((error) => refuse(error?.stack ?? String(error), String(error?.code ?? error?.name)));
   const module = { ...loaded?.default, ...loaded };
   const form = globalThis[Symbol.for('kontiki.loadedForms')]?.at(-1);
   let library = module.serveMember ? module : entries && await import(entries[form] ?? entries.otherwise);
-  if (!library && loaded) refuse("in a bundled application, it must have the line: export { serveMember } from 'kontiki/service'");
+  if (!library && loaded) refuse("in a bundled application, it must have the line: export { serveMember } from 'kontiki/service'. Or import the definition, and call start({ module: { machine } })");
   if (!library) new Function('require', 'exports', script)((await import('node:module')).createRequire(process.cwd() + '/'), (library = {}));
   library.serveMember(port, settings, module);
 }).catch((error) => process.nextTick(() => { throw error; }));`;

@@ -1,12 +1,15 @@
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, it } from 'vitest';
+import { globSync } from 'tinyglobby';
+import { expect, it, onTestFinished } from 'vitest';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
-import { DIST, moduleWith, started } from './support.ts';
+import { DIST, endpointsOf, moduleWith, started } from './support.ts';
 
 const MODULE = `
 import { cell, defineStateMachine } from 'kontiki';
@@ -42,6 +45,7 @@ it('`rows` and `status` find the standalone member of their folder while it runs
     expect(refused).toMatchObject(NO_ENDPOINTS);
     const [, file] = /add --config (.*)/.exec(refused.err);
     expect(await run('snapshot', '--config', file, '--group', 'machine')).toMatchObject({ code: 0 });
+    expect(service.log.join()).not.toMatch(/handshake|refused/);
     await service.close();
     expect((await run('snapshot')).err).not.toContain('standalone');
     expect(await run('status')).toMatchObject(NO_ENDPOINTS);
@@ -89,11 +93,89 @@ it('a standalone member for production is not found, and a second start leaves t
   await started({ directory: production, allowStandalone: true });
   await started({ directory: development });
   await expect(started({ directory: development })).rejects.toMatchObject({ name: 'StorageRefused' });
+  await expect(started({ directory: development, allowStandalone: true })).rejects.toMatchObject({
+    name: 'StorageRefused',
+  });
   expect([production, development].map((one) => existsSync(join(one, 'connection.json')))).toEqual([
     false,
     true,
   ]);
 });
+
+/** Returns the directory of a standalone member that has run and stopped. */
+async function stoppedMember(options = {}) {
+  const directory = temporaryFolder();
+  const service = await started({ directory, ...options });
+  await service.close();
+  return { directory, address: service.address, file: join(directory, 'connection.json') };
+}
+
+it('neither a restart nor a stop changes a file that nodemon watches', async () => {
+  const options = {
+    module: moduleOf(1),
+    sql: { driver: '@photostructure/sqlite', migrations: ['CREATE TABLE notes (text)'] },
+  };
+  const { directory, address } = await stoppedMember(options);
+  const watched = () =>
+    Object.fromEntries(
+      globSync('**/*.{js,mjs,cjs,json}', { cwd: directory }).map((name) => [
+        name,
+        statSync(join(directory, name)).mtimeMs,
+      ]),
+    );
+  const before = watched();
+  expect(Object.keys(before)).toContain('connection.json');
+  const service = await started({ directory, ...options });
+  expect(service.address).toBe(address);
+  await service.close();
+  expect(watched()).toEqual(before);
+});
+
+it('if another program has taken the port, the member counts as stopped, and restarts on a free one', async () => {
+  const module = moduleOf(1);
+  const { directory, address } = await stoppedMember({ module });
+  const other = createServer().listen(Number(address.split(':')[1]), '127.0.0.1');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  expect(await commandsIn(directory)('status')).toMatchObject(NO_ENDPOINTS);
+  const service = await started({ directory, module });
+  expect(service.log.join()).not.toContain('EADDRINUSE');
+  expect(await commandsIn(directory)('rows', 'total')).toMatchObject({ code: 0, out: '1\n' });
+});
+
+it('two copies of a directory start together, and a stopped one does not lead to the other', async () => {
+  const { directory, address } = await stoppedMember();
+  const copies = [temporaryFolder(), temporaryFolder()];
+  for (const copy of copies) cpSync(directory, copy, { recursive: true });
+  const services = await Promise.all(copies.map((copy) => started({ directory: copy })));
+  expect(services.filter((service) => service.address === address)).toHaveLength(1);
+  expect(await commandsIn(directory)('status')).toMatchObject(NO_ENDPOINTS);
+});
+
+it('`listen` wins over the last port, and a member without a storage does not reuse it', async () => {
+  const { directory, file } = await stoppedMember();
+  const [endpoint] = await endpointsOf('local');
+  const listen = endpoint.replace('local=', '');
+  await (await started({ directory, listen })).close();
+  expect(JSON.parse(readFileSync(file, 'utf8')).endpoints).toBe(endpoint);
+  rmSync(join(directory, 'raft'), { recursive: true });
+  expect((await started({ directory })).address).not.toBe(listen);
+});
+
+it.each(['allowStandalone', 'endpoints'])(
+  "a start with `%s` deletes the file, but not an operator's own",
+  async (option) => {
+    const { directory, address, file } = await stoppedMember();
+    const options =
+      option === 'endpoints' ? { id: 'local', endpoints: `local=${address}` } : { allowStandalone: true };
+    const own = readFileSync(file, 'utf8').replace('{', '{"group":"machine",');
+    await (await started({ directory, ...options })).close();
+    expect(existsSync(file)).toBe(false);
+    writeFileSync(file, own);
+    await started({ directory, ...options });
+    expect(readFileSync(file, 'utf8')).toBe(own);
+  },
+);
 
 it('a client instance without a module is told that it needs one', async () => {
   const member = await started({ temporary: true, module: moduleOf(1) });

@@ -10,7 +10,8 @@ import { dataDirectory } from '../../../src/service/inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from '../../../src/service/inputs/endpoints.ts';
 import { existingPath, expandPath } from '../../../src/service/inputs/paths.ts';
 import { type Found, SettingsReader } from '../../../src/service/inputs/reader.ts';
-import { readStandaloneFile, standaloneFileIn } from '../../../src/service/inputs/standalone-file.ts';
+import { runningStandalone } from '../../../src/service/inputs/running-standalone.ts';
+import { standaloneFileIn } from '../../../src/service/inputs/standalone-file.ts';
 import { normalisePastedText } from '../../../src/tooling/pasted-text.ts';
 import { tcpAddressMistake } from '../../../src/transport/tcp/address-mistake.ts';
 import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
@@ -117,7 +118,7 @@ export async function resolveConnection(
       ? {}
       : await readConfig(configFile, env, problems);
   if (problems.length > problemsBefore) return { members: [] };
-  const standalone = standaloneSettings(args, env, findsStandalone);
+  const standalone = await standaloneSettings(args, env, findsStandalone);
   const [endpoints, group, ca, cert, key, clusterId] = FILE_SETTINGS.map(
     (name) => given(name) ?? config[name] ?? standalone[name],
   );
@@ -155,17 +156,17 @@ export async function resolveConnection(
  * Returns nothing if any setting was meant to name a cluster, even one that is empty or misspelled. If `isUsed` is false, it
  * also returns nothing, and prints the flag that selects the standalone member.
  */
-function standaloneSettings(
+async function standaloneSettings(
   args: ConnectionArguments,
   env: CliEnvironment,
   isUsed: boolean,
-): Partial<Record<Setting, Found>> {
+): Promise<Partial<Record<Setting, Found>>> {
   const { variables } = env;
   const reader = new SettingsReader<Setting | 'directory'>(args, variables);
   const named = args.endpoints ?? args.config ?? variables.KONTIKI_ENDPOINTS ?? variables.KONTIKI_CONFIG;
   if (named !== undefined || reader.misspellings.length > 0) return {};
   const { path } = dataDirectory(reader.read('directory'), variables);
-  const connection = readStandaloneFile(path);
+  const connection = await runningStandalone(path);
   if (connection === null) {
     if (isUsed && existsSync(path))
       env.printError(

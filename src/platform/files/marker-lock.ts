@@ -8,12 +8,12 @@
  * that start together, at least one therefore sees the other. docs/reference/platforms.md lists what cannot be seen.
  */
 
-import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type DirectoryLock, nullWhenMissing } from '../disk.ts';
+import { randomHex } from '../system/node-random.ts';
 import { codeOf } from '../thrown-value.ts';
 import { locked } from './lock-errors.ts';
 import { listenOn } from './socket-lock.ts';
@@ -31,7 +31,7 @@ export async function lockByMarker(
   await refuseKernelLock(directory);
   await removeStaleMarkers(directory);
   const folder = await openFolder(directory);
-  const name = `${MARKER_PREFIX}${randomBytes(8).toString('hex')}`;
+  const name = `${MARKER_PREFIX}${randomHex(8)}`;
   const marker = await listenOn(`${folder.path}/${name}`);
   const current = resolve(directory, 'lock', 'CURRENT');
   const release = async (): Promise<void> => {

@@ -1,8 +1,8 @@
-import { randomInt } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, resolve, toNamespacedPath } from 'node:path';
 import { promisify } from 'node:util';
 import type { Disk, DiskFile } from '../disk.ts';
+import { nodeRandom } from '../system/node-random.ts';
 import { codeOf, messageOf } from '../thrown-value.ts';
 import { spaceOf } from './free-space.ts';
 import { lock } from './node-lock.ts';
@@ -37,7 +37,7 @@ const SECTOR_BYTES = 512;
  * fixed size they would all be slow on the same write, and no quorum could avoid the delay. Sizes above 1 MiB
  * gave no further benefit.
  */
-const randomZerosAheadBytes = (): number => randomInt(640, 1025) * 1024;
+const randomZerosAheadBytes = (): number => nodeRandom().integer(640, 1025) * 1024;
 
 /** Returns a `Disk` that uses the local file system. */
 export function nodeDisk(): Disk {

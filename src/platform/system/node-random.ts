@@ -1,19 +1,21 @@
-import { randomFillSync, randomInt } from 'node:crypto';
+import { generateKeySync } from 'node:crypto';
 import type { Random } from '../random.ts';
+
+/**
+ * Returns bytes of the system's secure generator. It takes them as a key, because applications' tests mock `randomUUID`,
+ * `randomBytes` and the like, even before Kontiki is loaded, and two members must never get the same directory or identity.
+ */
+function secureBytes(length: number): Buffer {
+  return length === 0 ? Buffer.alloc(0) : generateKeySync('hmac', { length: 8 * length }).export();
+}
+
+/** Returns random hexadecimal digits, for a unique name. */
+export function randomHex(bytes: number = 16): string {
+  return secureBytes(bytes).toString('hex');
+}
 
 /** Returns a `Random` that uses the operating system's random number generator. */
 export function nodeRandom(): Random {
-  const pool = new BigUint64Array(POOL_WORDS);
-  let next = POOL_WORDS;
-  const word = (): bigint => {
-    if (next === POOL_WORDS) {
-      randomFillSync(pool);
-      next = 0;
-    }
-    const value = pool[next] ?? 0n;
-    next += 1;
-    return value;
-  };
   return {
     integer(from, to) {
       if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || from >= to) {
@@ -21,7 +23,7 @@ export function nodeRandom(): Random {
       }
       // Fast path without bigints, which are slow: a follower picks a new election timeout on every
       // heartbeat.
-      if (to - from < RANDOM_INT_RANGE_LIMIT) return randomInt(from, to);
+      if (to - from <= SAMPLE_VALUES) return from + below(to - from);
       const span = BigInt(to) - BigInt(from);
       // Use rejection sampling, because taking the remainder alone would be biased towards small values.
       const limit = WORD_VALUES - (WORD_VALUES % span);
@@ -30,11 +32,25 @@ export function nodeRandom(): Random {
       return Number(BigInt(from) + (sample % span));
     },
     bytes(length) {
-      return randomFillSync(new Uint8Array(length));
+      return new Uint8Array(secureBytes(length));
     },
   };
 }
 
-const RANDOM_INT_RANGE_LIMIT = 2 ** 48;
-const POOL_WORDS = 128;
+const SAMPLE_BYTES = 6;
+const SAMPLE_VALUES = 2 ** 48;
+const POOL_BYTES = 1024 * SAMPLE_BYTES;
 const WORD_VALUES = 1n << 64n;
+
+let pool: Buffer = Buffer.alloc(0);
+let offset = 0;
+
+/** Returns a uniform integer below `span`, which is at most `SAMPLE_VALUES`, by rejection sampling. */
+function below(span: number): number {
+  if (offset === pool.length) [pool, offset] = [secureBytes(POOL_BYTES), 0];
+  const sample = pool.readUIntBE(offset, SAMPLE_BYTES);
+  offset += SAMPLE_BYTES;
+  return sample < SAMPLE_VALUES - (SAMPLE_VALUES % span) ? sample % span : below(span);
+}
+
+const word = (): bigint => (BigInt(below(2 ** 32)) << 32n) | BigInt(below(2 ** 32));

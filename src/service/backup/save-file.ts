@@ -1,9 +1,9 @@
-import { randomUUID } from 'node:crypto';
 import { lstat, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { nullWhenMissing } from '../../platform/disk.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
 import { labHooks } from '../../platform/lab-hooks.ts';
+import { randomHex } from '../../platform/system/node-random.ts';
 import {
   type BackupLayout,
   openBackup,
@@ -20,7 +20,7 @@ export async function saveBackupFile(
 ): Promise<void> {
   labHooks()?.checkPath('backup', path);
   const disk = nodeDisk();
-  const temporary = `${path}.${randomUUID()}.partial`;
+  const temporary = `${path}.${randomHex()}.partial`;
   const file = await open(temporary, 'wx', 0o600);
   try {
     for await (const chunk of chunks) await file.appendFile(chunk);
@@ -48,7 +48,7 @@ export async function replaceBackup(
   if (existing?.isFile() && existing.size > 0) {
     const why = whyToKeep(await layoutOf(path).catch(() => null), await layoutOf(temporary));
     if (why !== null) {
-      const kept = `${path}.${randomUUID()}.kept`;
+      const kept = `${path}.${randomHex()}.kept`;
       await rename(path, kept);
       warn(`${path} ${why}, so it was moved to ${kept}. Give each backup a name of its own`);
       await nodeDisk().syncDirectory(dirname(path));

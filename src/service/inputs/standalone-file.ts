@@ -1,7 +1,11 @@
-// A standalone member in development listens on any free port. While it runs, its directory therefore has a config file for the
-// command line. The file names the cluster too, because after a crash another member can get that port.
+// A standalone member in development listens on any free port, so its directory has a config file for the command line. The
+// file names the cluster too, because another member can get that port later. Tools such as nodemon restart a program when a
+// JSON file changes, so neither a stop nor an ordinary restart may touch the file.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { type Address, parseAddress } from '../../transport/address.ts';
+import { parseEndpoints } from './endpoints.ts';
 
 export interface StandaloneConnection {
   readonly endpoints: string;
@@ -10,17 +14,31 @@ export interface StandaloneConnection {
 
 export const standaloneFileIn = (directory: string): string => join(directory, 'connection.json');
 
-/** Writes the file, and returns the function that deletes it. */
-export function writeStandaloneFile(directory: string, connection: StandaloneConnection): () => void {
-  const path = standaloneFileIn(directory);
-  writeFileSync(path, `${JSON.stringify(connection)}\n`);
-  return () => {
-    try {
-      rmSync(path);
-    } catch {
-      // A file that stays behind does no more harm than it does after a crash.
-    }
-  };
+const textOf = ({ endpoints, clusterId }: StandaloneConnection): string =>
+  `${JSON.stringify({ endpoints, clusterId })}\n`;
+
+/** Writes the file, unless it already has these settings. */
+export function writeStandaloneFile(directory: string, connection: StandaloneConnection): void {
+  if (!isDeepStrictEqual(readStandaloneFile(directory), connection))
+    writeFileSync(standaloneFileIn(directory), textOf(connection));
+}
+
+/** Deletes the file if a standalone member wrote it. An operator's own config file of that name stays. */
+export function deleteStandaloneFile(directory: string): void {
+  const [path, connection] = [standaloneFileIn(directory), readStandaloneFile(directory)];
+  if (connection === null || addressIn(connection) === null) return;
+  try {
+    if (readFileSync(path, 'utf8') === textOf(connection)) rmSync(path);
+  } catch {
+    // The member works without the deletion, and the file's cluster id keeps commands from reaching another cluster.
+  }
+}
+
+/** Returns null unless the settings name exactly one valid address. */
+export function addressIn({ endpoints }: StandaloneConnection): Address | null {
+  const [only, ...others] = parseEndpoints(endpoints);
+  const address = parseAddress(only?.address ?? '');
+  return others.length > 0 || typeof address === 'string' || address.port === 0 ? null : address;
 }
 
 /** Returns null unless the directory has a complete file. */
