@@ -29,6 +29,8 @@ addMonitoring(app, cluster);
 app.addHook('preClose', async () => {
   // Otherwise the connection of such a request would stay open for another 72 seconds.
   app.server.keepAliveTimeout = 1;
+  // A browser's spare connection never carries a request, and would keep the server open.
+  setTimeout(() => app.server.closeAllConnections(), 10_000).unref();
 });
 app.addHook('onClose', () => cluster.close());
 process.on('SIGINT', () => app.close());

@@ -4,13 +4,16 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { extname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
-import { start } from 'kontiki/service';
+import { type Health, start } from 'kontiki/service';
 import { hotel } from './hotel.ts';
 import { deliverOutbox, type Mailer } from './outbox.ts';
 import { endEvents, page, sendEvents } from './page.ts';
+import { closeOnSignals } from './shutdown.ts';
 
 const { HOST = '127.0.0.1', PORT = '8001' } = process.env;
 const BODY_BYTES_MAX = 10_000;
+/** A server that has been cut off from the cluster for this long ends its streams, and their pages say so. */
+const CUT_OFF_MS = 5000;
 
 // The replica runs in a worker thread, which loads hotel.ts under `npm run dev`, and otherwise the compiled hotel.js. This waits
 // until the cluster can serve calls.
@@ -70,13 +73,13 @@ const server = createServer(async (request, response) => {
   const send = (status: number, body: object): void => {
     response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify(body)}\n`);
   };
+  const sendHealth = ({ status, reason }: Health): void => send(status, { reason });
   try {
-    if (request.url === '/ready') {
-      const { status, reason } = await cluster.readiness();
-      return send(status, { reason });
-    }
+    if (request.url === '/ready') return sendHealth(await cluster.readiness());
+    if (request.url === '/live') return sendHealth(await cluster.liveness());
     if (request.url === '/') return void response.writeHead(200, { 'content-type': 'text/html' }).end(page);
-    if (request.url === '/latest') return await sendEvents(desk.latest.watch(), response);
+    if (request.url === '/latest')
+      return await sendEvents(desk.latest.watch(undefined, { timeoutMs: CUT_OFF_MS }), response);
     const result = await answer(request);
     send(result === undefined ? 404 : 200, result ?? { error: 'no such route' });
   } catch (error) {
@@ -86,11 +89,9 @@ const server = createServer(async (request, response) => {
 server.listen(Number(PORT), HOST, () => console.log(`http://${HOST}:${PORT}`));
 
 // To shut down, first finish the requests and emails in progress, and then transfer leadership.
-for (const signal of ['SIGINT', 'SIGTERM'])
-  process.on(signal, () => {
-    server.keepAliveTimeout = 1;
-    stopping.abort();
-    endEvents();
-    // `close` waits for the emails, because they are sent under a lock. Without a quorum, it soon gives up releasing that lock.
-    server.close(() => cluster.close());
-  });
+closeOnSignals(server, () => {
+  stopping.abort();
+  endEvents();
+});
+// `close` waits for the emails, because they are sent under a lock. Without a quorum, it soon gives up releasing that lock.
+server.on('close', () => cluster.close());

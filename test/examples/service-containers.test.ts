@@ -51,3 +51,10 @@ it.each(['StatefulSet', 'Deployment'])('the pods of the %s are restricted and re
     containers: [{ securityContext }],
   });
 });
+
+it.each(['compose.yaml', 'kubernetes.yaml'])(
+  'the template `typescript` has the same %s, but no metrics to scrape',
+  (file) => {
+    expect(read(`../typescript/${file}`)).toBe(read(file).replace(/.*prometheus\.io.*\r?\n/g, ''));
+  },
+);

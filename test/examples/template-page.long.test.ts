@@ -1,31 +1,12 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
-import { connect } from 'kontiki/client';
-import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import { itInBrowser } from '../browser/browser.ts';
-import { DIST } from '../service/support.ts';
-import { temporaryFolder } from '../support/folders.ts';
-
-async function startServers(count: number) {
-  const ports = await freePorts(2 * count);
-  const members = ports.slice(count).map((port, at) => ({ id: `n${at}`, address: `127.0.0.1:${port}` }));
-  const servers = members.map(({ id }, at) => {
-    const env = {
-      KONTIKI_ENDPOINTS: members.map(({ id, address }) => `${id}=${address}`).join(),
-      KONTIKI_ID: id,
-      KONTIKI_DIRECTORY: temporaryFolder(),
-      PORT: String(ports[at]),
-    };
-    const file = join(DIST, 'examples/typescript/server.js');
-    const child = spawn(process.execPath, [file], { env, stdio: ['ignore', 'pipe', 'ignore'] });
-    onTestFinished(() => void child.kill('SIGKILL'));
-    return { id, child, url: `http://127.0.0.1:${ports[at]}/` };
-  });
-  await Promise.all(servers.map(({ child }) => once(child.stdout, 'data')));
-  return { members, servers };
-}
+import { createServer, get, request } from 'node:http';
+import { connect } from 'node:net';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { sendEvents } from '../../examples/typescript/page.ts';
+import { itInBrowser, openPage } from '../browser/browser.ts';
+import { testMachine } from '../lab/cli/test-machine.ts';
+import { runCli } from '../support/cli.ts';
+import { startServers } from './template-servers.ts';
 
 /** Repeats the request while the cluster has no leader. */
 async function book({ url }, room: string, guest: string): Promise<void> {
@@ -43,11 +24,9 @@ async function book({ url }, room: string, guest: string): Promise<void> {
 itInBrowser(
   "the template's page shows the bookings of another server, also after the leader is killed",
   async (open) => {
-    const { members, servers } = await startServers(3);
-    const client = connect({ members, group: 'machine' });
-    const { id } = await client.waitForLeader();
-    await client.close();
-    const [shown, other] = servers.filter((server) => server.id !== id);
+    const { servers, findLeader } = await startServers(3);
+    const leader = await findLeader();
+    const [shown, other] = servers.filter((server) => server !== leader);
     const page = await open(shown.url);
     await page.getByText('There are no bookings.').waitFor();
 
@@ -55,7 +34,7 @@ itInBrowser(
     await book(other, '101', guest);
     await page.getByText('Room 101').waitFor();
 
-    servers.find((server) => server.id === id).child.kill('SIGKILL');
+    await leader.stop('SIGKILL');
     await book(other, '102', 'Ada');
     await page.getByText('Room 102').waitFor();
     expect(await page.getByRole('listitem').allTextContents()).toEqual([
@@ -66,13 +45,103 @@ itInBrowser(
   },
 );
 
-it.skipIf(process.platform === 'win32')(
-  "an open stream does not keep the template's server from stopping",
-  async () => {
-    const [{ child, url }] = (await startServers(1)).servers;
-    const reader = (await fetch(`${url}latest`)).body.getReader();
-    expect(Buffer.from((await reader.read()).value).toString()).toBe('data: []\n\n');
-    child.kill('SIGTERM');
-    expect(await once(child, 'exit')).toEqual([0, null]);
-  },
-);
+itInBrowser('the page says that its server is cut off, and recovers after a 503', async () => {
+  const [shown, other] = (await startServers(2)).servers;
+  // The browser logs the 503, which `open` would count as a problem.
+  const { page } = await openPage(shown.url);
+  onTestFinished(() => page.context().close());
+  await page.getByText('There are no bookings.').waitFor();
+  await other.stop('SIGKILL');
+  await page.getByText('cut off').waitFor();
+  await page.waitForResponse((response) => response.status() === 503);
+  await other.start();
+  await book(other, '101', 'Ada');
+  await page.getByText('Room 101').waitFor();
+  expect(await page.getByRole('status').textContent()).toBe('');
+});
+
+itInBrowser('hidden tabs hold no connection, and catch up when they are shown', async (open) => {
+  const [server] = (await startServers(1)).servers;
+  // Every tab of a headless browser counts as visible.
+  const setHidden = (value: boolean) => {
+    Object.defineProperty(document, 'hidden', { value, configurable: true });
+    document.dispatchEvent(new Event('visibilitychange'));
+  };
+  const first = await open(server.url);
+  for (let tab = first, count = 1; count < 8; count += 1) {
+    await tab.evaluate(setHidden, true);
+    tab = await first.context().newPage();
+    await tab.goto(server.url);
+    await tab.getByText('There are no bookings.').waitFor();
+  }
+  await book(server, '101', 'Ada');
+  await first.evaluate(setHidden, false);
+  await first.getByText('Room 101').waitFor();
+});
+
+it('a removed member ends its streams and answers 503, but stays live', async () => {
+  const { servers, endpoints } = await startServers(3);
+  const [{ id, url }] = servers;
+  const stream = await fetch(`${url}latest`);
+  expect(stream.headers.get('x-accel-buffering')).toBe('no');
+  const removal = await runCli(['member', 'remove', id, '--endpoints', endpoints], testMachine({}));
+  expect(removal).toMatchObject({ code: 0 });
+  expect(await stream.text()).toContain('data: []');
+  const statuses = ['latest', 'totals', 'ready', 'live'].map(
+    async (path) => (await fetch(url + path)).status,
+  );
+  expect(await Promise.all(statuses)).toEqual([503, 503, 503, 200]);
+});
+
+it('`sendEvents` ends the watch of a viewer who has already left', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const viewer = get(`http://127.0.0.1:${server.address().port}`).on('error', () => {});
+  const [, response] = await once(server, 'request');
+  viewer.destroy();
+  await once(response, 'close');
+  const watch = { next: () => new Promise(() => {}), return: vi.fn(), [Symbol.asyncIterator]: () => watch };
+  await sendEvents(watch, response);
+  expect(watch.return).toHaveBeenCalled();
+});
+
+describe.skipIf(process.platform === 'win32')("the template's server", () => {
+  const body = JSON.stringify({ room: '101', guest: 'Ada', from: 1, nights: 1 });
+
+  /** Resolves once the server waits for the body. */
+  async function beginBooking(url: string) {
+    const headers = { expect: '100-continue', 'content-length': body.length };
+    const booking = request(`${url}bookings`, { method: 'POST', headers }).on('error', () => {});
+    await once(booking, 'continue');
+    return booking;
+  }
+
+  it("finishes a request, and stops despite an open stream and a browser's spare connection", async () => {
+    const [{ port, url, stop }] = (await startServers(1)).servers;
+    await once(
+      connect(port, '127.0.0.1').on('error', () => {}),
+      'connect',
+    );
+    const stream = await fetch(`${url}latest`);
+    const booking = await beginBooking(url);
+    const stopped = stop('SIGINT');
+    await expect(stream.text()).rejects.toThrow();
+    expect((await once(booking.end(body), 'response'))[0].statusCode).toBe(200);
+    expect(await stopped).toBe(0);
+  });
+
+  it('stops despite a request that never ends', async () => {
+    const [{ url, stop }] = (await startServers(1)).servers;
+    await beginBooking(url);
+    expect(await stop('SIGTERM')).toBe(0);
+  });
+
+  it('does not wait for such a request after a further Ctrl-C', async () => {
+    const [{ url, stop, signal }] = (await startServers(1)).servers;
+    await beginBooking(url);
+    const presses = setInterval(() => signal('SIGINT'), 500);
+    onTestFinished(() => clearInterval(presses));
+    expect(await stop('SIGINT')).toBe(130);
+  });
+});

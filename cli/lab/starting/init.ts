@@ -62,6 +62,9 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
 const IGNORED =
   'node_modules/\ndata/\nkontiki-data/\ncerts/\nbackups/\nrestored/\n/left/\nrecovered/\n*.backup\n';
 
+/** A project runs without these files, so `init` keeps any that its folder already has. */
+const CONTAINER_FILES = ['Dockerfile', 'compose.yaml', 'kubernetes.yaml'];
+
 /** Scripts rely on this default, so `init` keeps it, and only recommends another template. */
 const DEFAULT_TEMPLATE = 'counters';
 const DEFAULT_ADVICE =
@@ -83,8 +86,11 @@ export function initCommand(
   const source = join(packageFolder, 'examples', template);
   const folder = resolve(directory);
   const { folders = [], compiled } = chosen;
-  const programs = readdirSync(source).filter((file) =>
+  const files = readdirSync(source).filter((file) =>
     /\.(mjs|ts|yaml)$|^(Dockerfile|tsconfig\.json)$/.test(file),
+  );
+  const programs = files.filter(
+    (file) => !(CONTAINER_FILES.includes(file) && existsSync(join(folder, file))),
   );
   const existing = [...programs, ...folders].filter((file) => existsSync(join(folder, file)));
   if (existing.length > 0) {
@@ -99,7 +105,7 @@ export function initCommand(
     for (const name of folders) copyFolder(join(source, name), join(folder, name));
     setGroupName(folder, programs, template);
     const others = writeIfMissing(folder, '.gitignore', compiled ? `${IGNORED}dist/\n` : IGNORED);
-    if (template === 'service') others.push(...writeIfMissing(folder, '.dockerignore', IGNORED));
+    if (programs.includes('Dockerfile')) others.push(...writeIfMissing(folder, '.dockerignore', IGNORED));
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, chosen));
     if (requested === undefined) env.print(DEFAULT_ADVICE);
     env.print(formatNextSteps([...programs, ...folders, ...others], folder, chosen));

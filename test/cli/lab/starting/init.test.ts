@@ -60,6 +60,16 @@ it('init recommends the template with a definition only if none was chosen', () 
   expect(byChoice.printed.join('')).not.toContain('--template typescript');
 });
 
+it("the template `typescript` has container files, and keeps the folder's own", () => {
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, 'compose.yaml'), 'mine');
+  expect(initCommand({ folder, template: 'typescript' }, testMachine())).toBe(0);
+  expect(readdirSync(folder)).toEqual(
+    expect.arrayContaining(['Dockerfile', '.dockerignore', 'kubernetes.yaml']),
+  );
+  expect(readFileSync(join(folder, 'compose.yaml'), 'utf8')).toBe('mine');
+});
+
 it.each(['locks', 'sql', '..'])('init refuses the template %s, and writes nothing', (template) => {
   const folder = temporaryFolder();
   const machine = testMachine();

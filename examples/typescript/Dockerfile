@@ -1,0 +1,25 @@
+FROM node:24-slim AS build
+WORKDIR /srv/app
+
+# Copy files by name. `COPY . .` would put the keys in `certs` into the image.
+COPY package*.json *.tgz ./
+RUN npm install --ignore-scripts
+COPY tsconfig.json *.ts ./
+RUN npx tsc && npm prune --omit=dev --ignore-scripts
+
+# The final image has neither the compiler nor the sources.
+FROM node:24-slim
+WORKDIR /srv/app
+COPY --from=build /srv/app/package.json ./
+COPY --from=build /srv/app/node_modules node_modules
+COPY --from=build /srv/app/dist dist
+
+# A new Docker volume takes the owner of this directory.
+RUN mkdir /data && chown node:node /data
+# This is the user `node`. Kubernetes needs the number to verify that it is not root.
+USER 1000:1000
+
+ENV NODE_ENV=production HOST=0.0.0.0 KONTIKI_DIRECTORY=/data KONTIKI_CERTS=/certs
+# This makes the `kontiki` command available without npx, which needs a writable home directory.
+ENV PATH=/srv/app/node_modules/.bin:$PATH
+CMD ["node", "dist/server.js"]
