@@ -56,6 +56,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   tables: () => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, flags.other),
   'tables-apart': (roundTripMs = 2) =>
     benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other),
+  'tables-main': () => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, undefined, true),
   watches: (rounds = 7) => benchWatches(flags.other, rounds),
   pages: async (rounds = 9) => benchPages(rounds),
   limits: () => benchLimits(scratch, cases),
@@ -115,8 +116,9 @@ if (flags.heap) process.env[HEAP_VARIABLE] = '2000000';
 const parts = flags.part ?? COORDINATION_PARTS;
 const cases = flags.case ?? LIMIT_CASE_NAMES;
 const requested = new Map(program.args.map((argument) => parseSection(argument)));
-const knownLoads: readonly string[] =
-  requested.has('tables') || requested.has('tables-apart') ? TABLE_LOADS : OPERATIONS;
+const knownLoads: readonly string[] = [...requested.keys()].some((name) => name.startsWith('tables'))
+  ? TABLE_LOADS
+  : OPERATIONS;
 const unknown = [...requested.keys()].filter((name) => !Object.hasOwn(sections, name));
 if (unknown.length > 0) {
   console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);

@@ -51,11 +51,12 @@ export function benchTables(
   roundTripMs: number,
   loads: readonly string[],
   other: string | undefined,
+  isOnMain = false,
 ): Promise<void> {
   const distance = roundTripMs === 0 ? 'on the loopback' : `with round trips of ${roundTripMs} ms`;
-  console.log(`\nCalls per second of three servers ${distance}, and this build's rate divided by each`);
+  console.log(`\nCalls per second of three servers ${distance}, and the first column's rate divided by each`);
   return inScratchDirectory({ scratch, name: 'tables', bytesFree: 4e9 }, async (directory) => {
-    const systems = systemsIn(directory, other);
+    const systems = isOnMain ? threadsIn(directory) : systemsIn(directory, other);
     const proxy = fork(new URL('distance/links-process.js', import.meta.url));
     const children = [proxy];
     try {
@@ -88,13 +89,27 @@ export function benchTables(
 
 function systemsIn(directory: string, other: string | undefined): Map<string, System> {
   const systems = new Map([['this', kontiki(thisBuild, join(directory, 'this'))]]);
-  const programs = findPostgres();
   if (other !== undefined) systems.set('other', kontiki(resolve(other), join(directory, 'other')));
-  if (programs === undefined) console.log('  Skipped Postgres: `apt-get install postgresql` provides it');
-  else systems.set('Postgres', postgres(programs, join(directory, 'postgres')));
+  addPostgres(systems, directory);
   if (hasRedis()) systems.set('Redis', redis(join(directory, 'redis')));
   else console.log('  Skipped Redis: `apt-get install redis-server` provides it');
   return systems;
+}
+
+/** The definition on the application's thread, beside the same one in the worker. */
+function threadsIn(directory: string): Map<string, System> {
+  const threads = ['main', 'worker'] as const;
+  const systems = new Map<string, System>(
+    threads.map((thread) => [thread, kontiki(thisBuild, join(directory, thread), thread)]),
+  );
+  addPostgres(systems, directory);
+  return systems;
+}
+
+function addPostgres(systems: Map<string, System>, directory: string): void {
+  const programs = findPostgres();
+  if (programs === undefined) console.log('  Skipped Postgres: `apt-get install postgresql` provides it');
+  else systems.set('Postgres', postgres(programs, join(directory, 'postgres')));
 }
 
 async function compare(name: string, load: Load, columns: readonly Server[][]): Promise<void> {

@@ -38,7 +38,8 @@ export const machine = defineStateMachine({
 });
 
 export async function openCalls(options: ServiceOptions): Promise<Calls> {
-  const desk = machine.bind((await start({ ...options, module: new URL(import.meta.url) })).machine());
+  const module = options.thread === 'main' ? { machine } : new URL(import.meta.url);
+  const desk = machine.bind((await start({ ...options, module })).machine());
   return {
     fill: (bookings) => desk.fill(bookings, { timeoutMs: 60_000 }),
     book: (booking, idempotencyKey) => desk.book(booking, idempotencyKey ? { idempotencyKey } : undefined),

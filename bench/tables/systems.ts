@@ -23,7 +23,7 @@ export interface System {
 }
 
 /** The members run inside the servers, from a project that has the given checkout as its package `kontiki`. */
-export function kontiki(build: string, directory: string): System {
+export function kontiki(build: string, directory: string, thread: 'worker' | 'main' = 'worker'): System {
   const packages = join(directory, 'node_modules');
   const file = join(directory, 'calls.mjs');
   mkdirSync(packages, { recursive: true });
@@ -45,6 +45,7 @@ export function kontiki(build: string, directory: string): System {
           id: `n${at}`,
           directory: join(directory, `n${at}`),
           endpoints,
+          thread,
           listen: `127.0.0.1:${near}`,
         },
       }));
