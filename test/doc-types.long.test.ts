@@ -48,9 +48,9 @@ function scriptsOf(page: string): [string, string][] {
 it('the programs of the README and the guide compile under `strict`', () => {
   const files = {
     ...Object.fromEntries(pages.flatMap(scriptsOf)),
-    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs Payload.
+    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs Payload and SvelteKit.
     'others.d.ts':
-      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '@payloadcms/*';",
+      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '@payloadcms/*'; declare module '$app/*';",
   };
   expect(typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false })).toBe('');
 });

@@ -64,7 +64,9 @@ it('the pages in the package link only to files in the package', () => {
 });
 
 it('every path in the repository that the manual names exists', () => {
-  const paths = manual.match(/(?<=`)(?:bench|cli|examples|lab|src|test|tools)\/[\w./-]+(?=`)/g) ?? [];
+  // A file that the reader saves belongs to the reader's project.
+  const paths =
+    manual.match(/(?<=`)(?<!Save this as `)(?:bench|cli|examples|lab|src|test|tools)\/[\w./-]+(?=`)/g) ?? [];
   expect(paths.length).toBeGreaterThan(100);
   expect(paths.filter((path) => !resolves(path))).toEqual([]);
 });

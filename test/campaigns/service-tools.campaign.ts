@@ -1,9 +1,11 @@
-// Installs the packed package beside tsx, Next.js, Bun and Deno, and follows docs/guide/development.md.
+// Installs the packed package beside tsx, nodemon, Next.js, SvelteKit, Bun and Deno, and follows the guide's recipes for them.
+
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -13,6 +15,14 @@ import { temporaryFolder } from '../support/folders.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const NEXT = 'node_modules/next/dist/bin/next';
+const VITE = 'node_modules/vite/bin/vite.js';
+const SVELTEKIT = [
+  'vite@7',
+  'svelte@5',
+  '@sveltejs/kit@2',
+  '@sveltejs/adapter-node@5',
+  '@sveltejs/vite-plugin-svelte@6',
+];
 const PATIENTLY = { timeout: 120_000, interval: 250 };
 const STOP_WITHIN_MS = 5_000;
 const cwd = mkdtempSync(join(tmpdir(), 'kontiki-tools-'));
@@ -32,9 +42,15 @@ function write(name: string, text: string): void {
   writeFileSync(join(cwd, name), text);
 }
 
-function serve(command: string, variables: object = {}) {
-  return serveWith([NEXT, command, '--hostname', '127.0.0.1'], variables);
+/** Changes a file until the end of the test. */
+function edit(name: string, from: string, to: string): void {
+  const text = readFileSync(join(cwd, name), 'utf8');
+  expect(text).toContain(from);
+  onTestFinished(() => write(name, text));
+  write(name, text.replace(from, to));
 }
+
+const next = (...args: string[]) => [NEXT, ...args, '--hostname', '127.0.0.1'];
 
 async function serveWith(args: readonly string[], variables: object) {
   const [port] = await freePorts(1);
@@ -51,16 +67,62 @@ async function serveWith(args: readonly string[], variables: object) {
     await exited;
     clearTimeout(timer);
   });
-  return async () => (await fetch(`http://127.0.0.1:${port}/visits`)).json();
+  const url = `http://127.0.0.1:${port}/total`;
+  const post = (amount: number) =>
+    fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: String(amount) });
+  await expect.poll(async () => (await post(0)).status, PATIENTLY).toBe(200);
+  return {
+    post,
+    add: async (amount: number) => (await post(amount)).json(),
+    /** Returns the function that reads the next event, which is undefined at the end of the stream. */
+    async watch() {
+      const reader = (await fetch(url)).body.pipeThrough(new TextDecoderStream()).getReader();
+      return async () => (await reader.read()).value;
+    },
+    stop: () => child.kill() && exited,
+  };
+}
+
+type Server = Awaited<ReturnType<typeof serveWith>>;
+
+/** Checks a command, a refusal and a watch, which it returns. */
+async function expectCounter(writer: Server, viewer = writer) {
+  const nextEvent = await viewer.watch();
+  expect(await nextEvent()).toBe('data: 0\n\n');
+  expect(await writer.add(5)).toBe(5);
+  expect(await nextEvent()).toBe('data: 5\n\n');
+  expect((await writer.post(-1)).status).toBe(400);
+  return nextEvent;
+}
+
+async function memberVariables() {
+  return {
+    KONTIKI_ENDPOINTS: `a=127.0.0.1:${await freePorts(1)}`,
+    KONTIKI_ID: 'a',
+    KONTIKI_DIRECTORY: temporaryFolder(),
+  };
 }
 
 beforeAll(async () => {
-  write('package.json', '{}');
+  write('package.json', '{"type": "module"}');
+  write('src/app.html', '%sveltekit.head%<div>%sveltekit.body%</div>');
+  write(
+    'svelte.config.js',
+    "import adapter from '@sveltejs/adapter-node'; export default { kit: { adapter: adapter() } };",
+  );
+  write(
+    'vite.config.js',
+    `import { sveltekit } from '@sveltejs/kit/vite';
+    export default { plugins: [sveltekit()], server: { host: '127.0.0.1', port: Number(process.env.PORT) } };`,
+  );
   write('offline.cjs', NO_REMOTE_FETCH);
   const { stdout } = await run('npm', ['pack', '--silent', '--ignore-scripts', ROOT], { cwd });
   const packages = [`./${stdout.trim()}`, 'tsx@4', 'next@16', 'react@19', 'react-dom@19', '@vercel/nft@1'];
-  await run('npm', ['install', '--ignore-scripts', '--no-audit', ...packages], { cwd });
-  for (const { name, code } of blocksOf(readFileSync(join(ROOT, 'docs/guide/development.md'), 'utf8')))
+  await run('npm', ['install', '--ignore-scripts', '--no-audit', ...packages, 'zod@4'], { cwd });
+  await run('npm', ['install', '--ignore-scripts', '--no-audit', '--save-dev', 'nodemon@3', ...SVELTEKIT], {
+    cwd,
+  });
+  for (const { name, code } of blocksOf(readFileSync(join(ROOT, 'docs/guide/frameworks.md'), 'utf8')))
     if (name !== undefined) write(name, code);
 }, 600_000);
 afterAll(() => rmSync(cwd, { recursive: true, force: true }), 600_000);
@@ -82,51 +144,54 @@ it.each(['module', 'commonjs'])(
     write(
       `${type}/main.ts`,
       `import { start } from 'kontiki/service';
-    start({ temporary: true, module: '${type}/counter.ts' }).then(async (cluster) => {
+    start({ temporary: true, module: process.argv[2] }).then(async (cluster) => {
       console.log(await cluster.machine().propose(5));
       await cluster.close();
     });`,
     );
-    expect(await node('node_modules/tsx/dist/cli.mjs', `${type}/main.ts`)).toBe('50\n');
-    expect(await node('--import', 'tsx', `${type}/main.ts`)).toBe('50\n');
+    for (const module of [`${type}/counter.ts`, `${type}/counter.js`]) {
+      expect(await node('node_modules/tsx/dist/cli.mjs', `${type}/main.ts`, module)).toBe('50\n');
+      expect(await node('--import', 'tsx', `${type}/main.ts`, module)).toBe('50\n');
+    }
   },
 );
 
-it('`next build` starts no member, and its output runs as a member and as a client', async () => {
-  await node(NEXT, 'build');
+it.each([
+  ['next', NEXT, next('start')],
+  ['vite', VITE, ['build']],
+])('`%s build` starts no member, and its output runs as a member and as a client', async (_, tool, args) => {
+  await node(tool, 'build');
   expect(existsSync(join(cwd, 'kontiki-data'))).toBe(false);
-  const KONTIKI_ENDPOINTS = `a=127.0.0.1:${await freePorts(1)}`;
-  const member = await serve('start', { KONTIKI_ENDPOINTS, KONTIKI_ID: 'a', KONTIKI_DIRECTORY: 'data' });
-  const client = await serve('start', { KONTIKI_ENDPOINTS, KONTIKI_ROLE: 'client' });
-  await expect.poll(client, PATIENTLY).toEqual({ visits: 1 });
-  expect(await member()).toEqual({ visits: 2 });
+  const variables = { ...(await memberVariables()), NODE_ENV: 'production', HOST: '127.0.0.1' };
+  const member = await serveWith(args, variables);
+  const client = await serveWith(args, { ...variables, KONTIKI_ROLE: 'client' });
+  const nextEvent = await expectCounter(client, member);
+  await member.stop();
+  expect(await nextEvent()).toBeUndefined();
+});
+
+it('the recipe also works if `next build` bundles and minifies Kontiki', async () => {
+  edit('next.config.mjs', "'kontiki'", '');
+  await node(NEXT, 'build');
+  await expectCounter(await serveWith(next('start'), await memberVariables()));
 });
 
 it('a server that outlasts SIGTERM, as Next.js does with an open request, ends with its test', async () => {
   const server = `process.on('SIGTERM', () => {});
     require('node:http').createServer((_, response) => response.end('1')).listen(process.env.PORT, '127.0.0.1');`;
-  await expect.poll(await serveWith(['--eval', server], {}), PATIENTLY).toBe(1);
+  expect(await (await serveWith(['--eval', server], {})).add(0)).toBe(1);
 });
 
 it.each(['--turbopack', '--webpack'])(
   'the standalone output of `next build %s` runs a member',
   async (flag) => {
-    const config = readFileSync(join(cwd, 'next.config.mjs'), 'utf8');
-    onTestFinished(() => write('next.config.mjs', config));
-    write('next.config.mjs', config.replace('{', "{ output: 'standalone',"));
+    edit('next.config.mjs', '{', "{ output: 'standalone',");
     await node(NEXT, 'build', flag);
     // Outside the project, the server can find no file that the trace has missed.
     const deployed = temporaryFolder();
     cpSync(join(cwd, '.next/standalone'), deployed, { recursive: true, verbatimSymlinks: true });
-    const KONTIKI_ENDPOINTS = `a=127.0.0.1:${await freePorts(1)}`;
-    const variables = {
-      HOSTNAME: '127.0.0.1',
-      KONTIKI_ENDPOINTS,
-      KONTIKI_ID: 'a',
-      KONTIKI_DIRECTORY: 'data',
-    };
-    const visit = await serveWith([join(deployed, 'server.js')], variables);
-    await expect.poll(visit, PATIENTLY).toEqual({ visits: 1 });
+    const variables = { ...(await memberVariables()), HOSTNAME: '127.0.0.1' };
+    await expectCounter(await serveWith([join(deployed, 'server.js')], variables));
   },
 );
 
@@ -164,19 +229,50 @@ it.each([
   ['deno@2', ['run', '--allow-all']],
 ])('a service and its module share one copy of Kontiki in %s', async (runtime, args) => {
   writeOneCopyProgram();
-  const { stdout } = await run('npx', ['--yes', runtime, ...args, 'one-copy.mjs'], { cwd });
+  const { stdout } = await run('npx', ['--yes', runtime, ...args, 'one-copy.mjs'], {
+    cwd,
+    env: { ...process.env, DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1' },
+  });
   expect(stdout).toBe('true\n');
 });
 
-it('`next dev` keeps its member through a hot reload', async () => {
-  const visit = await serve('dev');
-  await expect.poll(visit, PATIENTLY).toEqual({ visits: 1 });
-  const edit = (name: string, change: (text: string) => string) =>
-    write(name, change(readFileSync(join(cwd, name), 'utf8')));
-  edit('cluster.js', (text) => `${text}export const edition = 2;\n`);
-  edit('app/visits/route.js', (text) => text.replace(/\{ (getCluster|visits)/g, '{ edition, $1'));
-  await expect.poll(visit, PATIENTLY).toMatchObject({ edition: 2 });
-  expect(await visit()).toMatchObject({ visits: expect.toSatisfy((visits) => visits >= 3) });
+it.each([
+  ['next dev', next('dev')],
+  ['next dev --webpack', next('dev', '--webpack')],
+  ['vite dev', [VITE, 'dev']],
+])('`%s` runs the new handlers after each hot reload, and keeps the data', async (_, args) => {
+  onTestFinished(() => rmSync(join(cwd, 'kontiki-data'), { recursive: true, force: true }));
+  const server = await serveWith(args, {});
+  const nextEvent = await expectCounter(server);
+  // Vite's watcher drops a change that follows another within 50 ms.
+  const save = (from: string, to: string) => sleep(200).then(() => edit('counter.js', from, to));
+  const refusal = () => server.add(-1);
+  await save('cannot fall', 'must not fall');
+  await expect.poll(refusal, PATIENTLY).toBe('the total must not fall');
+  expect(await nextEvent()).toBeUndefined();
+
+  await save('must not fall', "mustn't fall");
+  await expect.poll(async () => (await server.post(0)).status, PATIENTLY).toBe(500);
+  await save("mustn't fall", 'only rises');
+  await expect.poll(refusal, PATIENTLY).toBe('the total only rises');
+  expect(await server.add(1)).toBe(6);
+  expect(await (await server.watch())()).toBe('data: 6\n\n');
+});
+
+it('nodemon restarts a standalone member at most once', async () => {
+  write(
+    'watched/main.mjs',
+    `import { start } from 'kontiki/service';
+    const cluster = await start();
+    setTimeout(() => cluster.close().then(() => setTimeout(() => console.log('undisturbed'), 2000)), 3000);`,
+  );
+  const args = ['../node_modules/nodemon/bin/nodemon.js', '--no-update-notifier', 'main.mjs'];
+  const child = spawn(process.execPath, args, { cwd: join(cwd, 'watched'), env });
+  onTestFinished(() => void child.kill());
+  let output = '';
+  child.stdout.on('data', (text) => (output += text));
+  await expect.poll(() => output, PATIENTLY).toContain('undisturbed');
+  expect(output.match(/starting `node/g).length).toBeLessThanOrEqual(2);
 });
 
 it("the template's `npm run dev` restarts on a save, and the command line finds its member", async () => {
@@ -215,5 +311,7 @@ it("the template's `npm run dev` restarts on a save, and the command line finds 
   expect(existsSync(join(project, 'dist'))).toBe(false);
   interrupt();
   await exited;
-  await expect.poll(() => existsSync(join(project, 'kontiki-data/connection.json')), PATIENTLY).toBe(false);
+  await expect
+    .poll(() => kontiki('status').catch(({ stderr }) => stderr), PATIENTLY)
+    .toContain('No standalone member');
 });

@@ -19,7 +19,7 @@ export interface Block {
   readonly output: string[];
   readonly isServer: boolean;
   readonly isSetup: boolean;
-  /** Whether the block is a file of a Next.js or Payload project, which the campaign `service` runs. */
+  /** Whether the block is a file of a Next.js, SvelteKit or Payload project, which the campaign `service` runs. */
   readonly needsFramework: boolean;
 }
 
@@ -35,11 +35,11 @@ export function blocksOf(page: string): Block[] {
       line: before.split('\n').length,
       code,
       language: language.toLowerCase(),
-      name: /\bsave\s+(?:this|it)\s+as\s+`([\w-][\w./-]*)`/i.exec(paragraph)?.[1],
+      name: /\bsave\s+(?:this|it)\s+as\s+`([\w-][\w./+-]*)`/i.exec(paragraph)?.[1],
       output: [...code.matchAll(/console\.log\(.*; \/\/ (.*)/g)].map(([, line = '']) => line),
       isServer: flags.trim() === 'server',
       isSetup: flags.trim() === 'setup',
-      needsFramework: /^(next|payload)$/.test(flags.trim()),
+      needsFramework: /^(framework|payload)$/.test(flags.trim()),
     };
   });
 }
