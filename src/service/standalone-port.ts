@@ -6,21 +6,27 @@ import { TransportFailed } from '../transport/errors.ts';
 import { addressIn, readStandaloneFile } from './inputs/standalone-file.ts';
 import { isForDevelopment, type MemberSettings } from './settings.ts';
 
+const ATTEMPTS_MAX = 4;
+
 /**
  * Opens a standalone member on the port of its last start, which keeps `connection.json` unchanged, or else on any free port.
- * It does not test the last port first, because a member in a copy of the directory could take it after the test.
+ * Another process can take even a free port before the transport listens on it, so a failure to listen leads to a new choice.
  */
 export async function openOnAnyPort<Opened>(
   settings: MemberSettings,
   open: (listen: string) => Promise<Opened>,
 ): Promise<Opened> {
   const port = lastPort(settings);
-  try {
-    if (port !== undefined) return await open(`127.0.0.1:${port}`);
-  } catch (error) {
-    if (!(error instanceof TransportFailed && error.reason === 'cannot-listen')) throw error;
+  let listen = port === undefined ? await freeAddress() : `127.0.0.1:${port}`;
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await open(listen);
+    } catch (error) {
+      const isTaken = error instanceof TransportFailed && error.reason === 'cannot-listen';
+      if (!isTaken || attempt === ATTEMPTS_MAX) throw error;
+    }
+    listen = await freeAddress();
   }
-  return open(await freeAddress());
 }
 
 function lastPort(settings: MemberSettings): number | undefined {

@@ -5,7 +5,10 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { globSync } from 'tinyglobby';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { memberSettings } from '../../src/service/settings.ts';
+import { openOnAnyPort } from '../../src/service/standalone-port.ts';
+import { TransportFailed } from '../../src/transport/errors.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
@@ -20,6 +23,7 @@ const commandsIn =
   (directory: string, variables = {}) =>
   (...args: string[]) =>
     runCli(args, testMachine({ variables: { KONTIKI_DIRECTORY: directory, ...variables } }));
+const sql = { driver: '@photostructure/sqlite', migrations: ['CREATE TABLE notes (text)'] };
 const NO_ENDPOINTS = { code: 2, err: expect.stringContaining('found no endpoints') };
 
 it('`rows` and `status` find the standalone member of their folder while it runs, also after a restart', async () => {
@@ -113,7 +117,7 @@ async function stoppedMember(options = {}) {
 it('neither a restart nor a stop changes a file that nodemon watches', async () => {
   const options = {
     module: moduleOf(1),
-    sql: { driver: '@photostructure/sqlite', migrations: ['CREATE TABLE notes (text)'] },
+    sql,
   };
   const { directory, address } = await stoppedMember(options);
   const watched = () =>
@@ -133,14 +137,22 @@ it('neither a restart nor a stop changes a file that nodemon watches', async () 
 
 it('if another program has taken the port, the member counts as stopped, and restarts on a free one', async () => {
   const module = moduleOf(1);
-  const { directory, address } = await stoppedMember({ module });
+  const { directory, address } = await stoppedMember({ module, sql });
   const other = createServer().listen(Number(address.split(':')[1]), '127.0.0.1');
   onTestFinished(() => void other.close());
   await once(other, 'listening');
   expect(await commandsIn(directory)('status')).toMatchObject(NO_ENDPOINTS);
-  const service = await started({ directory, module });
+  const service = await started({ directory, module, sql });
   expect(service.log.join()).not.toContain('EADDRINUSE');
   expect(await commandsIn(directory)('rows', 'total')).toMatchObject({ code: 0, out: '1\n' });
+});
+
+it('a free port that is taken before the member listens is replaced, but not without end', async () => {
+  const settings = memberSettings({ temporary: true }, {});
+  const taken = new TransportFailed('the port is in use', { reason: 'cannot-listen' });
+  const open = vi.fn().mockRejectedValueOnce(taken).mockResolvedValueOnce('opened').mockRejectedValue(taken);
+  expect(await openOnAnyPort(settings, open)).toBe('opened');
+  await expect(openOnAnyPort(settings, open)).rejects.toBe(taken);
 });
 
 it('two copies of a directory start together, and a stopped one does not lead to the other', async () => {
