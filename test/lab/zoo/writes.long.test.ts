@@ -79,7 +79,7 @@ const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
   'page-repeats-its-cursor': ['tables', WRONG_DRAFT],
   'date-fires-early': ['tables', /the timer alarm/],
   'date-leaves-the-delay': ['tables', /the timer alarm/],
-  'migration-loses-its-timer': ['automatic', /a timer of the definition's model never fired/],
+  'migration-loses-its-timer': ['automatic', /the timer alarm:version 2, .* overdue/],
   'tree-changes-a-shared-child': ['tables', WRONG_DRAFT],
   'refusal-keeps-its-sequences': ['busy', /but the model has/],
 };

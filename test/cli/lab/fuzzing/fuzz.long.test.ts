@@ -37,7 +37,7 @@ it('`kontiki fuzz` runs random scenarios, and prints the injected faults and the
     /^16 runs, \d+ inconclusive, .* of virtual time, 0 kinds of violation; faults injected: \d+ /,
   );
   expect(out).toContain('kontiki fuzz --seed 5 --runs 16');
-  expect(out).toMatch(/^no run had these features, which any 100 runs include: [\w-]+(, [\w-]+)*$/m);
+  expect(out).toMatch(/^no run had these features, which any 100 runs include: [\w -]+(, [\w -]+)*$/m);
   expect(code).toBe(exitCode.ok);
   expect(() => readdirSync(folder)).toThrow();
 });
