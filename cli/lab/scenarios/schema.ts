@@ -59,6 +59,19 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   consistency: '{on: n1, do: repair, from: n2}',
 };
 
+/** The settings of each section that only test Kontiki itself, with all settings below them. */
+const ownTestSettings: Readonly<Record<string, RegExp>> = {
+  cluster: /^(deletes-logs|hooks|persistence|slices|sizes|failover\.without-leases)(\.|$)/,
+  network: /^tcp\.(old|stalled)-clients$/,
+  workload: /^(long-queries|calls|coordination|definition|placement|service|patient|until|tenants)(\.|$)/,
+  expect: /^(stale-read|snapshot-resumed|memory-bounded|telemetry|refusals-have-causes|events-at-most)$/,
+};
+
+function testsKontiki(path: string): boolean {
+  const [section = '', ...setting] = path.split('.');
+  return ownTestSettings[section]?.test(setting.join('.')) ?? false;
+}
+
 /** Renders the Markdown reference of all scenario settings from the schema that validates scenario files. */
 export function scenarioReference(): string {
   const schema = JSON.parse(scenarioJsonSchema()) as Schema;
@@ -75,20 +88,33 @@ export function scenarioReference(): string {
     '`npm run reference` generates this page from the schema that validates scenario files.',
     '[Scenario files](scenarios.md) explains how the settings combine. In a fault, `on` [selects the replicas](scenarios.md#selecting-replicas).',
     '',
+    'Write a duration as `100ms` or `5s`, a range as `10ms..50ms`, a size as `64KiB`, and a percentage as `5%`.',
+    '',
     ...table(single, schema),
-    ...sections.flatMap(([name, one]) => [
-      `## ${name}`,
-      '',
-      one.description ?? '',
-      '',
-      ...table(rows(one), one),
-    ]),
     '## timeline',
     '',
     'A list of steps. Each step has exactly one fault, and these settings:',
     '',
     ...table(others, timeline?.items ?? {}),
     ...faultKeys.flatMap((kind) => faultSection(kind, step[kind] ?? {})),
+    ...sections.flatMap(([name, one]) => [
+      `## ${name}`,
+      '',
+      one.description ?? '',
+      '',
+      ...table(
+        rows(one).filter(([setting]) => !testsKontiki(`${name}.${setting}`)),
+        one,
+      ),
+    ]),
+    '## Settings that test Kontiki itself',
+    '',
+    "The fuzzer draws these settings to reach Kontiki's own code. A scenario about your cluster rarely needs them.",
+    '',
+    ...table(
+      rows(schema).filter(([path]) => testsKontiki(path)),
+      {},
+    ),
   ]
     .join('\n')
     .replace(/\n+$/, '\n');
@@ -122,7 +148,7 @@ function table(settings: readonly [name: string, schema: Schema][], { required =
       // A setting that only passes on the library's option of the same name needs no explanation.
       const meaning =
         schema.description?.replace(`The option \`${name.split('.').at(-1)}\`.`, '').trim() ?? '';
-      return `| \`${name}\` | ${exampleOf(schema)} | ${required.includes(name) ? 'required' : defaultValue} | ${meaning} |`;
+      return `| \`${name}\` | ${describeValue(schema)} | ${required.includes(name) ? 'required' : defaultValue} | ${meaning} |`;
     }),
     '',
   ];
@@ -132,39 +158,37 @@ function code(value: unknown): string {
   return `\`${typeof value === 'string' ? value : JSON.stringify(value)}\``;
 }
 
-/**
- * Returns an example value that shows the syntax of a setting. For a string setting, the example is chosen by
- * the regular expression in its schema.
- */
-function exampleOf(schema: Schema): string {
+/** Names the values that a setting takes. The kind of a string is known only by the regular expression in its schema. */
+function describeValue(schema: Schema): string {
   if (schema.const !== undefined) return code(schema.const);
   if (schema.enum !== undefined) return schema.enum.map(code).join(', ');
   if (schema.anyOf !== undefined)
     return schema.anyOf
       .filter(({ type }) => type !== 'null')
-      .map(exampleOf)
+      .map(describeValue)
       .join(' or ');
-  if (schema.items?.enum !== undefined) return `a list of ${exampleOf(schema.items)}`;
-  if (schema.type === 'array') return exampleListOf(schema.items ?? {});
-  if (schema.type === 'object') return '`{n1: n4}`';
-  if (schema.type === 'boolean') return '`true`';
+  if (schema.items?.enum !== undefined) return `a list of ${describeValue(schema.items)}`;
+  if (schema.type === 'array') return describeList(schema.items ?? {});
+  if (schema.type === 'object') return 'a map of ids, such as `{n1: n4}`';
+  if (schema.type === 'boolean') return 'boolean';
   if (schema.type === 'integer') return numbersOf(schema);
-  if (schema.type === 'number') return '`1.1`';
-  if (schema.type === undefined) return '`leader`, `[n1, n3]`';
+  if (schema.type === 'number') return 'number';
+  if (schema.type === undefined) return 'replicas';
   const pattern = schema.pattern ?? '';
-  if (pattern.includes('bridge')) return '`leader`, `bridge`';
-  if (pattern.startsWith('^n[1-9]')) return '`n4`';
-  if (pattern.includes('%')) return '`5%`';
-  if (pattern.includes('[bB]')) return '`64KiB`';
-  if (pattern.includes('\\.\\.')) return '`10ms..50ms`';
-  if (pattern.includes('ms')) return '`5s`';
+  if (pattern.includes('bridge')) return 'replicas or a shape';
+  if (pattern.startsWith('^n[1-9]')) return 'id';
+  if (pattern.includes('%')) return 'percentage';
+  if (pattern.includes('[bB]')) return 'size';
+  if (pattern.includes('\\.\\.')) return 'duration or range';
+  if (pattern.includes('ms')) return 'duration';
   return 'text';
 }
 
-function exampleListOf({ type, pattern, anyOf }: Schema): string {
-  if (type === 'integer') return '`[20, 30]`';
-  if (pattern?.includes('[bB]')) return '`[2MiB, 1MiB]`';
-  return anyOf?.some((one) => one.type === 'array') ? '`[[n1, n2], [n3]]`' : '`[n1, n3]`';
+function describeList({ type, pattern, anyOf, properties }: Schema): string {
+  if (properties !== undefined) return `a list of items with ${Object.keys(properties).map(code).join(', ')}`;
+  if (type === 'integer') return 'a list of integers';
+  if (pattern?.includes('[bB]')) return 'a list of sizes';
+  return anyOf?.some((one) => one.type === 'array') ? 'a list of lists of ids' : 'a list of ids';
 }
 
 /**

@@ -10,7 +10,7 @@ export const databaseFiles: ServicePart = {
     checkpoint: size('32KiB')
       .optional()
       .describe(
-        "The size of SQLite's write-ahead log at which a checkpoint is due. Default: that of the product, 4MiB.",
+        "The size of SQLite's write-ahead log at which a checkpoint is due. Default: that of Kontiki, 4MiB.",
       ),
   },
   situations: {

@@ -1,4 +1,4 @@
-// Follows the messages between a member and its SQL writers, which shows what SQLite runs without asking the product.
+// Follows the messages between a member and its SQL writers, which shows what SQLite runs without asking Kontiki.
 import type { Work } from '../../../../src/sqlite/database/commands/commands.ts';
 import type { Reply, Request } from '../../../../src/sqlite/database/writer/messages.ts';
 import { type SimulatedChild, watchChildren } from '../../../world/simulated/service/sql-child.ts';

@@ -51,7 +51,7 @@ class ConnectionModel {
   readonly #scans = new Map<DriverStatement, Iterator<unknown>>();
   #isReader = false;
   #syncs = true;
-  /** Whether a write has failed, and the product has not rolled back since. */
+  /** Whether a write has failed, and Kontiki has not rolled back since. */
   #hasFailed = false;
   /** Whether the latest checkpoint was complete, and nothing has been committed since. */
   #isWalCopied = false;

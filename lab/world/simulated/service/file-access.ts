@@ -8,7 +8,7 @@ import type { NativeReferences } from './native-references.ts';
 import { checkRename } from './sql-premises.ts';
 import type { SimulatedThread } from './thread.ts';
 
-/** Unlike infinite space, this makes the product apply its budget. */
+/** Unlike infinite space, this makes Kontiki apply its budget. */
 const AMPLE_SPACE = { freeBytes: 2 ** 40, totalBytes: 2 ** 40 };
 
 /** One thread's access to real files and connections. */

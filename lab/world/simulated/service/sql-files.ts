@@ -41,7 +41,7 @@ export class SqlFiles {
   checkpointBytes: number | undefined;
   /** See `Disk.checkIntervalMs`. Drivers differ in when they delete a WAL, so a run that sets it is not reproducible. */
   checkIntervalMs: number | undefined;
-  /** If set, the premises of the product's safety arguments are checked. */
+  /** If set, the premises of Kontiki's safety arguments are checked. */
   onViolation: ((message: string) => void) | null = null;
   /** The number of connections and files that were open when the instance last ended. */
   leftOpen = 0;

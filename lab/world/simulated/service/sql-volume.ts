@@ -12,7 +12,7 @@ const EMPTY: Buffer = Buffer.alloc(0);
 /** The real files of a simulated database: how much space they take, and which of their bytes are durable. */
 export class SqlVolume {
   readonly directory: string;
-  /** Whether the product has moved its pin past the last commit. At other times, a checkpoint can only measure the WAL. */
+  /** Whether Kontiki has moved its pin past the last commit. At other times, a checkpoint can only measure the WAL. */
   isPinAtEnd = false;
   /** The most that the files may take. As with a user's quota, the free space of the disk does not show it. */
   quotaBytes = Number.POSITIVE_INFINITY;
@@ -91,7 +91,7 @@ export class SqlVolume {
 
   /** Undoes what the closing of a killed process's connections writes and syncs. */
   preserveDuring(close: () => void): void {
-    // The power can fail before the product has created the directory.
+    // The power can fail before Kontiki has created the directory.
     if (!fs.existsSync(this.directory)) {
       close();
       return;
