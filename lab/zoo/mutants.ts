@@ -29,7 +29,7 @@ import { definitionMutants } from './mutants/services/definitions.ts';
 import { guidePathMutants } from './mutants/services/guide-path.ts';
 import { serviceMutants } from './mutants/services/service.ts';
 import { sqlDatabaseMutants, sqliteMutants } from './mutants/services/sqlite.ts';
-import { watchesMutants } from './mutants/services/watches.ts';
+import { staleWatchMutants, watchesMutants } from './mutants/services/watches.ts';
 import { writesMutants } from './mutants/services/writes.ts';
 
 /**
@@ -69,4 +69,5 @@ export const mutants: readonly Mutant[] = [
   ...upgradeMutants,
   ...writesMutants,
   ...watchesMutants,
+  ...staleWatchMutants,
 ].sort((a, b) => (a.name < b.name ? -1 : 1));

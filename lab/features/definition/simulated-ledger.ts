@@ -56,16 +56,18 @@ export class SimulatedLedger implements GroupDriver {
     this.#changesOver = replicate === 'changeover';
   }
 
-  readonly wrapStateMachine: NonNullable<GroupDriver['wrapStateMachine']> = (inner, { machine }) =>
+  readonly wrapStateMachine: NonNullable<GroupDriver['wrapStateMachine']> = (inner, { machine, process }) =>
     withLedger(inner, (versions) => {
       const ledger = this.#newLedger(versions);
       this.#ledgers.set(machine, ledger);
       this.checkers[2]?.follow(ledger);
+      this.#watches?.onProcess(machine, process);
       return ledger;
     });
 
   observe(world: WorldObservation): void {
     if (world.kind !== 'replica') return;
+    this.checkers[2]?.stale.observe(world.replica, world.observation);
     const ledger = this.#ledgers.get(world.replica);
     if (world.observation.kind === 'applied' && ledger !== undefined)
       this.checkers[2]?.onApplied(world.replica, ledger, world.observation.entry.index);

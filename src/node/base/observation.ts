@@ -51,8 +51,14 @@ export type Observation =
   /** The replica reported that the replicas have diverged, or that it suspects so. */
   | { readonly kind: 'alarm'; readonly reason: string }
   | { readonly kind: 'raft-event'; readonly event: RaftEvent }
-  /** The Raft core's state, reported after each batch of its effects has been executed. `proposals` and `timed` are internal to the lab. */
-  | { readonly kind: 'step'; readonly state: RaftState; readonly proposals?: object; readonly timed?: object }
+  /** The Raft core's state, reported after each batch of its effects has been executed. `proposals`, `reads` and `timed` are internal to the lab. */
+  | {
+      readonly kind: 'step';
+      readonly state: RaftState;
+      readonly proposals?: object;
+      readonly reads?: object;
+      readonly timed?: object;
+    }
   | { readonly kind: 'stopped'; readonly error: unknown };
 
 export type Observer = (observation: Observation) => void;

@@ -171,6 +171,11 @@ export class ReadQueue<Query, Answer> {
     this.#onReadable = resume;
   }
 
+  /** Whether the callback of `whenReadable` is due. The lab checks that this is false after each batch of the core's effects. */
+  get owesResumption(): boolean {
+    return this.#onReadable !== null && this.#applier.readableIndex !== null;
+  }
+
   /** Like `barrier`, but makes only one attempt. */
   tryBarrier(signal: AbortSignal, timeoutMs?: number): Promise<unknown> {
     return this.#inspect(NO_WORK, { signal, timeoutMs });

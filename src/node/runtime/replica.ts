@@ -398,6 +398,7 @@ export class Replica implements ReplicaHandle {
       kind: 'step',
       state: core.state,
       proposals: this.#parts.queue,
+      reads: this.#parts.reads,
       timed: this.#parts.timed,
     });
     // A requested stop is deferred to the end of the event-loop turn, so that the last messages are sent and

@@ -1,4 +1,7 @@
 import { expect, it } from 'vitest';
+import { toYaml } from '../../../lab/fuzz/candidate.ts';
+import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
+import { focusable } from '../../../lab/fuzz/situations.ts';
 import * as lab from '../../../lab/index.ts';
 import { watchesMutants } from '../../../lab/zoo/mutants/services/watches.ts';
 import { firstViolation } from './first-violation.ts';
@@ -20,4 +23,37 @@ it.each(watchesMutants.map(({ name }) => name))('the mutant %s is caught', async
   const message =
     mutant === 'watch-begins-without-a-read' ? /which no state from entry/ : /but that has become/;
   expect(run?.violation?.message).toMatch(message);
+});
+
+it.each([
+  ['watch-misses-a-snapshot', 'watches', /still wait for its state/],
+  ['stuck-replica-serves-watches', 'watches', /has been stuck/],
+  ['removed-member-keeps-its-watches', 'service-writes', /has been removed/],
+])('%s fails a generated scenario of %s, which passes without it', async (mutant, focus, message) => {
+  const mutated = await mutatedBuild(mutant);
+  const schedule = new RunSchedule(
+    1,
+    focusable.find(({ name }) => name === focus),
+  );
+  for (let run = 0; run < 60; run += 1) {
+    const { document, seed } = schedule.next().candidate;
+    // Service scenarios take long, and only those that change the members can remove one.
+    if (focus === 'service-writes' && !document.timeline.some(({ fault }) => 'membership' in fault)) continue;
+    const scenario = lab.parseScenario(toYaml(document));
+    const options = { seed, tellsSteps: false, onMissedFault() {} };
+    if (!message.test((await mutated.runScenario(scenario, options)).violation?.message ?? '')) continue;
+    expect((await lab.runScenario(scenario, options)).violation).toBeNull();
+    return;
+  }
+  expect.fail('no run detected the mutant');
+});
+
+it("the mutant client-ignores-a-stuck-replica is caught on a service's member", async () => {
+  const scenario = `
+duration: 16s
+workload: {bursts: {every: 1s}, service: {alone: true, sql: false, jobs: false, definition: true, replicate: writes, watches: true}}
+timeline: [{at: 3s, for: 12s, partition: {on: n2, direction: outgoing}}]`;
+  const run = await firstViolation(await mutatedBuild('client-ignores-a-stuck-replica'), scenario, 8);
+  expect(run?.violation?.message).toMatch(/has been stuck/);
+  expect((await firstViolation(lab, scenario, run.seed))?.violation).toBeUndefined();
 });

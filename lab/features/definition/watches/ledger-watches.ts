@@ -1,10 +1,12 @@
 import type { CallTarget } from '../../../../src/definition/calls.ts';
+import type { Clock } from '../../../../src/platform/clock.ts';
 import { codeOf } from '../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { pick } from '../../../generators/families.ts';
 import { hasExternalClients } from '../../../workload/external-clients.ts';
 import type { CheckedGroup } from '../../../world/simulated/checked-group.ts';
+import type { SimulatedProcess } from '../../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../world/simulated/extension.ts';
 import { defineLedger, ledgerOptions } from '../ledger.ts';
@@ -31,6 +33,8 @@ export class LedgerWatches {
   readonly #random: SimulatedRandom;
   readonly #viewers = new Set<CheckedViewer>();
   readonly #ended = new AbortController();
+  /** The clock of each member's latest process. */
+  readonly #clocks = new Map<NodeId, Clock>();
   #isDone = false;
 
   constructor(checker: WatchChecker, run: SimulatedRun, group: CheckedGroup) {
@@ -56,6 +60,10 @@ export class LedgerWatches {
   /** A connection with the first version of the protocol carries no watches. */
   get #mayHaveOldClient(): boolean {
     return (this.#run.scenario.network.tcp?.oldClientsPerMille ?? 0) > 0;
+  }
+
+  onProcess(member: NodeId, process: SimulatedProcess): void {
+    this.#clocks.set(member, this.#run.cluster.machine(member).clock.forProcess(process));
   }
 
   /** @param hasCalls - Returns whether commands may still change the views. */
@@ -107,6 +115,8 @@ export class LedgerWatches {
     const pauseMs = this.#random.chance(250) ? this.#random.integer(1, 400) : 0;
     const timeoutMs = this.#random.chance(200) ? this.#run.scenario.workload.timeoutMs : undefined;
     let left = pick(this.#random, VALUES);
+    const clock = pauseMs === 0 ? this.#clocks.get(viewer.place) : undefined;
+    const onEnded = clock && this.#checker.stale.follow(viewer.place, clock, timeoutMs);
     try {
       for await (const value of ledger.bind(target).view.watch(viewer.view, { signal, timeoutMs })) {
         this.#checker.onValue(viewer, value);
@@ -115,14 +125,20 @@ export class LedgerWatches {
         if (pauseMs > 0) await sleep(this.#group.clock, pauseMs, signal);
       }
     } catch (error) {
-      const { reason } = Object(error);
-      const isExplained =
-        REPLICA_REASONS.includes(reason) ||
-        (reason === 'other-version' && viewer.place === ON_CLIENT && this.#mayHaveOldClient) ||
-        (reason === 'aborted' && signal.aborted) ||
-        (reason === 'timed-out' && timeoutMs !== undefined) ||
-        (codeOf(error) === 'KONTIKI_CLOSED' && viewer.place !== ON_CLIENT);
-      if (!isExplained) this.#checker.report(`a watch on ${viewer.place} ended with ${error}`);
+      if (!this.#isExplained(viewer, error, timeoutMs))
+        this.#checker.report(`a watch on ${viewer.place} ended with ${error}`);
     }
+    onEnded?.();
+  }
+
+  #isExplained(viewer: CheckedViewer, error: unknown, timeoutMs: number | undefined): boolean {
+    const { reason } = Object(error);
+    return (
+      REPLICA_REASONS.includes(reason) ||
+      (reason === 'other-version' && viewer.place === ON_CLIENT && this.#mayHaveOldClient) ||
+      (reason === 'aborted' && this.#ended.signal.aborted) ||
+      (reason === 'timed-out' && timeoutMs !== undefined) ||
+      (codeOf(error) === 'KONTIKI_CLOSED' && viewer.place !== ON_CLIENT)
+    );
   }
 }

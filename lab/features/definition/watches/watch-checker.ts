@@ -4,6 +4,7 @@ import type { Index } from '../../../../src/raft/log/entry.ts';
 import type { Checker } from '../../../checkers/checker.ts';
 import type { CheckedLedger } from '../checked-ledger.ts';
 import { VIEWS, type ViewName } from '../ledger.ts';
+import { StaleWatches } from './stale-watches.ts';
 
 export const VIEW_NAMES = Object.keys(VIEWS) as ViewName[];
 
@@ -38,9 +39,10 @@ export interface CheckedViewer {
 export class WatchChecker implements Checker {
   readonly name = 'watches';
   readonly property =
-    'A watch begins with a linearizable read, yields changed results of later states, and reaches the latest (docs/reference/definitions.md#watches).';
+    'A watch begins with a linearizable read, yields changed results of later states, and reaches the latest or ends (docs/reference/definitions.md#watches).';
   hasExamined = false;
   readonly report: (message: string) => void;
+  readonly stale: StaleWatches = new StaleWatches((message) => this.report(message));
   readonly #periods = new Map<ViewName, Period[]>(VIEW_NAMES.map((name) => [name, []]));
   readonly #currentRuns = new WeakMap<CheckedLedger, Set<CurrentRun>>();
   #highestIndex: Index = 0;

@@ -90,11 +90,17 @@ export class ServiceWatches {
     const isLarge = this.#random.chance(PER_MILLE.large);
     const pauseMs = this.#random.chance(PER_MILLE.slow) ? this.#random.integer(1, 400) : 0;
     let left = pick(this.#random, VALUES);
-    for await (const result of (isLarge ? largeView : view).watch(viewer.view, { signal, timeoutMs })) {
-      this.checker.onValue(viewer, isLarge ? this.#withoutPadding(viewer, result) : result);
-      left -= 1;
-      if (left === 0) return;
-      if (pauseMs > 0) await sleep(threads.app.clock, pauseMs, signal);
+    const onEnded =
+      pauseMs === 0 ? this.checker.stale.follow(viewer.place, threads.app.clock, timeoutMs) : null;
+    try {
+      for await (const result of (isLarge ? largeView : view).watch(viewer.view, { signal, timeoutMs })) {
+        this.checker.onValue(viewer, isLarge ? this.#withoutPadding(viewer, result) : result);
+        left -= 1;
+        if (left === 0) return;
+        if (pauseMs > 0) await sleep(threads.app.clock, pauseMs, signal);
+      }
+    } finally {
+      onEnded?.();
     }
   }
 

@@ -111,6 +111,7 @@ class ServiceLedger implements ServiceDriver {
   }
 
   observe(member: NodeId, group: ServiceGroup, observation: Observation): void {
+    if (group === 'machine') this.#watches?.checker.stale.observe(member, observation);
     const ledger = this.#ledgers.get(member);
     if (group === 'machine' && observation.kind === 'applied' && ledger !== undefined)
       this.#watches?.checker.onApplied(member, ledger, observation.entry.index);

@@ -43,3 +43,36 @@ export const watchesMutants: readonly Mutant[] = [
     edits: [{ find: 'this.#shared.reads?.addKey(this.#readers, text);', plant: '' }],
   },
 ];
+
+/** Each of these bugs leaves a watch on an old value, without an error. */
+export const staleWatchMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'watch-misses-a-snapshot',
+    description: 'After a restore, watches wait for the next entry or read.',
+    file: 'src/node/requests/read-queue.js',
+    edits: [{ find: 'which applies no entry.\n', plant: '\nif (this.#unsettled > 0)' }],
+  },
+  {
+    ...common,
+    name: 'stuck-replica-serves-watches',
+    description: 'The timeout of a watch does not run as long as its replica knows a leader.',
+    file: 'src/node/state/standstill.js',
+    edits: [{ find: 'this.#setStuck(true);', plant: ';' }],
+  },
+  {
+    ...common,
+    name: 'client-ignores-a-stuck-replica',
+    description:
+      "A client, such as that of a service's member, counts a stuck replica as serving its watches.",
+    file: 'src/common/client-protocol/notice.js',
+    edits: [{ find: 'payload[4] === 1', plant: 'false' }],
+  },
+  {
+    ...common,
+    name: 'removed-member-keeps-its-watches',
+    description: "The watches of a service's removed member stay open.",
+    file: 'src/service/removed-watches.js',
+    edits: [{ find: 'error instanceof Removed', plant: 'false' }],
+  },
+];
