@@ -35,7 +35,7 @@ const sell = (target, count, guest = 'Ada') =>
   );
 
 it('the timer converts every row through crashes and power cuts', async () => {
-  const ROWS = 100;
+  const ROWS = 200;
   const positions = new Set<number>();
   // This query shows how far the timer has come.
   const stateMachine = theatreIn('theatre-backfill.ts', (code) =>
