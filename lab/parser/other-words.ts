@@ -27,6 +27,7 @@ const OF_NETWORK: readonly Entry[] = [
     'latency delay jitter rtt ping lag',
   ],
   ['`network.loss`', 'network: {loss: 1%}', 'loss drop packet-loss'],
+  ['`network.bandwidth`, per second', 'network: {bandwidth: 1MiB}', 'bandwidth rate throttle'],
 ];
 const OF_WORKLOAD: readonly Entry[] = [
   ['`workload.clients`', 'workload: {clients: 10}', 'clients concurrency threads workers'],
@@ -111,7 +112,10 @@ const OF_STEP: readonly Entry[] = [
   ],
 ];
 const IN_FAULT: readonly Entry[] = [
-  ['`on`', step('crash: {on: [n1, n2]}'), 'on node nodes selector mode source pods'],
+  ['`on`', step('crash: {on: [n1, n2]}'), 'on node nodes selector mode source pods target targets'],
+  ['`at` and `for` beside the fault, not inside it', CRASH, 'at for duration'],
+];
+const IN_NETWORK_FAULT: readonly Entry[] = [
   [
     '`on` and `from`',
     step('network: {on: n1, from: [n2, n3], latency: 100ms}'),
@@ -119,6 +123,9 @@ const IN_FAULT: readonly Entry[] = [
   ],
 ];
 const IN_DISK: readonly Entry[] = [['`latency`', step('disk: {on: leader, latency: 100ms}'), 'delay slow']];
+const IN_STATE_MACHINE: readonly Entry[] = [
+  ['`latency`', step('state-machine: {on: leader, latency: 100ms}'), 'delay slow'],
+];
 const IN_LINK: readonly Entry[] = [
   ['`on`, `from` and a one-way `latency`', LINKS, 'on to source target between nodes delay jitter rtt ping'],
 ];
@@ -153,6 +160,8 @@ const KEYS: readonly (readonly [place: RegExp, entries: readonly Entry[]])[] = [
   [/^expect$/, OF_EXPECT],
   [/^timeline\.\d+$/, [...OF_STEP, ...OF_FAULTS]],
   [/^timeline\.\d+\.disk$/, IN_DISK],
+  [/^timeline\.\d+\.state-machine$/, IN_STATE_MACHINE],
+  [/^timeline\.\d+\.(network|partition)$/, IN_NETWORK_FAULT],
   [/^timeline\.\d+\.[\w-]+$/, [...IN_FAULT, ...OF_FAULTS]],
 ];
 

@@ -48,6 +48,10 @@ const guesses = [
   [steps('at: 5s, clock: {selector: n1, timeOffset: -10m}'), '`on`', '`on`', '`clock` with `offset`'],
   [steps('at: 5s, disk: {on: one, delay: 100ms}'), '`one random`', '`latency`'],
   // Others
+  [steps('at: 5s, state-machine: {on: n1, delay: 1s}'), '`latency`'],
+  [steps('at: 5s, crash: {target: leader}'), '`on`, as', '`on`, as'],
+  [steps('at: 5s, crash: {on: leader, for: 2s}'), '`at` and `for` beside'],
+  ['duration: 1m\nnetwork: {rate: 1mbps}', '`network.bandwidth`'],
   [
     'duration: 1m\ncluster: {nodes: 5, regions: 3}\nnetwork: {rtt: 70ms}',
     '`cluster.replicas`',
