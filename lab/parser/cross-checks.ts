@@ -48,6 +48,9 @@ function checkElectionTimeout(scenario: PartialScenario): Contradiction[] {
       expected: `a heartbeat of at most ${formatDuration(Math.floor(fromMs / 2))}, half of ${shortest}`,
     });
   }
+  // With `links`, a majority may not need the links that have this latency. The run judges them.
+  const { links } = scenario.written.network;
+  if (Array.isArray(links) && links.length > 0) return found;
   if (latency !== null && latency.toMs * 2 >= fromMs) {
     found.push({
       path: ['network', 'latency'],

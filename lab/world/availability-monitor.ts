@@ -28,7 +28,7 @@ import { allAgree, describeMembers } from './agreement.ts';
 import { findHealthyQuorum } from './healthy-quorum.ts';
 import { excuseOutage, LONG_OUTAGE_MS } from './results/excused-outages.ts';
 import type { ExcusedOutage, Injection } from './results/run-result.ts';
-import { SlowLinks } from './slow-links.ts';
+import { blameLinks, SlowLinks } from './slow-links.ts';
 import type { Driver, GroupUnderTest } from './stage.ts';
 
 /** When the faults of a run started and ended. These times are the same for all Raft groups in the run. */
@@ -162,7 +162,9 @@ export class AvailabilityMonitor {
    */
   reportTimeout(what: string, withinMs: number, atMs: number): void {
     const message = `${what} within ${withinMs} ms`;
-    this.#group.found({ checker: 'recovery-within', message, atMs, withinMs });
+    this.#group.found(
+      blameLinks({ checker: 'recovery-within', message, atMs, withinMs }, this.#group.scenario),
+    );
   }
 
   /**

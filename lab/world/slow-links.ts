@@ -2,6 +2,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import { formatDuration } from '../../src/tooling/durations.ts';
 import type { Violation } from '../checkers/checker.ts';
 import { ServiceObligations } from '../checkers/liveness/service-obligations.ts';
+import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import { baselineOf, baselinesOf } from '../scenario/link-settings.ts';
 import type { BegunStep, Scenario, TimelineStep } from '../scenario/scenario.ts';
 import {
@@ -65,11 +66,10 @@ export class SlowLinks {
     const link = this.#needed.findLast(({ atMs }) => atMs <= violation.atMs);
     if (link === undefined) return null;
     const { one, other, latencyMs } = link;
-    const fromMs = Math.ceil((latencyMs * LATENCIES_PER_TIMEOUT) / ADVICE_STEP_MS) * ADVICE_STEP_MS;
     const message =
       `the run is inconclusive: the link between ${one} and ${other} always takes up to ${latencyMs} ms each way, which is too slow for ` +
       `an election timeout from ${this.#scenario.cluster.electionTimeout.fromMs} ms. If that link counts as connected, ${violation.message}. ` +
-      `Set \`cluster.election-timeout\` to ${formatDuration(fromMs)}..${formatDuration(2 * fromMs)} or more`;
+      `Set \`cluster.election-timeout\` to ${advisedTimeout(latencyMs)} or more`;
     return { ...violation, message, undecided: true };
   }
 
@@ -108,6 +108,42 @@ export class SlowLinks {
       (last && permanentLatencyMs(last.step)) ?? baselineOf(this.#scenario.network, { from, to }).latency.toMs
     );
   }
+}
+
+/**
+ * Makes a missed start or recovery undecided if the scenario has `network.links`, and one of its links is slow or loses
+ * every message. Both deadlines need all members, and assume a healed network, but a baseline never heals. Without `links`,
+ * the parser refuses a baseline that is too slow.
+ */
+export function blameLinks(violation: Violation, { network, cluster }: Scenario): Violation {
+  if (violation.checker !== 'recovery-within' || network.links === undefined) return violation;
+  const ids = idsUpTo(cluster.replicas + cluster.spares);
+  const links = ids.flatMap((from) =>
+    ids.filter((to) => to !== from).map((to) => ({ from, to, ...baselineOf(network, { from, to }) })),
+  );
+  const undecided = (why: string): Violation => ({
+    ...violation,
+    message: `the run is inconclusive: ${why}. With that link, ${violation.message}`,
+    undecided: true,
+  });
+  const cut = links.find(({ lossPerMille }) => lossPerMille === 1000);
+  if (cut !== undefined)
+    return undecided(
+      `the link from ${cut.from} to ${cut.to} loses every message, even while the cluster is created, so move that loss into the \`timeline\``,
+    );
+  const [slowest] = links.sort((a, b) => b.latency.toMs - a.latency.toMs);
+  if (slowest === undefined || slowest.latency.toMs * LATENCIES_PER_TIMEOUT <= cluster.electionTimeout.fromMs)
+    return violation;
+  const { from, to, latency } = slowest;
+  return undecided(
+    `the link from ${from} to ${to} always takes up to ${latency.toMs} ms, which needs an election timeout of ${advisedTimeout(latency.toMs)} or more`,
+  );
+}
+
+/** Returns the shortest round election timeout with which a link of this latency counts as connected. */
+function advisedTimeout(latencyMs: number): string {
+  const fromMs = Math.ceil((latencyMs * LATENCIES_PER_TIMEOUT) / ADVICE_STEP_MS) * ADVICE_STEP_MS;
+  return `${formatDuration(fromMs)}..${formatDuration(2 * fromMs)}`;
 }
 
 /** Returns the longest latency that the step sets for the whole run, or null if it sets none. */

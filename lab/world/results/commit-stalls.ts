@@ -6,10 +6,13 @@ import { endsProcess, type WorldObservation } from '../../checkers/checker.ts';
  * Measures the longest time in which a cluster could not commit. A stall begins when the leader has an uncommitted
  * entry, stops leading or loses its quorum, and ends at the next commit. A new leader commits an entry of its own
  * (paper section 8), so a failover is measured even if no client reaches that leader.
+ *
+ * The creation of the cluster is no stall, unless its first leader commits nothing.
  */
 export class CommitStalls {
-  /** The leader that committed last. Nothing is measured before the first commit. */
+  /** The leader that committed last. Null before the first commit. */
   #leader: NodeId | null = null;
+  #firstLeaderTerm: number | null = null;
   #term = 0;
   #commitIndex = 0;
   #lastIndex = 0;
@@ -52,9 +55,12 @@ export class CommitStalls {
   }
 
   #onStep(replica: NodeId, { role, commitIndex, hardState }: RaftState, atMs: number): void {
+    if (this.#leader === null) this.#sinceMs ??= atMs;
+    if (role === 'leader') this.#firstLeaderTerm ??= hardState.term;
     if (role !== 'leader') {
       if (replica === this.#leader) this.#awaitCommit(atMs);
     } else if (commitIndex > this.#commitIndex) {
+      if (this.#leader === null && hardState.term === this.#firstLeaderTerm) this.#sinceMs = null;
       if (replica !== this.#leader) this.#lastIndex = commitIndex;
       this.#leader = replica;
       this.#commitIndex = commitIndex;

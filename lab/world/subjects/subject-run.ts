@@ -8,6 +8,7 @@ import { latenciesOf } from '../../workload/latencies.ts';
 import type { GroupView } from '../group-view.ts';
 import { originOf, verdictOf } from '../results/run-result.ts';
 import type { Outcome } from '../scenario-run.ts';
+import { blameLinks } from '../slow-links.ts';
 import { Timeline, type TimelineOptions } from '../timeline.ts';
 import { groupsIn } from './limits.ts';
 import { Probe, type ProbedCluster } from './probe.ts';
@@ -90,7 +91,7 @@ export class SubjectRun {
 
   /** Ends the run. */
   found(violation: Omit<Violation, 'atMs'> & { readonly atMs?: number }): void {
-    this.#violation ??= { atMs: this.#options.nowMs(), ...violation };
+    this.#violation ??= blameLinks({ atMs: this.#options.nowMs(), ...violation }, this.#options.scenario);
   }
 
   /** Keeps the run from passing, but lets it go on. */

@@ -84,6 +84,35 @@ timeline: [{at: 2s, crash: n1}]`);
   });
 
   it.each([
+    ['{on: [n1, n2], latency: 400ms}', 'up to 400 ms, which needs an election timeout of 1.6s..3.2s'],
+    ['{on: [n1, n2], latency: 2s}', 'up to 2000 ms'],
+    ['{on: n3, loss: 100%}', 'from n1 to n3 loses every message'],
+  ])('%s makes a cluster that never commits undecided, with that stall', async (links, message) => {
+    const { verdict, violation, longestCommitStallMs } = await run(file(links));
+    expect([verdict, violation.message]).toEqual(['undecided', expect.stringContaining(message)]);
+    expect(longestCommitStallMs).toBeGreaterThan(10_000);
+  });
+
+  it('makes an application that cannot start over a slow link undecided', async () => {
+    const application = { app: ({ kv }) => kv.put('only', 1), faults: [] };
+    const { result } = await playOnApplication(application, file('{on: [n1, n2], latency: 2s}'), { seed: 1 });
+    expect(result.verdict).toBe('undecided');
+  });
+
+  it('excuses no missed recovery if the links are fast enough', async () => {
+    const more = ', timeline: [{at: 1s, for: 1s, crash: all}], expect: {recovery-within: 100ms}';
+    expect(await run(file(FAR, more))).toMatchObject({
+      verdict: 'violated',
+      violation: { checker: 'recovery-within' },
+    });
+  });
+
+  it('lets `latency` be slow, if it gives a majority fast links', async () => {
+    const network = 'network: {latency: 300ms, links: [{on: n1, from: n2, latency: 1ms}]}';
+    expect((await run(parseScenario(`{duration: 3s, ${WRITES}, ${network}}`))).verdict).toBe('passed');
+  });
+
+  it.each([
     ['links: [{on: n1, from: n2, latency: 5ms}], regions: [[n1]]', 'no `regions` beside `links`'],
     [
       'links: [{on: leader, from: n2, latency: 5ms}]',
