@@ -46,7 +46,7 @@ export function formatTable(request: RunRequest, tally: Tally, palette: Style): 
   if (rows.length === 0) return '';
   const table = formatComparison(rows, palette);
   if (!isComparison(request)) return `${request.scenarios.length > 1 ? '\n' : ''}${table}\n`;
-  const { results } = tally;
+  const results = tally.inRunOrder;
   const violated = results.find(({ verdict }) => verdict === 'violated');
   const seeds = rows[0]?.results.map(({ seed }) => seed) ?? [];
   return [

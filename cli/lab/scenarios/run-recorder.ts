@@ -90,5 +90,5 @@ export class RunRecorder {
 
 function isWorse(one: RunResult, other: RunResult): boolean {
   if (one.verdict !== other.verdict) return verdicts.indexOf(one.verdict) < verdicts.indexOf(other.verdict);
-  return one.verdict === 'passed' && one.longestUnavailableMs > other.longestUnavailableMs;
+  return one.verdict !== 'violated' && one.longestUnavailableMs > other.longestUnavailableMs;
 }

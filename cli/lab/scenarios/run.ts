@@ -88,7 +88,7 @@ async function runAll(
   const stopped = await collectRuns(request, world, nextRun, tally, printRuns).finally(() =>
     progressLine.clear(),
   );
-  const { results } = tally;
+  const results = tally.inRunOrder;
   const table = formatTable(request, tally, palette);
   if (table !== '') printForUser(table);
   if (stopped === 'interrupted') return interrupted(request, tally, env);

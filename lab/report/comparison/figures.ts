@@ -50,8 +50,7 @@ export function columnsOf(rows: readonly ComparedRuns[]): Column[] {
     heading,
     cells: rows.map(cellOf),
   });
-  const stalls = ({ results }: ComparedRuns): number[] =>
-    results.flatMap((run) => run.longestCommitStallMs ?? []);
+  const stalls = ({ results }: ComparedRuns): number[] => results.flatMap((run) => stallOf(run) ?? []);
   const perRun = (heading: string, measure: (run: RunResult) => number | undefined): Column =>
     column('mean of a run', heading, ({ results }) =>
       formatMean(results.flatMap((run) => measure(run) ?? [])),
@@ -67,9 +66,8 @@ export function columnsOf(rows: readonly ComparedRuns[]): Column[] {
     column(latency, 'p50', ({ latencies }) => formatMs(percentileOf(latencies, 50))),
     column(latency, 'p99', ({ latencies }) => formatMs(percentileOf(latencies, 99))),
     ...(areProbes ? [] : [perRun('calls/s', ({ rate }) => rate?.achieved)]),
-    perRun(
-      areProbes ? 'failed probes' : 'failed',
-      ({ operations }) => operations.failed + operations.unknown,
+    perRun(areProbes ? 'failed probes' : 'failed', (run) =>
+      ifCalled(run, run.operations.failed + run.operations.unknown),
     ),
     // Every run begins with an election, which says nothing about its settings.
     perRun('elections', ({ leaders }) => Math.max(0, leaders.length - 1)),
@@ -101,6 +99,16 @@ export function footnotesOf(rows: readonly ComparedRuns[]): string[] {
         `The simulator has no processor time and no real compression. Compare \`${name}\` on real processes, with --world processes.`,
     ),
   ];
+}
+
+/** A run that ended before its first call has zeros, which would make the worst variant look like the best. */
+export function ifCalled({ operations }: RunResult, figure: number | undefined): number | undefined {
+  return operations.attempted === 0 ? undefined : figure;
+}
+
+/** Returns a run's longest time without commits, if it was measured. */
+export function stallOf(run: RunResult): number | undefined {
+  return run.probes === undefined ? run.longestCommitStallMs : ifCalled(run, run.longestCommitStallMs);
 }
 
 export function percentileOfValues(values: readonly number[], percent: number): number | null {

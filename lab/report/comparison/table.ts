@@ -32,7 +32,11 @@ export function formatVariantRemarks(rows: readonly ComparedRuns[], style: Style
   const distinct = traits.map((ofRow) =>
     ofRow.filter((one) => !traits.every((other) => other.includes(one))),
   );
-  const remarks = rows.map(({ results }) => [...failureRemarks(results), ...remarksOf(results)]);
+  const remarks = rows.map(({ results }): Remark[] => [
+    ...failureRemarks(results),
+    ...remarksOf(results),
+    ['files kept in', results.flatMap(({ kept }) => kept ?? [])],
+  ]);
   const titleOf = (at: number, label: string, line: string): string => {
     const having = distinct.filter((_, row) =>
       remarks[row]?.some((one) => one[0] === label && one[1].includes(line)),

@@ -1,12 +1,16 @@
+import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { TIMEOUT_ADVICE } from '../../workload/plain-clients.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import {
   type ComparedRuns,
   columnsOf,
   footnotesOf,
   formatMs,
+  ifCalled,
   labelColumns,
   largestOf,
   percentileOfValues,
+  stallOf,
 } from '../comparison/figures.ts';
 import { groupsOf } from '../comparison/table.ts';
 import { element, escapeHtml } from './markup.ts';
@@ -34,9 +38,9 @@ export function comparisonMarkup(rows: readonly ComparedRuns[]): string {
   const ifServed = (run: RunResult, ms: number): number | undefined =>
     run.operations.acknowledged > 0 ? ms : undefined;
   const measures: Measure[] = [
-    { title: 'Longest time without commits', of: (run) => run.longestCommitStallMs },
+    { title: 'Longest time without commits', of: stallOf },
     { title: `Median ${latency}`, of: (run) => ifServed(run, run.latencies.medianMs) },
-    { title: 'Longest unavailability', of: (run) => run.longestUnavailableMs },
+    { title: 'Longest unavailability', of: (run) => ifCalled(run, run.longestUnavailableMs) },
   ];
   return element(
     'section',
@@ -44,7 +48,15 @@ export function comparisonMarkup(rows: readonly ComparedRuns[]): string {
     figuresMarkup(rows),
     ...footnotesOf(rows).map((note) => element('p', {}, escapeHtml(note))),
     distributionsMarkup(rows, measures),
+    timeoutMarkup(rows),
   );
+}
+
+/** The clients' timeout can give all variants the same unavailability, however their failovers differ. */
+function timeoutMarkup(rows: readonly ComparedRuns[]): string {
+  const { length } = rows.flatMap(({ results }) => results.filter((run) => run.longestUnavailableIsTimeout));
+  const note = `Longest unavailability: in ${formatCounted(length, 'run')}, ${TIMEOUT_ADVICE}.`;
+  return length === 0 ? '' : element('p', {}, escapeHtml(note));
 }
 
 function figuresMarkup(rows: readonly ComparedRuns[]): string {

@@ -27,7 +27,7 @@ export function whyNotRunnable({ timeline }: Scenario): string | null {
 
 /** Lists the parts of a scenario that cannot be reproduced on real processes, with one phrase for each. */
 export function notExpressed(scenario: Scenario, features: readonly ProcessFeature[]): string[] {
-  const { cluster, timeline, workload } = scenario;
+  const { cluster, disk, timeline, workload } = scenario;
   const faults = timeline.map(({ fault }) => fault);
   const links = [...baselinesOf(scenario), ...faults.filter((fault) => fault.kind === 'network')];
   const isLevel = cluster.backend === 'level';
@@ -48,6 +48,8 @@ export function notExpressed(scenario: Scenario, features: readonly ProcessFeatu
     'torn writes on power loss: unsynced writes are lost completely': faults.some(
       (fault) => !isLevel && fault.kind === 'crash' && fault.power,
     ),
+    '`disk.latency`: it does not delay LevelDB, so set it to 0ms to compare backends':
+      isLevel && disk.latency.toMs > 0,
     'power loss with LevelDB: its unsynced writes survive in the page cache': faults.some(
       (fault) => isLevel && fault.kind === 'crash' && fault.power,
     ),

@@ -33,6 +33,7 @@ const OF_REAL_TCP: Rule = (path, value) =>
 const OF_PROCESSES: Rule[] = [
   OF_REAL_TCP,
   ignoring(/^expect\.events-at-most$/, 'only the simulator has events'),
+  ignoring(/^cluster\.(hooks|deletes-logs)\b/, 'only the simulator has that setting'),
   // Such a phrase names the setting that it is about.
   (path, _value, scenario) =>
     notExpressed(scenario, features).find((phrase) =>

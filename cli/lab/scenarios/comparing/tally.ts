@@ -18,6 +18,8 @@ interface Row {
 
 /** Collects the finished runs of each scenario or variant. */
 export class Tally {
+  /** All results, in the order of their runs. On real processes, that order decides which recordings are kept. */
+  readonly inRunOrder: RunResult[] = [];
   readonly #rows: ReadonlyMap<Scenario, Row>;
 
   constructor(scenarios: readonly Scenario[]) {
@@ -32,6 +34,7 @@ export class Tally {
 
   add(scenario: Scenario, { result, latencies, endedAtMs }: FinishedRun): void {
     const row = this.#rows.get(scenario) as Row;
+    this.inRunOrder.push(result);
     row.results.push(result);
     addTo(row.latencies, latencies);
     row.fromMs = Math.min(row.fromMs, endedAtMs - result.wallMs);

@@ -126,6 +126,7 @@ describe('kontiki run --set', () => {
     [{ machine: 'a.mjs' }, 'workload={clients: 1}', true],
     [{ machine: 'a.mjs' }, 'cluster.heartbeat=10ms,20ms', false],
     [{ world: 'processes' }, 'cluster.failover.disabled=0%,100%', true],
+    [{ world: 'processes' }, 'cluster.hooks.digest=true', true],
     [{ world: 'processes' }, 'cluster.groups=1,2', true],
     [{ world: 'processes' }, 'network.duplicate=5%', true],
     [{ world: 'processes' }, 'cluster.codec=none,gzip', false],
@@ -133,6 +134,16 @@ describe('kontiki run --set', () => {
     const env = testMachine();
     await runCommand({ scenarios: [fileWith()], set: [option], seed: 'invalid', ...chosen }, env, noRunner);
     expect(env.errors.join('').includes('this has no effect')).toBe(isRefused);
+  });
+
+  it.each([
+    ['5ms', true],
+    ['0ms', false],
+  ])('on real processes, a disk latency of %s would favour LevelDB: %s', async (latency, isRefused) => {
+    const env = testMachine();
+    const set = ['cluster.backend=files,level', `disk.latency=${latency}`];
+    await runCommand({ scenarios: [fileWith()], set, seed: 'invalid', world: 'processes' }, env, noRunner);
+    expect(env.errors.join('').includes('--set disk.latency')).toBe(isRefused);
   });
 
   it('says that the simulator cannot compare codecs, and gives the size on disk on real processes', async () => {
