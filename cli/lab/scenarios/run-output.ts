@@ -49,12 +49,15 @@ export function formatTable(request: RunRequest, tally: Tally, palette: Style): 
   const results = tally.inRunOrder;
   const violated = results.find(({ verdict }) => verdict === 'violated');
   const seeds = rows[0]?.results.map(({ seed }) => seed) ?? [];
+  // After Ctrl-C, the later variants can lack the last seed.
+  const isPartial = results.length < rows.length * seeds.length;
   return [
     violated === undefined
       ? ''
       : `${palette.strong('The first violation:')}\n${formatVerdict(violated, palette)}\n`,
     `${titleOf(results, palette)}  ${formatCounted(rows.length, 'variant')}, each with `,
-    seeds.length === 1 ? `seed ${seeds[0]}\n\n` : `seeds ${seeds[0]} to ${seeds.at(-1)}\n\n`,
+    seeds.length === 1 ? `seed ${seeds[0]}` : `seeds ${seeds[0]} to ${seeds.at(-1)}`,
+    isPartial ? ', but some variants lack the last seed\n\n' : '\n\n',
     table,
     formatVariantRemarks(rows, palette),
   ].join('');

@@ -207,6 +207,13 @@ describe('the table', () => {
     ).toEqual(['before', 'after']);
   });
 
+  it('says if Ctrl-C came between the variants of one seed', async () => {
+    const env = testMachine();
+    const onRun = ({ cluster }, seed) => seed === 4 && cluster.replicas === 5 && env.interrupt();
+    const { out } = await withFakeRuns({ runs: '10', set: ['cluster.replicas=3,5'] }, env, onRun);
+    expect(out).toContain('seeds 1 to 4, but some variants lack the last seed');
+  });
+
   it('is printed after Ctrl-C, with the same seeds for each variant, and progress shows the time left', async () => {
     const env = testMachine();
     const onRun = ({ cluster }, seed) => seed === 4 && cluster.replicas === 3 && env.interrupt();
