@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
-import { engineFlags } from './lab/short-runs.ts';
+import { engineFlags } from './lab/support/short-runs.ts';
 import { builtModules } from './test/built-modules.ts';
 import { ClosingLineReporter } from './test/closing-line-reporter.ts';
 import { startingWith } from './test/sequencer.ts';

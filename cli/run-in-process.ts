@@ -22,7 +22,7 @@ export async function runInProcess(): Promise<void> {
       process.argv.slice(2),
       nodeEnvironment(),
       async () => (await import('../lab/runner/run-scenario.ts')).runScenario,
-      async () => (await import('../lab/short-runs.ts')).tuneV8ForShortRuns(),
+      async () => (await import('../lab/support/short-runs.ts')).tuneV8ForShortRuns(),
     );
   } catch (error) {
     // Catch and print any unexpected error. If it went uncaught, Node would exit with code 1, which `kontiki`

@@ -56,7 +56,7 @@ const refused = [
   ['src/tooling/a.ts', "import '../../cli/exit-code.ts';"],
   ['cli/a.ts', "import type {} from '../lab/index.ts';"],
   ['cli/b.ts', "import './lab/scenarios/run.ts';"],
-  ['cli/operate/cluster/a.ts', "await import('../../../lab/short-runs.ts');"],
+  ['cli/operate/cluster/a.ts', "await import('../../../lab/support/short-runs.ts');"],
   ['cli/operate/cluster/b.ts', "import '../../lab/scenarios/run.ts';"],
   ['cli/operate/cluster/c.ts', "import 'kontiki/lab';"],
 ] as const;

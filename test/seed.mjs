@@ -8,5 +8,5 @@ if (!/^\d+$/.test(text) || SEED >= 2 ** 31)
   throw new Error(`KONTIKI_SEED must be a whole number below 2^31, but it is ${JSON.stringify(text)}`);
 
 fc.configureGlobal({ seed: SEED });
-// lab/default-seed.ts reads this variable, also in the programs that a test starts.
+// lab/support/default-seed.ts reads this variable, also in the programs that a test starts.
 process.env.KONTIKI_LAB_SEED = String(SEED);

@@ -1,6 +1,6 @@
 import { fc, simulate, underFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { defaultSeed } from '../lab/default-seed.ts';
+import { defaultSeed } from '../lab/support/default-seed.ts';
 
 // This file does not import seed.mjs, because the configuration of vitest must load it.
 const seed = Number(process.env.KONTIKI_SEED || 1);

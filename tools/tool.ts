@@ -3,7 +3,7 @@ import { type ArgumentsOf, addCommand, type CommandDefinition, findCommand } fro
 import type { CliEnvironment } from '../cli/environment.ts';
 import { type ExitCode, exitCode } from '../cli/exit-code.ts';
 import { nodeEnvironment } from '../cli/node-environment.ts';
-import { tuneV8ForShortRuns } from '../lab/short-runs.ts';
+import { tuneV8ForShortRuns } from '../lab/support/short-runs.ts';
 
 /**
  * Runs a contributor's command in this process, with the option syntax and exit codes of `kontiki`. The name

@@ -1,4 +1,4 @@
-import type { SimulatedAs } from '../simulated-as.ts';
+import type { SimulatedAs } from '../support/simulated-as.ts';
 import type { EarlierRelease, RunPlan } from './plan.ts';
 
 /**

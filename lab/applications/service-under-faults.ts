@@ -1,8 +1,8 @@
 import { uptime } from 'node:process';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
-import { defaultSeed } from '../default-seed.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import { defaultSeed } from '../support/default-seed.ts';
 import { ApplicationAtFault } from './errors.ts';
 import { describeFailure } from './explanation/describe-failure.ts';
 import { FailurePage } from './explanation/failure-page.ts';

@@ -1,4 +1,4 @@
-import { ThreadLimitExceeded, WorkerThreads, type WorkerThreadsOptions } from '../worker-threads.ts';
+import { ThreadLimitExceeded, WorkerThreads, type WorkerThreadsOptions } from '../support/worker-threads.ts';
 import type { Probe } from './probes.ts';
 import { type CandidateOutcome, type CandidateRequest, runCandidate } from './run-candidate.ts';
 

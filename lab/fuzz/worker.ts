@@ -1,5 +1,5 @@
 import { workerData } from 'node:worker_threads';
-import { serveRequests } from '../worker-threads.ts';
+import { serveRequests } from '../support/worker-threads.ts';
 import { installProbes } from './probes.ts';
 
 // This file is the entry point of a fuzzer worker thread. The simulator is imported after the probes are installed.

@@ -3,12 +3,12 @@ import { emitWarning } from 'node:process';
 import { InvalidOptions } from '../../src/common/errors.ts';
 import type { Definition } from '../../src/definition/define.ts';
 import { captureStack } from '../applications/sandbox/call-site.ts';
-import { defaultSeed, SEEDS } from '../default-seed.ts';
 import { interceptTimeAndRandomness } from '../state-machines/instance/environment.ts';
 import { examineNewInstances } from '../state-machines/instance/new-instances.ts';
 import { Subject } from '../state-machines/instance/subject.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../state-machines/options.ts';
 import { realNow } from '../state-machines/real-clock.ts';
+import { defaultSeed, SEEDS } from '../support/default-seed.ts';
 import { describeThrown, errorOf } from './failure.ts';
 import { Omissions } from './omissions.ts';
 import {

@@ -7,7 +7,7 @@
 // - `/c0:2`: a cluster was shrunk by these choices.
 //
 // The string ends with `#` and the fingerprint of the drawn case (fingerprint.ts). Those of 0.9.0 and earlier have none.
-import type { SimulatedAs } from '../simulated-as.ts';
+import type { SimulatedAs } from '../support/simulated-as.ts';
 import type { ClusterTrial } from './cluster/cluster-trial.ts';
 
 /** The parsed form of a replay string, which identifies a failure so that it can be reproduced. */

@@ -1,8 +1,8 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
-import { defaultSeed, SEEDS } from '../default-seed.ts';
 import { withFailoverByTimeout } from '../features/failover/settings.ts';
+import { defaultSeed, SEEDS } from '../support/default-seed.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { QueryErrors } from './calls/query-errors.ts';
 import {

@@ -1,4 +1,4 @@
-import { tuneV8ForShortRuns } from '../short-runs.ts';
+import { tuneV8ForShortRuns } from '../support/short-runs.ts';
 import { runMutant } from './mutant-run.ts';
 
 // The child process that `kontiki zoo` starts inside a mutated copy of the build. It takes a

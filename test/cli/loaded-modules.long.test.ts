@@ -40,6 +40,6 @@ it("no module of the operators' commands loads anything of the lab", () => {
 
 it('a command of the lab loads the V8 tuning before its own code', () => {
   const { loaded } = record(pathOf('cli/main.js'), 'list');
-  expect(ofLab(loaded)[0]).toBe('lab/short-runs.js');
+  expect(ofLab(loaded)[0]).toBe('lab/support/short-runs.js');
   expect(loaded).toContain('cli/lab/scenarios/list.js');
 });

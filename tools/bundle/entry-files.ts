@@ -17,7 +17,7 @@ export const entryFiles: Plugin = {
 
 /** Node.js loads the wrapper. It lists the names, because `export *` would add `module.exports` to them. */
 function wrapperOf({ separate, bundle, wrapper }: EntryPoint, names: readonly string[]): string {
-  const first = separate === 'lab/index.js' ? ['lab/named-imports.js', FAST_CHECK_FILE] : [];
+  const first = separate === 'lab/index.js' ? ['lab/support/named-imports.js', FAST_CHECK_FILE] : [];
   return [
     ...first.map((file) => `import '${specifierOf(file, wrapper)}';\n`),
     `export { ${names.join(', ')} } from '${specifierOf(bundle, wrapper)}';\n`,

@@ -3,7 +3,7 @@ import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
 import type { CliEnvironment } from '../../cli/environment.ts';
 import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
 import { integerOption, invalidOption } from '../../cli/option-values.ts';
-import { tuneV8ForShortRuns } from '../../lab/short-runs.ts';
+import { tuneV8ForShortRuns } from '../../lab/support/short-runs.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { builtRelease, noHistory, type ReleaseName, releaseNames } from '../releases.ts';
 import { refuseInput, runTool } from '../tool.ts';

@@ -4,7 +4,7 @@ import { Session } from 'node:inspector/promises';
 import { workerData } from 'node:worker_threads';
 import { insertionsOf, installProbes, type Probe } from '../../lab/fuzz/probes.ts';
 import type { CandidateOutcome, CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
-import { serveRequests } from '../../lab/worker-threads.ts';
+import { serveRequests } from '../../lab/support/worker-threads.ts';
 import type { BlockCoverage } from './covered-pool.ts';
 
 // This file is the entry point of a fuzzer thread that records V8's block coverage. V8 counts blocks only in

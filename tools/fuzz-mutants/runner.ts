@@ -1,6 +1,6 @@
 import { messageOf } from '../../cli/environment.ts';
 import { RUN_LIMITS, watchdogChecker } from '../../lab/fuzz/worker-pool.ts';
-import { ThreadLimitExceeded, WorkerThreads } from '../../lab/worker-threads.ts';
+import { ThreadLimitExceeded, WorkerThreads } from '../../lab/support/worker-threads.ts';
 import type { MutatedRun, runMutated } from './worker.ts';
 
 export type RunnerAnswer = MutatedRun | { readonly checker: string; readonly message: string };

@@ -1,6 +1,6 @@
 import { RandomRun } from '../../lab/explore/random/random-run.ts';
 import { type CandidateOutcome, type CandidateRequest, runCandidate } from '../../lab/fuzz/run-candidate.ts';
-import { serveRequests } from '../../lab/worker-threads.ts';
+import { serveRequests } from '../../lab/support/worker-threads.ts';
 import { loadedSwitches } from './switches.ts';
 
 /** A scenario for the simulator, or the seeds of a batch of runs of the core fuzzer. */

@@ -1,6 +1,6 @@
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import { serveRequests } from '../../../lab/worker-threads.ts';
+import { serveRequests } from '../../../lab/support/worker-threads.ts';
 import { measuring } from './comparing/measured-run.ts';
 
 /** Runs one scenario in a worker thread of `kontiki run --jobs`. This file is the thread's entry point. */

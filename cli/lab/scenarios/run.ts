@@ -2,7 +2,7 @@ import type { RecordedRun } from '../../../lab/report/page/page.ts';
 import { nameOf, replayCommand } from '../../../lab/report/replay.ts';
 import { style } from '../../../lab/report/style.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import { WorkerThreads } from '../../../lab/worker-threads.ts';
+import { WorkerThreads } from '../../../lab/support/worker-threads.ts';
 import { originOf } from '../../../lab/world/results/run-result.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { programUrl } from '../../../src/platform/system/node-bundle.ts';

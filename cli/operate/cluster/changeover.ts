@@ -3,7 +3,7 @@ import type { Admin, MemberStatus } from '../../../src/client/index.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { type ClusterContext, DEPLOY_WAIT_MS, pause } from './cluster-command.ts';
 import { clusterViewOf } from './cluster-view.ts';
-import { divergenceOf, inGroup } from './diagnosis.ts';
+import { divergenceOf, inGroup } from './diagnosis/diagnosis.ts';
 import { advisedGroup } from './service-scope.ts';
 import { STATUS_TIMEOUT_MS } from './status.ts';
 

@@ -2,7 +2,7 @@ import { InvalidOptions, KontikiError } from '../../../src/common/errors.ts';
 import { FileRefused } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { withoutSecrets } from '../../secrets.ts';
-import { withGroup } from './diagnosis.ts';
+import { withGroup } from './diagnosis/diagnosis.ts';
 
 /** Thrown by a command whose arguments are invalid, before it has changed anything. */
 export class InvalidInput extends Error {

@@ -8,7 +8,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from './admin-command.ts';
 import { type SavedBackup, withBackupFile } from './backup-file.ts';
 import type { backup, check, repair, snapshot, transferLeader } from './commands.ts';
-import { divergenceOf, inGroup, withGroup } from './diagnosis.ts';
+import { divergenceOf, inGroup, withGroup } from './diagnosis/diagnosis.ts';
 import { formatBytes } from './formats.ts';
 import { advisedGroup } from './service-scope.ts';
 

@@ -17,7 +17,7 @@ import { adminCommand } from './admin-command.ts';
 import { type ClusterContext, pause } from './cluster-command.ts';
 import { clusterViewOf, type GroupView } from './cluster-view.ts';
 import type { memberAbort, memberAdd, memberList, memberRemove, memberReplace } from './commands.ts';
-import { withGroup } from './diagnosis.ts';
+import { withGroup } from './diagnosis/diagnosis.ts';
 import { describeProgress } from './formats.ts';
 import { table } from './output.ts';
 import { changesOfGroups, type Verb, viewsOfGroups } from './service-members.ts';

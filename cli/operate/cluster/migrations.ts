@@ -6,14 +6,14 @@ import { adminCommand } from './admin-command.ts';
 import { type ClusterContext, DEPLOY_WAIT_MS, pause } from './cluster-command.ts';
 import { clusterViewOf } from './cluster-view.ts';
 import type { migrations } from './commands.ts';
-import { withGroup } from './diagnosis.ts';
-import { InvalidInput } from './failures.ts';
+import { withGroup } from './diagnosis/diagnosis.ts';
 import {
   describeDifferences,
   migrationWarnings,
   type PendingMigration,
   pendingMigrations,
-} from './migration-findings.ts';
+} from './diagnosis/migration-findings.ts';
+import { InvalidInput } from './failures.ts';
 import { table } from './output.ts';
 import { STATUS_TIMEOUT_MS } from './status.ts';
 

@@ -9,11 +9,11 @@ import { adminCommand } from './admin-command.ts';
 import { type ClusterContext, pause } from './cluster-command.ts';
 import { type ClusterView, clusterViewOf, type GroupView, type MemberView } from './cluster-view.ts';
 import type { status } from './commands.ts';
-import { type Diagnosis, diagnose, type Finding, finding } from './diagnosis.ts';
+import { type Diagnosis, diagnose, type Finding, finding } from './diagnosis/diagnosis.ts';
+import { diagnoseService, viewService } from './diagnosis/service-diagnosis.ts';
 import { failureOf, InvalidInput } from './failures.ts';
 import { formatBytes } from './formats.ts';
 import { shellWord, table } from './output.ts';
-import { diagnoseService, viewService } from './service-diagnosis.ts';
 
 /** The default of `--timeout`. It is short, because a member that is down delays the whole table by this much. */
 export const STATUS_TIMEOUT_MS = 3000;

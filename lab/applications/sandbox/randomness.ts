@@ -1,6 +1,6 @@
 import nodeCrypto from 'node:crypto';
 import type { Random } from '../../../src/platform/random.ts';
-import { fill, POOL_BYTES, randomBytes, randomInt, uuid } from '../../seeded-crypto.ts';
+import { fill, POOL_BYTES, randomBytes, randomInt, uuid } from '../../support/seeded-crypto.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import type { Patches } from './context.ts';
 

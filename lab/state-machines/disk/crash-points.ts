@@ -2,7 +2,7 @@ import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
-import { namedImports } from '../../named-imports.ts';
+import { namedImports } from '../../support/named-imports.ts';
 import { captureImage, type DirectoryImage, isSameImage } from './directory-image.ts';
 
 /**

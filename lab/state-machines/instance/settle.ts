@@ -1,5 +1,5 @@
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
-import { namedImports } from '../../named-imports.ts';
+import { namedImports } from '../../support/named-imports.ts';
 import { fail, failWaiting } from '../fault.ts';
 
 const { timers } = namedImports;

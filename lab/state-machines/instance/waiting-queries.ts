@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
-import { namedImports } from '../../named-imports.ts';
+import { namedImports } from '../../support/named-imports.ts';
 import { FaultFound } from '../fault.ts';
 import { Instance } from './instance.ts';
 import { PENDING, settledWithoutIo } from './settle.ts';

@@ -1,5 +1,5 @@
 import { syncBuiltinESMExports } from 'node:module';
-import { namedImports } from '../../named-imports.ts';
+import { namedImports } from '../../support/named-imports.ts';
 import type { Callee } from './call-site.ts';
 import { observedSources, type Source } from './sources.ts';
 import type { Use } from './uses.ts';

@@ -1,4 +1,4 @@
-import { fill, POOL_BYTES, randomBytes, randomInt, uuid } from '../../seeded-crypto.ts';
+import { fill, POOL_BYTES, randomBytes, randomInt, uuid } from '../../support/seeded-crypto.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { randomFraction } from '../instance/environment.ts';
 import type { Substitute } from './observe-sources.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { clusterViewOf } from '../../../cli/operate/cluster/cluster-view.ts';
-import { diagnose } from '../../../cli/operate/cluster/diagnosis.ts';
+import { diagnose } from '../../../cli/operate/cluster/diagnosis/diagnosis.ts';
 import { releaseCommand, replicasCommand } from '../../../cli/operate/hosts/hosts.ts';
 import { connectAdmin } from '../../../src/client/index.ts';
 import { REGISTRY } from '../../../src/storage/log-records.ts';

@@ -7,7 +7,7 @@ import type { CandidateOutcome, CandidateRequest, runCandidate } from '../../../
 import { poolOf, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
-import { WorkerThreads, type WorkerThreadsOptions } from '../../../lab/worker-threads.ts';
+import { WorkerThreads, type WorkerThreadsOptions } from '../../../lab/support/worker-threads.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 
 const scenario = parseScenario({ text: 'duration: 1s', file: 'short.yaml' });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeRollback } from '../../../cli/operate/cluster/lost-quorum.ts';
+import { describeRollback } from '../../../cli/operate/cluster/diagnosis/lost-quorum.ts';
 import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../cli/operate/cluster/diagnosis.ts';
+import { diagnose } from '../../../cli/operate/cluster/diagnosis/diagnosis.ts';
 import { replicaProblemOf } from '../../../src/common/group-health.ts';
 import { encodeItems, snapshotPolicy } from '../../../src/index.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';

@@ -1,5 +1,5 @@
 import type { Sizes } from '../../../../src/platform/sizes.ts';
-import { namedImports } from '../../../named-imports.ts';
+import { namedImports } from '../../../support/named-imports.ts';
 import { EventQueue, type ScheduledEvent } from './event-queue.ts';
 import { SimulatedRandom } from './random.ts';
 import { RunDigest } from './run-digest.ts';

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { clusterViewOf } from '../../../../cli/operate/cluster/cluster-view.ts';
-import { diagnose } from '../../../../cli/operate/cluster/diagnosis.ts';
+import { diagnose } from '../../../../cli/operate/cluster/diagnosis/diagnosis.ts';
 import { statusCommand } from '../../../../cli/operate/cluster/status.ts';
 import type { NodeStatus } from '../../../../src/index.ts';
 import { Operator, served } from './operator.ts';

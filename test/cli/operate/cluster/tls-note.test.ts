@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { clusterViewOf } from '../../../../cli/operate/cluster/cluster-view.ts';
-import { diagnose } from '../../../../cli/operate/cluster/diagnosis.ts';
+import { diagnose } from '../../../../cli/operate/cluster/diagnosis/diagnosis.ts';
 import type { NodeStatus } from '../../../../src/index.ts';
 import { Operator } from './operator.ts';
 

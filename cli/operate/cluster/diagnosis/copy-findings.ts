@@ -1,5 +1,5 @@
-import type { MemberView } from './cluster-view.ts';
-import { formatBytes } from './formats.ts';
+import type { MemberView } from '../cluster-view.ts';
+import { formatBytes } from '../formats.ts';
 
 interface Description {
   readonly message: string;

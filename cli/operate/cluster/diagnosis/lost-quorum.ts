@@ -1,8 +1,8 @@
-import type { GroupHealth } from '../../../src/common/group-health.ts';
-import { type MemberId, sameMember } from '../../../src/raft/identity.ts';
-import { type Configuration, isVoter, members } from '../../../src/raft/membership/configuration.ts';
-import { isQuorum } from '../../../src/raft/membership/quorum.ts';
-import { type MemberView, startingMembers } from './cluster-view.ts';
+import type { GroupHealth } from '../../../../src/common/group-health.ts';
+import { type MemberId, sameMember } from '../../../../src/raft/identity.ts';
+import { type Configuration, isVoter, members } from '../../../../src/raft/membership/configuration.ts';
+import { isQuorum } from '../../../../src/raft/membership/quorum.ts';
+import { type MemberView, startingMembers } from '../cluster-view.ts';
 
 /**
  * Explains why the voters form no quorum, and gives the next step. A voter that has lost its data votes again only

@@ -1,4 +1,4 @@
-import type { MemberView } from './cluster-view.ts';
+import type { MemberView } from '../cluster-view.ts';
 
 export const SHORT_OF_MEMORY = 'short-of-memory';
 

@@ -1,14 +1,14 @@
-import { type Admin, AdminRefused, connect, connectAdmin } from '../../../src/client/index.ts';
-import { KontikiError } from '../../../src/common/errors.ts';
-import { Coordinator, type JobStatus } from '../../../src/coordination/index.ts';
-import { formatCounted } from '../../../src/tooling/quantities.ts';
-import type { ClusterContext } from './cluster-command.ts';
-import { type ClusterView, clusterViewOf, type GroupView } from './cluster-view.ts';
+import { type Admin, AdminRefused, connect, connectAdmin } from '../../../../src/client/index.ts';
+import { KontikiError } from '../../../../src/common/errors.ts';
+import { Coordinator, type JobStatus } from '../../../../src/coordination/index.ts';
+import { formatCounted } from '../../../../src/tooling/quantities.ts';
+import type { ClusterContext } from '../cluster-command.ts';
+import { type ClusterView, clusterViewOf, type GroupView } from '../cluster-view.ts';
+import { shellWord } from '../output.ts';
+import type { FoundService } from '../service-scope.ts';
 import { type Diagnosis, diagnose, type Finding, finding, inGroup } from './diagnosis.ts';
 import { SHORT_OF_MEMORY } from './memory-findings.ts';
 import { pendingMigrations } from './migration-findings.ts';
-import { shellWord } from './output.ts';
-import type { FoundService } from './service-scope.ts';
 
 export interface ServiceView {
   /** Begins with `default`. */

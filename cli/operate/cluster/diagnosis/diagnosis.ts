@@ -1,16 +1,16 @@
-import { GroupHealth, memberProblemOf, replicaProblemOf } from '../../../src/common/group-health.ts';
-import type { ConsistencyStatus, NodeStatus } from '../../../src/index.ts';
-import { membersWithId } from '../../../src/raft/membership/configuration.ts';
-import { isLoopback, parseAddress } from '../../../src/transport/address.ts';
-import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
-import { type ClusterView, type MemberView, startingMembers } from './cluster-view.ts';
+import { GroupHealth, memberProblemOf, replicaProblemOf } from '../../../../src/common/group-health.ts';
+import type { ConsistencyStatus, NodeStatus } from '../../../../src/index.ts';
+import { membersWithId } from '../../../../src/raft/membership/configuration.ts';
+import { isLoopback, parseAddress } from '../../../../src/transport/address.ts';
+import { validityProblem } from '../../../../src/transport/tcp/tls/tls-expiry.ts';
+import { type ClusterView, type MemberView, startingMembers } from '../cluster-view.ts';
+import { describeProgress, formatBytes } from '../formats.ts';
+import { shellWord } from '../output.ts';
 import { describeLostCluster, describeLostDirectories, describeQuarantined } from './copy-findings.ts';
 import { definitionNotesOf } from './definition-findings.ts';
-import { describeProgress, formatBytes } from './formats.ts';
 import { describeLostQuorum, describeRollback } from './lost-quorum.ts';
 import { SHORT_OF_MEMORY, shortagesOf } from './memory-findings.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
-import { shellWord } from './output.ts';
 
 /** Something that an operator should know about a cluster, and what to do about it. */
 export interface Finding {

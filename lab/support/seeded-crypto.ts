@@ -1,5 +1,5 @@
 // The random functions of `node:crypto`, with a seeded stream as their first argument.
-import type { Random } from '../src/platform/random.ts';
+import type { Random } from '../../src/platform/random.ts';
 
 /** A draw of at least this many bytes is taken to fill a pool of ids, as in nanoid. */
 export const POOL_BYTES = 128;
