@@ -1,4 +1,4 @@
-// Compares each output of a simulation that the guide shows with the real one. UPDATE_OUTPUTS=1 rewrites them.
+// Compares each output of a simulation that the guide or the README shows with the real one. UPDATE_OUTPUTS=1 rewrites them.
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { temporaryFolder } from './support/folders.ts';
 
 const root = join(import.meta.dirname, '..');
 const guide = join(root, 'docs/guide');
+const README = '../../README.md';
 const read = (page: string): string => readFileSync(join(guide, page), 'utf8');
 
 /** The output of a simulation has a verdict, a seed or a simulated time. */
@@ -26,6 +27,7 @@ function kontiki(command: string, cwd: string): Promise<string> {
 
 /** `run` gets the block before the output, and `excerpt` selects the part that the page shows. */
 const outputs = [
+  { page: README, excerpt: /^.*?(?=\n*A dash marks)\n/s, run: kontiki },
   {
     page: 'faults.md',
     excerpt: /^.*?longest unavailable.*?\n/s,
@@ -61,8 +63,8 @@ it.each(outputs)('$page shows the real output of its simulation', async ({ page,
   } else expect(shown.code, 'To rewrite the page, run this test with UPDATE_OUTPUTS=1').toBe(real);
 });
 
-it('every output of a simulation in the guide is compared', () => {
-  const shown = readdirSync(guide).flatMap((page) =>
+it('every output of a simulation in the guide and the README is compared', () => {
+  const shown = [README, ...readdirSync(guide)].flatMap((page) =>
     blocksOf(read(page))
       .filter(isOutput)
       .map(() => page),
