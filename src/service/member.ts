@@ -134,12 +134,14 @@ export class Member {
     const { listen, module: url } = this.#settings;
     checkHooks(this.#module, url !== null);
     checkNames(this.#module, this.#logger({}).warn);
+    // The attempts share the groups' options, because the application's `machine` may open files each time it is called.
+    const unused = new Map<string, AnyGroupOptions>();
     return listen === null
-      ? openOnAnyPort(this.#settings, (chosen) => this.#openOn(chosen))
-      : this.#openOn(listen);
+      ? openOnAnyPort(this.#settings, (chosen) => this.#openOn(chosen, unused))
+      : this.#openOn(listen, unused);
   }
 
-  async #openOn(listen: string): Promise<Opened> {
+  async #openOn(listen: string, unused: Map<string, AnyGroupOptions>): Promise<Opened> {
     const { id, directory, zone, insecure, alsoIpv6 = false } = this.#settings;
     const logger = this.#logger({});
     const tls = tlsOf(this.#settings, this.#module);
@@ -153,8 +155,7 @@ export class Member {
       );
     }
     // An invalid setting must fail the start before any group has been created.
-    const unused = new Map<string, AnyGroupOptions>();
-    for (const group of this.#groups) unused.set(group, await this.#optionsOf(group));
+    for (const group of this.#groups) if (!unused.has(group)) unused.set(group, await this.#optionsOf(group));
     const transport = this.#platform.transport({ listen, [ALSO_IPV6]: alsoIpv6, tls });
     let control!: HostControl;
     const owner: HostOwner = {

@@ -147,6 +147,17 @@ it('if another program has taken the port, the member counts as stopped, and res
   expect(await commandsIn(directory)('rows', 'total')).toMatchObject({ code: 0, out: '1\n' });
 });
 
+it('a taken port does not run `machine` twice, which may open files of its own', async () => {
+  const machine = vi.fn(() => ({ stateMachine: { apply() {}, query() {} } }));
+  const { directory, address } = await stoppedMember({ module: { machine } });
+  const other = createServer().listen(Number(address.split(':')[1]), '127.0.0.1');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  machine.mockClear();
+  await started({ directory, module: { machine } });
+  expect(machine).toHaveBeenCalledOnce();
+});
+
 it('a free port that is taken before the member listens is replaced, but not without end', async () => {
   const settings = memberSettings({ temporary: true }, {});
   const taken = new TransportFailed('the port is in use', { reason: 'cannot-listen' });
