@@ -42,6 +42,8 @@ async function load(url: string): Promise<MemberModule & { readonly default?: Me
 /** The codes and names of the errors in resolving or parsing a module, as opposed to those that its own code throws. */
 const NOT_LOADABLE =
   /MODULE_NOT_FOUND$|^ERR_(UNKNOWN_(FILE|MODULE)|UNSUPPORTED|PACKAGE|IMPORT|REQUIRE_ESM|INVALID_(MODULE|TYPESCRIPT))|^(Syntax|Transform)Error$/;
+/** A module that parses its settings with `JSON.parse` can throw a SyntaxError of its own. */
+const INVALID_JSON = /is not valid JSON|JSON at position|end of JSON input/;
 const LOADING_ADVICE =
   'module: Node.js loads this file without your framework, bundler or test runner. If the path is right, import the ' +
   'definition and call `start({ module: { machine } })`. To keep the worker thread, name a compiled file, or run the program with tsx';
@@ -49,7 +51,7 @@ const LOADING_ADVICE =
 /** @param error - The error of the import, or the worker's report of it, which has its code or name as `kind`. */
 export function moduleFailed(error: unknown): InvalidOptions {
   const { kind, code, name } = Object(error);
-  const needsAdvice = NOT_LOADABLE.test(String(kind ?? code ?? name));
+  const needsAdvice = NOT_LOADABLE.test(String(kind ?? code ?? name)) && !INVALID_JSON.test(messageOf(error));
   return new InvalidOptions([...(needsAdvice ? [LOADING_ADVICE] : []), `module: ${messageOf(error)}`]);
 }
 

@@ -34,10 +34,15 @@ describe.each(['worker', 'main'] as const)('on the %s thread', (thread) => {
     await expect(started({ temporary: true, thread, module: moduleOf() })).rejects.toThrow(ADVICE);
   });
 
-  it("an error of the module's own code gets no such advice", async () => {
-    const module = moduleWith("throw new Error('Cannot find module 7 of the course');");
+  it.each([
+    ["throw new Error('Cannot find module 7 of the course');", 'module 7'],
+    ['JSON.parse(undefined);', 'JSON'],
+    ["JSON.parse('');", 'JSON'],
+    ["JSON.parse('{a}');", 'JSON'],
+  ])("the error of the module's own code `%s` gets no such advice", async (code, expected) => {
+    const module = moduleWith(code);
     const { message } = await started({ temporary: true, thread, module }).catch((error) => error);
-    expect(message).toContain('module 7');
+    expect(message).toContain(expected);
     expect(message).not.toContain(ADVICE);
   });
 });
