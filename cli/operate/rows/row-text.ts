@@ -96,7 +96,9 @@ function untagged(json: unknown, source: string, path: Path): unknown {
   if (value !== null) return value;
   const expected =
     reader?.expected ?? `one of ${Object.keys(TAGS).join(', ')} alone, or $$ for a name that begins with $`;
-  throw new InvalidInput(`${source}: ${fieldOf('row', [...path, tag])}: expected ${expected}`);
+  // A tag around null is not taken for null, because SQLite also returns null for a date that it cannot parse.
+  const hint = reader && text === null ? `, found null. For a missing value, write null without ${tag}` : '';
+  throw new InvalidInput(`${source}: ${fieldOf('row', [...path, tag])}: expected ${expected}${hint}`);
 }
 
 /**

@@ -78,6 +78,7 @@ it.each([
   ['{"a":{"$date":"2027-02-30T00:00:00Z"}}', 'row.a.$date: expected a valid time'],
   ['{"a":{"$date":"2027-02-01T10:00:00"}}', 'with its zone'],
   ['{"a":{"$bytes":"not base64!"}}', 'expected base64'],
+  ['{"a":{"$date":null}}', 'found null. For a missing value, write null without $date'],
   ['{"a":{"$bigint":""}}', 'an integer in quotes'],
   ['{"a":{"$Date":"x"}}', 'or $$ for a name'],
   ['{"__proto__":{}}', 'not allowed as the name'],
