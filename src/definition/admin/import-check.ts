@@ -10,6 +10,8 @@ import { importedRow, importTarget } from './imports.ts';
 import { type CheckedBatch, IMPORT_ROWS_MAX, type Import } from './protocol.ts';
 import type { Tables } from './visible-tables.ts';
 
+type KeyOf = (row: object) => unknown;
+
 /** @throws CommandRefused if nothing can be imported into the table. */
 export function checkImport(tables: Tables, { request, data }: OperatorCall): CheckedBatch {
   try {
@@ -32,7 +34,7 @@ function checkRows({ store, keys }: ReturnType<typeof importTarget>, data: Uint8
       for (const { index, key } of indexes.map((index) => ({ index, key: keyIn(keys, index.name, row) }))) {
         if (sortKey(key) !== null) continue;
         index.leftOut += 1;
-        if (isInvalid(key, row, (probe) => keyIn(keys, index.name, probe))) index.invalid.push(position);
+        if (isInvalid(key, row, (view) => keyIn(keys, index.name, view))) index.invalid.push(position);
       }
     } catch (error) {
       refused += 1;
@@ -54,22 +56,45 @@ function keyIn({ indexes }: Keys, index: string, row: object): unknown {
  * Returns whether an index leaves a row out by mistake. Null, undefined and `false` are how an index means to leave one out.
  * `Number(row.paidAt)` gives NaN both for a date as text and for an absent date, and only the first is a mistake.
  */
-function isInvalid(key: unknown, row: object, keyOf: (row: object) => unknown): boolean {
+function isInvalid(key: unknown, row: object, keyOf: KeyOf): boolean {
   const parts = [key].flat().filter((part) => (part ?? false) !== false);
   if (parts.some((part) => typeof part !== 'string' && typeof part !== 'number')) return true;
-  return parts.some(Number.isNaN) && !readsEmptyField(row, keyOf);
+  return parts.some(Number.isNaN) && (readsOnlyValues(row, keyOf) || needsDates(row, keyOf));
 }
 
-function readsEmptyField(row: object, keyOf: (row: object) => unknown): boolean {
+/** Returns whether the index reads no field that is null, absent or `false`. */
+function readsOnlyValues(row: object, keyOf: KeyOf): boolean {
   let isEmpty = false;
+  const key = probe(row, keyOf, (value) => {
+    isEmpty ||= (value ?? false) === false;
+    return value;
+  });
+  return key !== undefined && !isEmpty;
+}
+
+/**
+ * Returns whether the key is valid once the dates as text are dates. An empty field is then not the cause, as in
+ * `Number(row.editedAt ?? row.createdAt)`.
+ */
+function needsDates(row: object, keyOf: KeyOf): boolean {
+  const asDate = (value: unknown): unknown =>
+    typeof value === 'string' && /^\d{4}-\d\d-\d\d/.test(value) ? new Date(value) : value;
+  return sortKey(probe(row, keyOf, asDate)) !== null;
+}
+
+/** Runs an index with each field that it reads passed through `read`. Returns undefined if that makes the index throw. */
+function probe(row: object, keyOf: KeyOf, read: (value: unknown) => unknown): unknown {
   const observer: ProxyHandler<object> = {
     get(target, name) {
       const value: unknown = Reflect.get(target, name);
-      isEmpty ||= typeof name === 'string' && (value ?? false) === false;
       const isNested = Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]';
-      return isNested ? new Proxy(value as object, observer) : value;
+      if (isNested) return new Proxy(value as object, observer);
+      return typeof name === 'string' ? read(value) : value;
     },
   };
-  keyOf(new Proxy(row, observer));
-  return isEmpty;
+  try {
+    return keyOf(new Proxy(row, observer));
+  } catch {
+    return undefined;
+  }
 }

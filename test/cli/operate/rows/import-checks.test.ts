@@ -11,6 +11,14 @@ const definition = shop({
       byPayment: (order) => Number(order.payment?.at),
       open: (order) => order.isOpen && [order.id, order.note?.trim()],
     }),
+    posts: table((post) => post.id, {
+      visible: (post) => !post.isHidden && Number(post.at),
+      byTeam: (post) => [post.team ?? '', Number(post.at)],
+      byChange: (post) => Number(post.editedAt ?? post.at),
+      byDay: (post) => [post.day, Number(post.editedAt)],
+      byMonth: (post) => [post.day.slice(0, 7), Number(post.editedAt)],
+      ofCopy: (post) => Number(structuredClone(post).editedAt),
+    }),
   },
 });
 const at = '2026-03-04T10:00:00.000Z';
@@ -110,6 +118,19 @@ it('null, absent fields, false and new fields cause no warning', () =>
       err: expect.stringMatching(/^Using cluster .*\n$/),
     });
   }));
+
+it.each([
+  [at, ['visible', 'byTeam', 'byChange']],
+  [stored.at, []],
+  [undefined, []],
+])('indexes that also read an empty field have invalid keys for the date %j: %j', (date, expected) =>
+  withOrders(async (world) => {
+    const text = textOf([{ id: 1, at: date, day: '2026-03-04', isHidden: false, team: null }]);
+    const { code, out } = await pipe(world, 'posts', text, { ...dryRun, json: true });
+    const names = JSON.parse(out).indexes.flatMap(({ name, invalid }) => (invalid > 0 ? [name] : []));
+    expect([code, names]).toEqual([0, expected]);
+  }),
+);
 
 it('names that are data neither fill the output nor control the terminal', () =>
   withOrders(async ({ send }) => {
