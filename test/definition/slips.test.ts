@@ -93,6 +93,23 @@ describe.each(['writes', 'commands'])('with replicate: %s', (replicate) => {
     expect(await outcomeOf(migrate)).toEqual([null, ROWS, 1]);
   });
 
+  it('a refusal names the remedy if a stream closes its source only after `migrate` has returned', async () => {
+    async function* idsIn(rows) {
+      for await (const { id } of rows) yield id;
+    }
+    const migrate = async (db) => {
+      for await (const id of Readable.from(idsIn(db.items), { highWaterMark: ROWS })) {
+        for (let left = 20 * ROWS; left > 0; left -= 1) await null;
+        if (db.copies.put({ id })) break;
+      }
+    };
+    expect(await outcomeOf(migrate)).toEqual([
+      expect.stringContaining('loop over the table itself'),
+      ROWS,
+      0,
+    ]);
+  });
+
   it.each([
     ['after the activation', 0],
     ['during the activation', 500],

@@ -220,7 +220,8 @@ export class Database {
     }
     if (unfinished !== undefined)
       throw new Error(
-        `${unfinished} when \`migrate\` returned. Await every async function that \`migrate\` calls`,
+        `${unfinished} when \`migrate\` returned. Await every async function that \`migrate\` calls. ` +
+          'A stream can still be reading after `break`, so loop over the table itself if you stop early',
       );
   }
 
