@@ -112,7 +112,7 @@ groups:
           summary: Replica {{ $labels.replica }} reports that a member of group {{ $labels.group }} is short of memory.
           description: >-
             `kontiki status` names the member, and what takes the most. Delete keys or rows, or give it a larger heap,
-            and see docs/reference/coordination.md.
+            and see docs/guide/troubleshooting.md#a-member-is-short-of-memory.
 
       - alert: KontikiHandlerFailing
         # A failing timer is retried at least every five minutes, so it keeps this alert firing. The series of a

@@ -26,6 +26,20 @@ jobs:
           node-version: 24
           cache: npm
       - run: .ci/run full
+
+  fuzzer:
+    runs-on: ubuntu-latest
+    timeout-minutes: 70
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
       - run: npm run test:fuzzer
 
   test:
