@@ -1,4 +1,4 @@
-// The entry point of `npm run campaign [NAME]`. CONTRIBUTING.md describes the campaigns.
+// The entry point of `npm run campaign [NAME]`. docs/internals/campaigns.md describes the campaigns.
 import { readFileSync } from 'node:fs';
 import { globSync } from 'tinyglobby';
 import { exitCode } from '../cli/exit-code.ts';

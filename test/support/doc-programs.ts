@@ -1,4 +1,4 @@
-// Runs the programs in the documentation as they are printed. CONTRIBUTING.md has the rules for authors.
+// Runs the programs in the documentation as they are printed. docs/internals/doc-programs.md has the rules for authors.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

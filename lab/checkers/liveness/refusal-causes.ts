@@ -4,7 +4,7 @@ import type { Scenario } from '../../scenario/scenario.ts';
 export const refusalsChecker = 'refusals-have-causes';
 
 export const refusalsProperty =
-  'A call fails with `Overloaded`, `SQLITE_FULL` or `SQLITE_BUSY`, and a member is unready, only for a documented cause (docs/reference/bounds.md, docs/reference/disk-space.md).';
+  'A call fails with `Overloaded`, `SQLITE_FULL` or `SQLITE_BUSY`, and a member is unready, only for a documented cause (docs/reference/bounds.md, docs/reference/overload.md, docs/reference/disk-space.md).';
 
 /** A leader hands over within this many election timeouts, which allows for two failed attempts and their backoff. */
 const HANDS_OVER_WITHIN = 15;

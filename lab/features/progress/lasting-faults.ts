@@ -198,7 +198,7 @@ export class LastingFaults {
 
   /**
    * A member that applies more slowly than the leader falls behind under overload, and fails its own calls until it has
-   * caught up (docs/reference/bounds.md#backlogs). So after an overload, only the fastest members owe their own calls.
+   * caught up (docs/reference/overload.md#backlogs). So after an overload, only the fastest members owe their own calls.
    */
   #fastestOf(members: readonly NodeId[]): readonly NodeId[] {
     if (this.#group.scenario.workload.overload === null) return members;

@@ -28,7 +28,7 @@ const STALL_TIMEOUTS = 9;
 export class SlotChecker implements Checker {
   readonly name = 'migration-slots';
   readonly property =
-    'Only one large group of a host migrates at a time, unless it has stalled, and every migration ends (docs/reference/definitions.md#migrations-of-several-groups).';
+    'Only one large group of a host migrates at a time, unless it has stalled, and every migration ends (docs/reference/memory.md#migrations-of-several-groups).';
   hasExamined = false;
   readonly #run: SimulatedRun;
   readonly #migrations = new WeakMap<HostProcess, Map<GroupId, Migration>>();

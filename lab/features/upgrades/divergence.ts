@@ -119,7 +119,7 @@ export class Divergence {
     const asked = ids[this.#rounds++ % ids.length];
     if (asked === undefined || ids.length === 1) return null;
     await this.#probe();
-    // The clients keep a slow state machine busy, and the check entry waits behind their commands (docs/reference/bounds.md).
+    // The clients keep a slow state machine busy, and the check entry waits behind their commands (docs/reference/overload.md).
     const backlogMs = BACKLOG_COMMANDS * (this.#run.scenario.cluster.applyLatency?.toMs ?? 0);
     const result = await this.check(asked, this.#timeoutMs + backlogMs);
     if (result === null) return `${asked} cannot run a check`;
