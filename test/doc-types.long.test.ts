@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { blocksOf, isScript } from './support/doc-programs.ts';
+import { blocksOf, copiedBy, isScript } from './support/doc-programs.ts';
 import { temporaryFolder } from './support/folders.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -37,6 +37,7 @@ function typeErrors(files: Record<string, string>, options: object = {}): string
 /** Returns the scripts of a page as files, in which each line has the number that it has in the page. */
 function scriptsOf(page: string): [string, string][] {
   return blocksOf(readFileSync(join(root, page), 'utf8'))
+    .flatMap((block) => (block.code.includes('examples/guide/') ? copiedBy(block) : block))
     .filter(isScript)
     .map(({ name, line, language, code }) => [
       `${page}/${name ?? `line-${line}.${language === 'ts' ? 'mts' : 'mjs'}`}`,
@@ -48,9 +49,9 @@ function scriptsOf(page: string): [string, string][] {
 it('the programs of the README and the guide compile under `strict`', () => {
   const files = {
     ...Object.fromEntries(pages.flatMap(scriptsOf)),
-    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs Payload and SvelteKit.
+    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs SvelteKit.
     'others.d.ts':
-      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '@payloadcms/*'; declare module '$app/*';",
+      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '$app/*';",
   };
   expect(typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false })).toBe('');
 });

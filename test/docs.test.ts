@@ -5,6 +5,7 @@ import { defaultRaftOptions } from 'kontiki';
 import { expect, it } from 'vitest';
 import manifest from '../package.json' with { type: 'json' };
 import { referencePages } from '../tools/reference/pages.ts';
+import { blocksOf } from './support/doc-programs.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 /** Reads a source file without its deprecated members, which the manual does not document. */
@@ -97,6 +98,15 @@ it("the README's map names files that exist", () => {
 it('examples/README.md lists every example', () => {
   const examples = new Set(files.flatMap((file) => file.match(/(?<=^examples\/)[^/]+(?=\/)/) ?? []));
   expect(new Set(read('examples/README.md').match(/(?<=^\| \[`)[^`]+/gm))).toEqual(examples);
+});
+
+it.each([
+  ['counter.mjs', 'service.md'],
+  ['theatre.ts', 'state-machine.md'],
+  ['theatre-2.ts', 'state-machine.md'],
+])('examples/guide/%s is the file that %s prints', (file, page) => {
+  const printed = blocksOf(read(`docs/guide/${page}`)).find(({ name }) => name === file);
+  expect(read(`examples/guide/${file}`).replaceAll('\r', '')).toBe(printed?.code);
 });
 
 it('decision 4 gives a reason for every dependency', () => {

@@ -115,7 +115,7 @@ export const hotel = defineStateMachine({
       return { bookings: db.bookings.size, revenue: db.revenue.get() };
     },
   },
-  // Only another shape of the stored rows needs a version: docs/guide/state-machine.md#deploy-version-2 in Kontiki's package.
+  // Only another shape of the stored rows needs a version: docs/guide/upgrades.md#deploy-version-2 in Kontiki's package.
   versions: {},
 });
 

@@ -24,9 +24,10 @@ beforeAll(async () => {
   const { stdout } = await run('npm', ['pack', '--silent', '--ignore-scripts', ROOT], { cwd });
   const packages = [`./${stdout.trim()}`, 'payload@3', '@payloadcms/db-sqlite@3', 'tsx@4', 'pm2@7'];
   await run('npm', ['install', '--ignore-scripts', '--no-audit', ...packages], { cwd });
-  for (const page of ['payload', 'service'])
-    for (const { name, code } of blocksOf(readFileSync(join(ROOT, `docs/guide/${page}.md`), 'utf8')))
-      if (name !== undefined) write(name, code);
+  const adapter = join(cwd, 'node_modules/kontiki/examples/payload/kontiki-adapter.mjs');
+  write('kontiki-adapter.mjs', readFileSync(adapter, 'utf8'));
+  for (const { name, code } of blocksOf(readFileSync(join(ROOT, 'docs/guide/service.md'), 'utf8')))
+    if (name !== undefined) write(name, code);
   // A changed default rebuilds both tables, whose lists are child tables with ON DELETE CASCADE.
   write(
     'cms.mjs',

@@ -1,9 +1,9 @@
 // Runs the programs in the documentation as they are printed. docs/internals/doc-programs.md has the rules for authors.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'rolldown/utils';
 import { expect, onTestFinished } from 'vitest';
@@ -19,7 +19,7 @@ export interface Block {
   readonly output: string[];
   readonly isServer: boolean;
   readonly isSetup: boolean;
-  /** Whether the block is a file of a Next.js, SvelteKit or Payload project, which the campaign `service` runs. */
+  /** Whether the block is a file of a Next.js or SvelteKit project, which the campaign `service` runs. */
   readonly needsFramework: boolean;
 }
 
@@ -39,7 +39,7 @@ export function blocksOf(page: string): Block[] {
       output: [...code.matchAll(/console\.log\(.*; \/\/ (.*)/g)].map(([, line = '']) => line),
       isServer: flags.trim() === 'server',
       isSetup: flags.trim() === 'setup',
-      needsFramework: /^(framework|payload)$/.test(flags.trim()),
+      needsFramework: flags.trim() === 'framework',
     };
   });
 }
@@ -96,11 +96,23 @@ async function run(file: string, block: Block, folder: string, page: string): Pr
   if (!isTest(block)) expect(stdout.trimEnd().split('\n'), place).toEqual(block.output);
 }
 
-function setUp(command: string, folder: string): void {
-  const [, file] = /^cp node_modules\/kontiki\/(\S+) \.$/.exec(command) ?? [];
-  const args = command.replace('npx kontiki ', '').split(' ');
-  if (file !== undefined) copyFileSync(join(root, file), join(folder, basename(file)));
-  else execFileSync(process.execPath, [join(root, 'dist/cli/main.js'), ...args], { cwd: folder });
+/** Returns the files that a setup block copies from the package, as if the page had printed them. */
+export function copiedBy(block: Block): Block[] {
+  if (!block.isSetup) return [];
+  return [...block.code.matchAll(/^cp node_modules\/kontiki\/(\S+) \.$/gm)].map(([, file = '']) => ({
+    ...block,
+    name: basename(file),
+    language: extname(file).slice(1),
+    code: readFileSync(join(root, file), 'utf8'),
+  }));
+}
+
+function setUp(block: Block, folder: string): void {
+  const copies = copiedBy(block);
+  for (const copy of copies) save(folder, copy);
+  if (copies.length > 0) return;
+  const args = block.code.trim().replace('npx kontiki ', '').split(' ');
+  execFileSync(process.execPath, [join(root, 'dist/cli/main.js'), ...args], { cwd: folder });
 }
 
 /** Runs the programs of a page in their order, and in one folder. */
@@ -109,7 +121,7 @@ export async function runPrograms(page: string): Promise<void> {
   expect(blocks.some(isProgram), `${page} has a program`).toBe(true);
   // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
   const folder = temporaryFolder(join(root, 'dist'));
-  for (const { code } of blocks.filter(({ isSetup }) => isSetup)) setUp(code.trim(), folder);
+  for (const block of blocks.filter(({ isSetup }) => isSetup)) setUp(block, folder);
   for (const block of blocks.filter((block) => block.name !== undefined || isProgram(block))) {
     const file = save(folder, block);
     if (isProgram(block)) await run(file, block, folder, page);

@@ -12,7 +12,9 @@ import { deploy, withCluster } from '../cluster.ts';
 import { eventsOf, expectAgreement, failure } from './shop.ts';
 import { restartWithHeaps } from './small-heaps.ts';
 
-const guide = readFileSync(new URL('../../../docs/guide/state-machine.md', import.meta.url), 'utf8');
+const guide = ['state-machine.md', 'upgrades.md']
+  .map((page) => readFileSync(new URL(`../../../docs/guide/${page}`, import.meta.url), 'utf8'))
+  .join('');
 
 /** The pages are made smaller, so that few rows take many steps. */
 function theatreIn(file: string, edit = (code: string) => code) {

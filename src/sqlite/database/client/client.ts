@@ -120,7 +120,7 @@ export class SqlClient {
     if (roleOf(encoded[0]) === 'connection')
       throw misuse(
         'foreign keys can be off only within one call: use migrate(), batch() or executeMultiple(). ' +
-          'For Payload and drizzle-kit, see docs/guide/payload.md',
+          'For Payload and drizzle-kit, see examples/payload/README.md',
       );
     if (roleOf(encoded[0]) === 'savepoint') throw misuse('a savepoint needs transaction() or batch()');
     this.#assertOpen();
