@@ -52,7 +52,7 @@ export class JobWorkload implements Checker {
       await sleep(app.clock, app.random.integer(0, 400));
       if (app.random.chance(100)) throw new Error('the handler fails on purpose');
       await service.kv.put('latest', attempt.scheduledFor, { ifLock: lock }).catch((error) => {
-        // The workload of `heap` fills the store, which then runs jobs but refuses puts (docs/reference/coordination.md#memory).
+        // The workload of `heap` fills the store, which then runs jobs but refuses puts (docs/reference/memory.md).
         if (error.reason !== 'store-full') throw error;
       });
       attempt.outcome = 'finished';

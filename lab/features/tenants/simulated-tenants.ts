@@ -33,7 +33,7 @@ export class SimulatedTenants implements Extension {
   readonly #guard = {
     name: 'heap-shared',
     property:
-      'The groups of a host grow until they nearly fill the smallest heap together, and no further. Deletions in some make room for the others (docs/reference/coordination.md#memory).',
+      'The groups of a host grow until they nearly fill the smallest heap together, and no further. Deletions in some make room for the others (docs/reference/memory.md#several-groups).',
     hasExamined: false,
   };
   readonly #slots: SlotChecker;

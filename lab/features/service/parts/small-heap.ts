@@ -9,7 +9,7 @@ const PREFIX = 'ballast/';
 const VALUE_BYTES = 400_000;
 /** One wide character doubles the memory of a string, and so halves the bytes that the simulation must move. */
 const VALUE = '€'.padEnd(VALUE_BYTES / 2, 'x');
-/** See docs/reference/coordination.md#memory. */
+/** See docs/reference/memory.md. */
 const STORE_SHARE = 0.4;
 
 export const smallHeapPart: ServicePart = {
