@@ -8,6 +8,9 @@ interface StandstillParts {
   readonly settings: { readonly applyStallMs: number };
   readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'steps' | 'isIdle' | 'isMigrating'>;
   readonly reads: { readonly grants: number };
+  readonly replica: {
+    readonly running: { readonly agreement: { readonly notices: { readonly isObeying: boolean } } } | null;
+  };
 }
 
 /**
@@ -18,8 +21,8 @@ interface StandstillParts {
  * A replica is current while it gets new freshness proofs (raft/reads/freshness.ts), which heartbeats bring in an idle cluster too.
  * Staleness alone would not do, because it also grows under overload, during a snapshot's transfer and during a migration.
  *
- * This class needs no timer. A replica that knows a leader sends or receives heartbeats, unless it is quiescent or the sole voter,
- * and then no other replica has a later state.
+ * This class needs no timer. A replica that knows a leader sends or receives heartbeats, unless it is quiescent, is the sole voter
+ * or awaits the trial of a migration, and then no other replica has a later state.
  */
 export class Standstill implements BootService {
   isStuck = false;
@@ -32,6 +35,8 @@ export class Standstill implements BootService {
   #provenAt: number | undefined;
   #applied = 0;
   #stored = 0;
+  /** Whether the replica has advanced since `#forMs` was last reset. */
+  #hasProgress = false;
   /** The value of `reads.grants` when `#forMs` was last reset. */
   #grants = 0;
 
@@ -44,11 +49,14 @@ export class Standstill implements BootService {
     const { now, leader, rests, options } = state;
     // A longer gap shows that this process was paused or blocked, or that its storage was being reopened.
     const elapsedMs = Math.min(now - (this.#checkedAt ?? now), options.electionTimeoutMinMs);
+    // A leader that tries a migration may be silent for the time that it has announced, and appends no command meanwhile.
+    const awaitsTrial = this.#parts.replica.running?.agreement.notices.isObeying === true;
     // Without a leader, the timeouts run anyway.
-    this.#checkedAt = leader === null || rests ? null : now;
-    const hasAdvanced = this.#hasAdvanced(state);
-    if (this.#isCurrent(state) || (hasAdvanced && this.#isHeard(state))) {
+    this.#checkedAt = leader === null || rests || awaitsTrial ? null : now;
+    const isCatchingUp = this.#isCatchingUp(state);
+    if (this.#isCurrent(state) || isCatchingUp) {
       this.#forMs = 0;
+      this.#hasProgress = false;
       this.#grants = this.#parts.reads.grants;
       this.#setStuck(false);
     } else {
@@ -78,9 +86,15 @@ export class Standstill implements BootService {
     return hasAdvanced || applier.isMigrating;
   }
 
-  /** A replica that its leader cannot hear still gets entries for a while. They do not reach a watch that waits for a read. */
-  #isHeard({ reads }: RaftState): boolean {
-    return reads.length === 0 || this.#parts.reads.grants > this.#grants;
+  /**
+   * A replica that its leader cannot hear still gets entries for a while. They do not reach a watch that waits for a read, so
+   * progress during a read counts only once the leader has granted one.
+   */
+  #isCatchingUp(state: RaftState): boolean {
+    const hasAdvanced = this.#hasAdvanced(state);
+    this.#hasProgress ||= hasAdvanced;
+    const isHeard = this.#parts.reads.grants > this.#grants;
+    return isHeard ? this.#hasProgress : hasAdvanced && state.reads.length === 0;
   }
 
   /** One command, a slow disk's operation or the wait for a snapshot's next chunk can take much longer than a heartbeat. */

@@ -189,6 +189,23 @@ describe.each(['node', 'client'])('watches and subscriptions on a %s', (on) => {
     }),
   );
 
+  it('go on behind long commands, even if one ends while a read is on its way', () =>
+    withFollower(on, async ({ cluster, follower, own, open, add }) => {
+      const viewers = await open({ timeoutMs: 100 });
+      const reads = [];
+      let commands = 0;
+      cluster.fate = ({ kind }) => (kind === 'ReadIndexResponse' ? cluster.sleep(100) : 1);
+      own.before.apply = async () => {
+        await cluster.sleep(8000);
+        commands += 1;
+        if (commands % 2 === 0) reads.push(counter.bind(follower).count(undefined, { timeoutMs: 60_000 }));
+        await cluster.sleep(1);
+      };
+      await add(6, 1, 10);
+      await expectCount(cluster, viewers, 6);
+      expect(await Promise.all(reads)).toEqual([6, 6, 6]);
+    }));
+
   it('go on through the slow transfer and restore of a snapshot, after a partition', () =>
     withFollower(
       on,
@@ -229,6 +246,44 @@ it('a subscription goes on through a long migration', () => {
     expect(cluster.clock.now() - beganAt).toBeGreaterThan(30_000);
     expect(viewer.error).toBeNull();
     await cluster.close();
+  });
+});
+
+describe("a follower's subscription, while the trial of a migration keeps the leader silent,", () => {
+  it.each([
+    ['goes on for the time that the leader has announced', 15_000, null],
+    ['times out after that time', 70_000, { reason: 'timed-out' }],
+  ])('%s', (_, silentMs, error) => {
+    const cluster = new VirtualCluster(() => ({
+      apply: (amount, meta) => meta.emit('added', amount),
+      query: () => 0,
+      [hooks]: {
+        events: { added: {} },
+        versions: { min: 1, max: 2 },
+        migrate: () => {},
+        tryMigrate() {
+          const ended = cluster.sleep(silentMs);
+          cluster.fate = () => ended;
+          return ended;
+        },
+      },
+    }));
+    // A leader whose event loop is blocked does not check its quorum either.
+    cluster.options = { raft: { checkQuorum: false } };
+    return cluster.play(async () => {
+      const { leader, follower } = await cluster.startAll();
+      await leader.propose(1);
+      const viewer = new Viewer(follower.subscribe('added', { timeoutMs: 1000 }));
+      await cluster.sleep(1000);
+      const calls = [leader.activateVersion(2, { timeoutMs: 60_000 }).catch(() => {})];
+      for (let waitedMs = 0; waitedMs < silentMs + 3000; waitedMs += 200) {
+        calls.push(follower.read('').catch(() => {}));
+        await cluster.sleep(200);
+      }
+      await Promise.all(calls);
+      expect(viewer).toMatchObject({ error });
+      await cluster.close();
+    });
   });
 });
 
