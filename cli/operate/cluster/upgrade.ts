@@ -102,6 +102,6 @@ function describeTrial({ rowsRead, rowsWritten, trialMs }: TrialReport): string[
   return [
     summary,
     'At the activation, all calls wait that long, and again while the members apply the writes.',
-    'To avoid that, change the rows with a timer: see docs/guide/state-machine.md#change-a-large-table.',
+    'To avoid that, change the rows with a timer: see docs/guide/upgrades.md#change-a-large-table.',
   ];
 }

@@ -202,7 +202,7 @@ function encodeWith(codec: CommandCodec<unknown>, item: unknown, name: () => str
 function parseHeader(header: Buffer | null, hasCodec: boolean): number {
   if (header === null || !isOfItems(header))
     throw new RangeError(
-      'the snapshot was not written by encodeItems(), or is cut short. If earlier code wrote it, restore() must still read that format (docs/guide/upgrades.md)',
+      'the snapshot was not written by encodeItems(), or is cut short. If earlier code wrote it, restore() must still read that format (docs/guide/hand-written.md#change-over-to-encodeitems)',
     );
   const [version, hadCodec] = header.subarray(MAGIC.length);
   if (version !== VERSION)

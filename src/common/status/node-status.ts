@@ -115,7 +115,7 @@ export interface DefinitionStatus {
   readonly failingTimers?: FailingTimers;
 }
 
-/** See docs/reference/coordination.md#memory. */
+/** See docs/reference/memory.md. */
 export interface MemoryStatus {
   /** An estimate of the memory that the state takes. */
   readonly usedBytes: number;

@@ -45,7 +45,7 @@ const outcomes = untrustedMsgpackCodec<Outcome>();
 /** Equal watches get the same result object, so only the first of them decodes it. */
 const values = new WeakMap<WatchedResult, () => unknown>();
 
-/** This is no generator, because the `return` of one would wait for the next value. */
+/** This is not a generator, because the `return` of one would wait for the next value. */
 export class QueryWatch implements Watch<unknown> {
   readonly #target: WatchTarget;
   readonly #name: string;

@@ -31,6 +31,10 @@ export type WritesEntry = readonly [
   changes: readonly Change[],
 ];
 
+export const outcomeOf = (entry: WritesEntry): Outcome => entry[3];
+export const rowWritesOf = (entry: WritesEntry): Uint8Array => entry[4];
+export const changesOf = (entry: WritesEntry): readonly Change[] => entry[5];
+
 /** Distinguishes the details of a failure from those that a handler gives its own refusal. */
 const FAILURE_MARK = '#failure';
 const MESSAGE_LENGTH_MAX = 1000;

@@ -5,7 +5,15 @@ import type { Handlers } from '../handlers.ts';
 import { malformedCall } from '../refusals.ts';
 import type { Database } from '../tables/database.ts';
 import { DatedTimers } from './dated-timers.ts';
-import { isEvent, isTimerSet, isWritesEntry, type WritesEntry } from './entry.ts';
+import {
+  changesOf,
+  isEvent,
+  isTimerSet,
+  isWritesEntry,
+  outcomeOf,
+  rowWritesOf,
+  type WritesEntry,
+} from './entry.ts';
 import { LoggedMigrations } from './logged-migrations.ts';
 import { applyWrites } from './row-writes.ts';
 import { TimerRetries } from './timer-retries.ts';
@@ -31,8 +39,7 @@ export class LoggedWrites {
   apply(entry: unknown, meta: TimedMeta): unknown {
     // Code without the option can append a call, if it is elected before it has applied the activation.
     if (!isWritesEntry(entry)) throw malformedCall();
-    const [, , , , rows] = entry;
-    const writing = applyWrites(this.#database, rows);
+    const writing = applyWrites(this.#database, rowWritesOf(entry));
     return writing === undefined ? finish(entry, meta) : writing.then(() => finish(entry, meta));
   }
 
@@ -41,11 +48,11 @@ export class LoggedWrites {
   }
 }
 
-function finish([, , , outcome, , changes]: WritesEntry, { timers, emit }: TimedMeta): unknown {
-  for (const change of changes) {
+function finish(entry: WritesEntry, { timers, emit }: TimedMeta): unknown {
+  for (const change of changesOf(entry)) {
     if (isEvent(change)) emit(change[0], change[1], { keys: change[2].map(detached) });
     else if (isTimerSet(change)) timers.set(detached(change[0]), change[1]);
     else timers.cancel(change[0]);
   }
-  return settle(outcome);
+  return settle(outcomeOf(entry));
 }

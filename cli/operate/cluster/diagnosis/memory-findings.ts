@@ -20,8 +20,7 @@ export function shortagesOf(members: readonly MemberView[]): Shortage[] {
     const { member, message } = shortage;
     const own = members.find((one) => one.id === member)?.status?.memory;
     if (own !== undefined && id !== member) continue;
-    const page = status?.definition ? 'definitions' : 'coordination';
-    const advice = `See docs/reference/${page}.md#memory.`;
+    const advice = 'See docs/reference/memory.md.';
     shortages.set(member, { member, message: `${message.replace(/^member/, 'Member')}.`, advice });
   }
   return [...shortages.values()];

@@ -53,7 +53,7 @@ export class WatchHub {
   #arrived = new Set<Watcher>();
   readonly #due = new WorkSet<Watcher>();
   /** The queries of first values. Like reads, they neither wait for the share of the reruns nor use it up. */
-  readonly #fresh = new WorkSet<WatchedQuery>();
+  readonly #firstRuns = new WorkSet<WatchedQuery>();
   /** One write can outdate thousands of queries, so it only lists them here. */
   readonly #outdated = new WorkSet<WatchedQuery>();
   readonly #reruns: RerunSchedule<WatchedQuery>;
@@ -168,10 +168,10 @@ export class WatchHub {
       return false;
     }
     const scheduled = this.#reruns.next();
-    const query = scheduled ?? this.#fresh.take();
+    const query = scheduled ?? this.#firstRuns.take();
     if (query === undefined) return false;
     this.#reruns.cancel(query);
-    this.#fresh.delete(query);
+    this.#firstRuns.delete(query);
     if (query.isAwaited) this.#run(query, scheduled !== undefined);
     return true;
   }
@@ -203,10 +203,8 @@ export class WatchHub {
     if (!watcher.isAccepted) watcher.outlet.send(watcher, ACCEPTED);
     watcher.isAccepted = true;
     if (!watcher.hasCredit) return;
-    const isNew = query.digest !== watcher.known;
-    if (watcher.isOwed ? isNew || watcher.isFresh : isNew && !watcher.isFresh && !query.isStale)
-      this.#send(watcher, query);
-    else if (watcher.isFresh) this.#fresh.add(query);
+    if (watcher.takesResultOf(query)) this.#send(watcher, query);
+    else if (watcher.needsNewRun) this.#firstRuns.add(query);
     else {
       watcher.isOwed = false;
       if (query.isStale) this.#reruns.add(query);
@@ -225,13 +223,13 @@ export class WatchHub {
     const beganAt = this.#parts.clock.now();
     const result = query.result as Uint8Array;
     const message = query.digest === watcher.known ? withoutOutcome(result) : result;
-    const { isFresh } = watcher;
+    const { needsNewRun } = watcher;
     watcher.known = query.digest;
     watcher.hasCredit = false;
-    watcher.isFresh = false;
+    watcher.needsNewRun = false;
     watcher.isOwed = false;
     watcher.outlet.send(watcher, message);
-    if (!isFresh) this.#reruns.charge(query, beganAt);
+    if (!needsNewRun) this.#reruns.charge(query, beganAt);
   }
 
   #run(query: WatchedQuery, isScheduled: boolean): void {
@@ -283,7 +281,7 @@ export class WatchHub {
     this.#hold(-query.memoryBytes);
     query.release();
     this.#queries.delete(query.key);
-    this.#fresh.delete(query);
+    this.#firstRuns.delete(query);
     this.#outdated.delete(query);
     this.#reruns.forget(query);
   }

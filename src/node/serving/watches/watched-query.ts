@@ -17,7 +17,8 @@ export class Watcher {
   /** See `keyOfCall`. */
   readonly key: string;
   known: string | null;
-  isFresh: boolean;
+  /** Whether the caller waits for a first value, which must come from a run after its linearizable read. */
+  needsNewRun: boolean;
   hasCredit: boolean;
   /** Whether the caller has been sent `ACCEPTED`. */
   isAccepted = false;
@@ -31,8 +32,16 @@ export class Watcher {
     this.outlet = outlet;
     this.key = key;
     this.known = known;
-    this.isFresh = isFresh;
+    this.needsNewRun = isFresh;
     this.hasCredit = hasCredit;
+  }
+
+  /** Whether this watcher, which has a credit, is to be sent the query's present result. */
+  takesResultOf(query: WatchedQuery): boolean {
+    // A first value waits for its run, and is then sent even if the caller knows it.
+    if (this.needsNewRun) return this.isOwed;
+    // A later value must differ from the last, and be either owed or current.
+    return query.digest !== this.known && (this.isOwed || !query.isStale);
   }
 }
 
