@@ -62,8 +62,13 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
 const IGNORED =
   'node_modules/\ndata/\nkontiki-data/\ncerts/\nbackups/\nrestored/\n/left/\nrecovered/\n*.backup\n';
 
-/** A project runs without these files, so `init` keeps any that its folder already has. */
-const CONTAINER_FILES = ['Dockerfile', 'compose.yaml', 'kubernetes.yaml'];
+/** A project runs without these files, so `init` keeps any that its folder already has, under any of these names. */
+const CONTAINER_FILES: Readonly<Record<string, readonly string[]>> = {
+  Dockerfile: ['Dockerfile'],
+  // Compose prefers compose.yaml, which would hide a file with one of the other names.
+  'compose.yaml': ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'],
+  'kubernetes.yaml': ['kubernetes.yaml'],
+};
 
 /** Scripts rely on this default, so `init` keeps it, and only recommends another template. */
 const DEFAULT_TEMPLATE = 'counters';
@@ -90,7 +95,7 @@ export function initCommand(
     /\.(mjs|ts|yaml)$|^(Dockerfile|tsconfig\.json)$/.test(file),
   );
   const programs = files.filter(
-    (file) => !(CONTAINER_FILES.includes(file) && existsSync(join(folder, file))),
+    (file) => !CONTAINER_FILES[file]?.some((name) => existsSync(join(folder, name))),
   );
   const existing = [...programs, ...folders].filter((file) => existsSync(join(folder, file)));
   if (existing.length > 0) {

@@ -70,6 +70,13 @@ it("the template `typescript` has container files, and keeps the folder's own", 
   expect(readFileSync(join(folder, 'compose.yaml'), 'utf8')).toBe('mine');
 });
 
+it("init writes no compose.yaml that would hide the folder's docker-compose.yml", () => {
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, 'docker-compose.yml'), 'mine');
+  expect(initCommand({ folder, template: 'typescript' }, testMachine())).toBe(0);
+  expect(readdirSync(folder)).not.toContain('compose.yaml');
+});
+
 it.each(['locks', 'sql', '..'])('init refuses the template %s, and writes nothing', (template) => {
   const folder = temporaryFolder();
   const machine = testMachine();
