@@ -56,7 +56,7 @@ CREATE TABLE bookings (id bigint, room text, guest text, first_night int, nights
   payment_id bigint, booked_at timestamptz);
 INSERT INTO bookings VALUES
   (2, '102', '${GUEST}', 1, 1, 19.90, 'confirmed', 1212092628029698049, '2026-03-04 11:38:41.492137+01:00'),
-  (3, '103', 'Ada', 1, 1, 80, 'confirmed', NULL, '2026-03-04 10:00:00+00:00');`;
+  (3, '103', 'Ada', 1, 1, 80, 'confirmed', NULL, NULL);`;
 
 /** Checks and imports the export of `BOOKINGS`. */
 async function expectExactImport({ open, run }) {
@@ -72,7 +72,7 @@ async function expectExactImport({ open, run }) {
     paymentId: 1212092628029698049n,
     bookedAt: new Date('2026-03-04T10:38:41.492Z'),
   });
-  expect(await desk.booking(3)).toMatchObject({ paymentId: null, bookedAt: new Date('2026-03-04T10:00Z') });
+  expect(await desk.booking(3)).toMatchObject({ paymentId: null, bookedAt: null });
 }
 
 describe.skipIf(process.platform === 'win32')("the guide's recipe", () => {
