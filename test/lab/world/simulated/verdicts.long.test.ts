@@ -38,9 +38,9 @@ describe('a run that tests nothing is undecided instead of passing:', () => {
 });
 
 it('when no leader is elected because the disks are too slow for any election, the violation message says so', async () => {
-  const { violation } = await run('disk: { latency: 250ms }');
+  const { violation } = await run('disk: { latency: 2s }');
   expect(violation?.message).toBe(
-    'no leader was elected (the disks take 1000 ms to persist the votes of an election, but the election timeout is 500 to 1000 ms) within 30000 ms',
+    'no leader was elected (the disks take 8000 ms to persist the votes of an election, but the election timeout is 500 to 1000 ms) within 30000 ms',
   );
 });
 
