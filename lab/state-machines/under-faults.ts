@@ -165,6 +165,7 @@ class Trials {
       families: faults,
       scenario: scenario && isOldReplay ? withFailoverByTimeout(scenario) : scenario,
       setsDatesBack: hasOwnFaults && !isOldReplay,
+      announcesCommits: !isOldReplay,
     };
     this.#standalone = new StandalonePhase(this.#search, this.#time, (replay) => this.#completed(replay));
     this.#seed = options.seed ?? defaultSeed();

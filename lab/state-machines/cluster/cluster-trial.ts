@@ -15,6 +15,7 @@ export interface ClusterTrial {
   readonly seed: number;
   readonly steps: readonly Step[];
   readonly setsDatesBack: boolean;
+  readonly announcesCommits: boolean;
   /**
    * Stops the clients and faults this long after they start, overriding the scenario. Null uses the
    * scenario's full duration.
@@ -138,7 +139,7 @@ class ClusterRun {
 
   constructor(
     subject: Subject,
-    { scenario, seed, steps, setsDatesBack, endsAfterMs }: ClusterTrial,
+    { scenario, seed, steps, setsDatesBack, announcesCommits, endsAfterMs }: ClusterTrial,
     time: TimeBudget,
     playOptions?: ScenarioPlayOptions,
   ) {
@@ -151,6 +152,7 @@ class ClusterRun {
       seed,
       steps,
       setsDatesBack,
+      announcesCommits,
       observe: (observation) => (this.play ?? this.#timeline).observe(observation),
       onViolation: (violation) => this.play?.run.found(violation),
       afterSlice: () => {

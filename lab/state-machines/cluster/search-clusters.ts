@@ -20,6 +20,7 @@ export interface ClusterSearch extends StandaloneSearch {
   readonly scenario: Scenario | null;
   /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
   readonly setsDatesBack: boolean;
+  readonly announcesCommits: boolean;
 }
 
 /**
@@ -51,8 +52,15 @@ export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial
       search.subject.isPersistent,
     );
   const timeline = [...faults, ...generateRollout(random.stream('rollout'), search.subject, scenario)];
-  const { setsDatesBack } = search;
-  return { scenario: { ...scenario, timeline }, seed, steps, setsDatesBack, endsAfterMs: null };
+  const { setsDatesBack, announcesCommits } = search;
+  return {
+    scenario: { ...scenario, timeline },
+    seed,
+    steps,
+    setsDatesBack,
+    announcesCommits,
+    endsAfterMs: null,
+  };
 }
 
 export function generateSteps(search: StandaloneSearch, seed: number, random: SimulatedRandom): Step[] {

@@ -22,6 +22,7 @@ import { checkFinalState } from './final-state.ts';
 import { LogWitness } from './log-witness.ts';
 import { type Caller, RealCalls } from './real-calls.ts';
 import { ReplicaClocks } from './replica-clocks.ts';
+import { withoutAnnouncements } from './replica-machine.ts';
 import { ReplicaMachines } from './replica-machines.ts';
 import { Rollout } from './rollout.ts';
 import { type SentCommand, sentCommandCodec } from './sent-command.ts';
@@ -33,6 +34,8 @@ export interface WitnessedClusterOptions {
   readonly steps: readonly Step[];
   /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
   readonly setsDatesBack: boolean;
+  /** False for a `replay` string of 0.9.0. The announcements would draw latencies, and so give its seed another run. */
+  readonly announcesCommits?: boolean;
   /** Set for a run that cannot be started again when the first query turns out to wait. */
   readonly mayQueriesWait?: boolean;
   readonly observe: (observation: WorldObservation) => void;
@@ -97,7 +100,10 @@ export class WitnessedCluster {
     this.world = new SimulatedCluster({
       simulation,
       scenario,
-      stateMachine: (name) => this.#machines.create(this.world.machine(name), this.rollout.codeOf(name)),
+      stateMachine: (name) => {
+        const machine = this.#machines.create(this.world.machine(name), this.rollout.codeOf(name));
+        return options.announcesCommits === false ? withoutAnnouncements(machine) : machine;
+      },
       codec: sentCommandCodec(subject.codec),
       observe: (observation) => this.#observe(observation),
       found: (violation) => {

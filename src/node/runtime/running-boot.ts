@@ -118,7 +118,8 @@ export class RunningBoot {
     const forwardingParts = { negotiation, gate: this.gate, stages: this.stages };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
-    this.announcer = defined === undefined ? null : new CommitAnnouncer(state, clock, actions.input);
+    const announces = defined !== undefined && defined.announcesCommits !== false;
+    this.announcer = announces ? new CommitAnnouncer(state, clock, actions.input) : null;
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
     // Negotiation and forwarding must precede the repair, because they also use its kinds of message.
     const services = [
