@@ -418,6 +418,6 @@ export class ReplicaLink {
 /** The shortest interval at which waiting calls make a link dial a replica that refuses the client. */
 const RECHECK_INTERVAL_MS = 500;
 /** A busy client hears from its replica more often than this, and so needs no extra round trip for a long query. */
-const JUST_ANSWERED_MS = 10;
+export const JUST_ANSWERED_MS = 10;
 /** A replica that has sent nothing for this long may have been blocked by a long query. */
 const SILENCE_MS = 1000;

@@ -57,6 +57,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'isPaused = learners.length > 0',
     'isPaused = false',
   ],
+  'long-query-stays-with-its-leader': [
+    'lab/features/calls/silent-leader.js',
+    '= hasJustAnswered &&',
+    '= false &&',
+  ],
   'moved-group-meets-old-rot': ['lab/checkers/durability/persisted-survives.js', ' && !world.keepsDisk', ''],
   'late-commands-fill-the-log': [
     'src/node/requests/proposals/gate-rules.js',

@@ -1,4 +1,5 @@
 import { connect } from '../../../src/client/index.ts';
+import { JUST_ANSWERED_MS } from '../../../src/client/replica-link.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Dial } from '../../../src/transport/client-channel.ts';
 import type { KvResult } from '../../workload/history.ts';
@@ -24,20 +25,20 @@ export interface ClientNetwork {
  * that a follower serves the client. There is no verdict if the scenario's limits or resets affect another connection.
  */
 export async function checkSilentLeader(caller: Caller, { network, wiring }: ClientNetwork): Promise<void> {
-  const { replicas, clients, addressOf, group } = caller.options;
+  const { replicas, clients, addressOf, group, scenario } = caller.options;
   const leader = replicas.leader();
   if (leader === null || !caller.chance(CHECKS_PER_MILLE)) return;
   const number = clients.newClientNumber();
   // Other clients share the links of a member, which would be cut off too.
   const machine = `client ${number}`;
   const platform = wiring.clientPlatform({ number, name: machine, machine, breaksPerMille: 0 });
-  const heard = new Set<NodeId>();
+  const heardAtMs = new Map<NodeId, number>();
   let isDisturbed = false;
   const dial: Dial = (to, hello, owner) =>
     platform.dial(to, hello, {
       ...owner,
       receive: (message) => {
-        heard.add(to.id);
+        heardAtMs.set(to.id, caller.nowMs);
         owner.receive(message);
       },
       closed: (reason) => {
@@ -52,7 +53,7 @@ export async function checkSilentLeader(caller: Caller, { network, wiring }: Cli
     platform: { ...platform, dial },
   });
   await caller.sleep(CONNECTS_WITHIN_MS);
-  if (heard.has(leader) && heard.size > 1) {
+  if (heardAtMs.has(leader) && heardAtMs.size > 1) {
     const [up, down] = [
       { from: machine, to: leader },
       { from: leader, to: machine },
@@ -60,13 +61,18 @@ export async function checkSilentLeader(caller: Caller, { network, wiring }: Cli
     const heal = network.cut(caller.pick([[up], [down], [up, down]]));
     const [write, options] = [clients.nextWrite(), { timeoutMs: SERVED_WITHIN_MS }];
     const read = { kind: 'read', key: write.key } as const;
+    const cutAtMs = caller.nowMs;
     const outcomes = await Promise.allSettled([
       recorded(caller, write, () => client.propose(write, options)),
       recorded(caller, read, () => client.read(read, { ...options, consistency: 'linearizable' })),
       client.read(read, { ...options, consistency: 'local' }),
     ]);
     heal();
-    if (!isDisturbed && replicas.leader() === leader) judge(caller, leader, outcomes);
+    // A long query goes to a replica that has just answered, and stays there (docs/reference/clients.md#long-queries).
+    const hasJustAnswered = cutAtMs - (heardAtMs.get(leader) ?? 0) <= JUST_ANSWERED_MS;
+    const readsMayStay = hasJustAnswered && scenario.workload.longQueries === 'all';
+    if (!isDisturbed && replicas.leader() === leader)
+      judge(caller, leader, readsMayStay ? outcomes.slice(0, 1) : outcomes);
   }
   await client.close();
 }
