@@ -1,5 +1,6 @@
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { StateDamaged } from '../common/errors.ts';
+import { withRemedy } from '../node/base/defined-hooks.ts';
 import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import { isDamagedDatabase } from '../platform/database.ts';
 import { isError, messageOf } from '../platform/thrown-value.ts';
@@ -165,7 +166,11 @@ export class CheckedDatabase {
   /** Returns the error to throw for a failed read. */
   async #explain(error: unknown): Promise<unknown> {
     if (!(error instanceof StateDamaged) && !isDamagedDatabase(error)) return error;
-    this.#damage ??= error instanceof StateDamaged ? error : corrupt(error);
+    // Without this advice, a command that reads the damage would be blamed on `apply`.
+    this.#damage ??= withRemedy(
+      error instanceof StateDamaged ? error : corrupt(error),
+      'This replica has stopped, and rebuilds the database when it restarts.',
+    );
     const damage = this.#damage;
     // If the database takes no writes either, a later run finds the damage again.
     await this.invalidate().catch(() => {});

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -57,6 +58,41 @@ it.each([
   await using second = await open();
   expect(await second.read('Quay')).toEqual([1]);
   expect(readdirSync(join(directory, 'quarantined-1'))).toContain(table);
+});
+
+it.each([
+  ['a command', (node) => node.propose('Quay')],
+  ['a migration', (node) => node.activateVersion(2)],
+  ['a commit', (node) => node.read('Quay').catch(() => node.propose('other'))],
+])('%s that meets a corrupt value advises a restart, and does not blame the code', async (_, meetDamage) => {
+  await using database = new Level<string, string>(temporaryFolder());
+  await using node = await RaftNode.open({
+    id: 'a',
+    bootstrap: { members: [{ id: 'a', address: 'a' }] },
+    storage: memoryStorage(),
+    transport: memoryNetwork().transport('a'),
+    stateMachine: levelStateMachine({
+      database,
+      apply: async (db, key) => db.put(key, (await db.get(key)) ?? 'intact'),
+      query: (db, key) => db.get(key),
+      versions: { min: 1, max: 2 },
+      // The trial reads nothing, so that the activation meets the damage, as it does on a follower.
+      migrate: async (db, { isTrial }) => void (isTrial || (await db.get('Quay'))),
+    }),
+  });
+  await node.ready();
+  await node.propose('Quay');
+  await node.snapshot();
+  const binary = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
+  for (const [key, value] of await database.iterator(binary).all())
+    if (value.includes('intact')) await database.put(key, value.fill('X', 6), binary);
+
+  const stopped = once(node, 'stopped');
+  await expect(meetDamage(node)).rejects.toThrow();
+  const [{ error }] = await stopped;
+  expect(error.message).toMatch(
+    /checksum\. This replica has stopped, and rebuilds the database when it restarts\.$/,
+  );
 });
 
 it('the error for a directory that is in use names its lock', async () => {

@@ -86,7 +86,7 @@ export function isDefinition(value: unknown): boolean {
  * Gives an error the advice that its `StateMachineFailed` has, in place of that for a hand-written state
  * machine.
  */
-export function withRemedy(error: Error, remedy: string): Error {
+export function withRemedy<Thrown extends Error>(error: Thrown, remedy: string): Thrown {
   return Object.defineProperty(error, REMEDY, { value: remedy });
 }
 

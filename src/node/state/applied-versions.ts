@@ -14,7 +14,7 @@ import {
   TIME_FORMAT,
   type Versions,
 } from '../../storage/library-format.ts';
-import { type DefinedHooks, definedHooksOf } from '../base/defined-hooks.ts';
+import { type DefinedHooks, definedHooksOf, remedyOf } from '../base/defined-hooks.ts';
 import type { MigrationHooks, MigrationPlan } from '../base/migrations.ts';
 import type { ApplyMeta, RestoreMeta, StampHooks, StateMachineHooks } from '../base/state-machine.ts';
 import { supportOf, whyUnsupported } from './support.ts';
@@ -286,9 +286,11 @@ export class AppliedVersions {
     } catch (cause) {
       // Not even `CommandRefused` is a refusal here. A replica that ran corrected code later would diverge.
       if (this.migrations !== undefined) throw migrationFailed(index, cause);
+      const remedy =
+        remedyOf(cause) ??
+        'This replica has stopped. Fix migrate() and restart the replica; the migration then runs again.';
       throw new StateMachineFailed(
-        `the state machine failed to migrate from version ${step.from} to ${step.to} at entry ${index}: ${messageOf(cause)}. ` +
-          'This replica has stopped. Fix migrate() and restart the replica; the migration then runs again.',
+        `the state machine failed to migrate from version ${step.from} to ${step.to} at entry ${index}: ${messageOf(cause)}. ${remedy}`,
         { reason: 'migrate-failed', cause },
       );
     }
@@ -316,11 +318,13 @@ function upTo(support: Support, max: number): Support {
 }
 
 function migrationFailed(index: Index, cause: unknown): StateMachineFailed {
-  return new StateMachineFailed(
-    `the migration in entry ${index} failed: ${messageOf(cause)}. This replica has stopped. Remove the cause and ` +
-      'restart the replica; the migration then runs again.',
-    { reason: 'migrate-failed', cause },
-  );
+  const remedy =
+    remedyOf(cause) ??
+    'This replica has stopped. Remove the cause and restart the replica; the migration then runs again.';
+  return new StateMachineFailed(`the migration in entry ${index} failed: ${messageOf(cause)}. ${remedy}`, {
+    reason: 'migrate-failed',
+    cause,
+  });
 }
 
 export function unsupported(problem: string): StateMachineFailed {

@@ -9,6 +9,7 @@ import type { RaftState } from '../../../raft/state.ts';
 import type { RecoveredLog, StorageInstance } from '../../../storage/contract.ts';
 import { initialVersions } from '../../../storage/library-format.ts';
 import type { QuarantinedCopy } from '../../../storage/local-files.ts';
+import { remedyOf } from '../../base/defined-hooks.ts';
 import type { Emit } from '../../base/events.ts';
 import type { Persistence, StateOrphaned, StatePosition, StateRebuilt } from '../../base/persistence.ts';
 import { type BootService, Change } from '../../base/service.ts';
@@ -373,9 +374,11 @@ export function isFailedCommit(error: unknown): error is StateMachineFailed {
 const nameOfHook = (name: keyof Persistence): string => `the state machine's persistence.${name}()`;
 
 function hookFailed(name: keyof Persistence, cause: unknown): StateMachineFailed {
-  return new StateMachineFailed(
-    `${nameOfHook(name)} failed: ${messageOf(cause)}. This replica has stopped. Remove the ` +
-      'cause, such as a full disk, and restart it; it continues from its last commit.',
-    { reason: 'persistence-failed', cause },
-  );
+  const remedy =
+    remedyOf(cause) ??
+    'This replica has stopped. Remove the cause, such as a full disk, and restart it; it continues from its last commit.';
+  return new StateMachineFailed(`${nameOfHook(name)} failed: ${messageOf(cause)}. ${remedy}`, {
+    reason: 'persistence-failed',
+    cause,
+  });
 }
