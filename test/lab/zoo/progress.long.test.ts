@@ -49,7 +49,7 @@ it.each([
   ],
   ['sql-budget-is-halved', /SQLITE_FULL.*although/, service('disks: [3MiB], checkpoint: 64KiB', '', CAUSES)],
   ['leader-is-unready-without-a-follower', /n1 is not ready/, service('', '{at: 0s, crash: n3}', CAUSES)],
-])('the mutant %s is caught with %s, and the product is not', async (mutant, message, text) => {
+])('the mutant %s is caught with %s, and the unchanged code is not', async (mutant, message, text) => {
   const run = await firstViolation(await mutatedBuild(mutant), text, 1);
   expect(run?.violation?.message).toMatch(message);
   expect((await firstViolation(ownBuild, text, 1))?.violation).toBeUndefined();

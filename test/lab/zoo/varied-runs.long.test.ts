@@ -50,7 +50,7 @@ timeline: [{at: 800ms, crash: n5}, {at: 900ms, partition: {on: n1, from: [n3, n4
 expect: {${LASTING}}`,
   },
 ])(
-  'the mutant $mutant is caught only with $setting, and the product is not',
+  'the mutant $mutant is caught only with $setting, and the unchanged code is not',
   async ({ mutant, setting, message, text }) => {
     const mutated = await mutatedBuild(mutant);
     expect((await firstViolation(mutated, text, 1))?.violation?.message).toMatch(message);
