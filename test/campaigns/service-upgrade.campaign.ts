@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { builtRelease, noHistory } from '../promises/releases.ts';
+import { builtRelease, noHistory, type ReleaseName, releaseNames } from '../promises/releases.ts';
 import { commandsFor, PATIENTLY, sql } from '../service/backup/support.ts';
 import { DIST, endpointsOf, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
@@ -11,13 +11,15 @@ import { machine } from './service-upgrade-notes.mjs';
 const CURRENT = join(DIST, '..');
 const NOTES = join(import.meta.dirname, 'service-upgrade-notes.mjs');
 
-it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)(
+const releasesSince = (first: ReleaseName) => releaseNames.slice(releaseNames.indexOf(first));
+
+it.each(releasesSince('0.4.0'))(
   'a service with SQL, and since 0.7.0 a definition, upgrades from %s under load, one member at a time, goes back, and loses no write',
   async (name) => {
     const release = (await builtRelease(name)) ?? expect.fail(noHistory);
     const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b', 'c')];
     const [acknowledged, failures]: string[][] = [[], []];
-    const module = name >= '0.7.0' ? NOTES : undefined;
+    const module = releasesSince('0.7.0').includes(name) ? NOTES : undefined;
     const groups = ['default', 'sql', ...(module ? ['machine'] : [])];
     const launch = (id: string, build: string) => {
       const options = JSON.stringify({ id, endpoints, sql, module, directory: join(folder, id) });
