@@ -13,6 +13,11 @@ import { temporaryFolder } from '../support/folders.ts';
 const ROWS = Number(process.env.KONTIKI_ROWS ?? 1_000_000);
 const OWNERS = ROWS / 1000;
 const REPORT_MEMORY = `data:text/javascript,process.on('exit', () => console.error(process.resourceUsage().maxRSS))`;
+/**
+ * The default of Node.js 20. With enough memory on the machine, Node.js 24 lets any long command's young generation grow to
+ * 128 MiB of garbage, which would hide the memory that the command keeps.
+ */
+const YOUNG_GENERATION = '--max-semi-space-size=16';
 const PATIENTLY = { timeout: 1_800_000, interval: 200 };
 
 const ticketOf = (id: number) => ({
@@ -69,7 +74,7 @@ class Desk {
   spawn(args: string[], onLine?: (line: string) => void) {
     const env = { KONTIKI_ENDPOINTS: this.#endpoints.join() };
     const main = join(DIST, 'cli/main.js');
-    const child = spawn(process.execPath, ['--import', REPORT_MEMORY, main, ...args], {
+    const child = spawn(process.execPath, [YOUNG_GENERATION, '--import', REPORT_MEMORY, main, ...args], {
       cwd: this.folder,
       env,
     });
@@ -137,7 +142,7 @@ it('a million rows are imported, get a new field, lose 1,000 and get them back, 
     desk.run(['rows', 'import', 'sample', 'sample.jsonl']),
   );
   const whole = await timed('import', () => desk.run(['rows', 'import', 'tickets', 'tickets.jsonl']));
-  expect.soft(whole.mebibytes).toBeLessThan(200);
+  expect.soft(whole.mebibytes).toBeLessThan(160);
   expect.soft(whole.seconds / sample.seconds).toBeLessThanOrEqual(15);
 
   await timed('new field', async () => {
