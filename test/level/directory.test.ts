@@ -60,7 +60,7 @@ it.each([
   expect(readdirSync(join(directory, 'quarantined-1'))).toContain(table);
 });
 
-it.each([
+it.each<[string, (node: RaftNode<string, unknown, string, unknown>) => Promise<unknown>]>([
   ['a command', (node) => node.propose('Quay')],
   ['a migration', (node) => node.activateVersion(2)],
   ['a commit', (node) => node.read('Quay').catch(() => node.propose('other'))],
@@ -73,8 +73,8 @@ it.each([
     transport: memoryNetwork().transport('a'),
     stateMachine: levelStateMachine({
       database,
-      apply: async (db, key) => db.put(key, (await db.get(key)) ?? 'intact'),
-      query: (db, key) => db.get(key),
+      apply: async (db, key: string) => db.put(key, (await db.get(key)) ?? 'intact'),
+      query: (db, key: string) => db.get(key),
       versions: { min: 1, max: 2 },
       // The trial reads nothing, so that the activation meets the damage, as it does on a follower.
       migrate: async (db, { isTrial }) => void (isTrial || (await db.get('Quay'))),
@@ -84,7 +84,7 @@ it.each([
   await node.propose('Quay');
   await node.snapshot();
   const binary = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
-  for (const [key, value] of await database.iterator(binary).all())
+  for (const [key, value] of await database.iterator<Buffer, Buffer>(binary).all())
     if (value.includes('intact')) await database.put(key, value.fill('X', 6), binary);
 
   const stopped = once(node, 'stopped');
