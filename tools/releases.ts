@@ -32,7 +32,7 @@ const cache = join(root, 'node_modules', '.cache', 'kontiki');
 const run = promisify(execFile);
 
 /**
- * Compiles the sources of a release with the current compiler, unless an earlier call has done so.
+ * Builds a release with the current compiler and bundler, unless an earlier call has done so.
  *
  * @returns The folder of the release, or null if the repository does not have its commit.
  */
@@ -55,6 +55,9 @@ export async function builtRelease(name: ReleaseName): Promise<string | null> {
     const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
     const settings = ['--noCheck', '--declaration', 'false', '--sourceMap', 'false'];
     await run(process.execPath, [compiler, '-p', join(building, 'tsconfig.build.json'), ...settings]);
+    // Since 0.9.0, a program that imports `kontiki` loads bundles, which the compiler does not write.
+    const bundler = join(building, 'dist', 'tools', 'bundle', 'main.js');
+    if (existsSync(bundler)) await run(process.execPath, [bundler], { cwd: building });
     await rename(building, folder).catch((error: unknown) => {
       // Another test worker may have finished the same build first.
       if (!existsSync(folder)) throw error;
