@@ -10,7 +10,7 @@ import { progressMutants } from '../../../lab/zoo/mutants/runtime/progress.ts';
 import { guidePathMutants } from '../../../lab/zoo/mutants/services/guide-path.ts';
 import { serviceMutants } from '../../../lab/zoo/mutants/services/service.ts';
 import { sqlDatabaseMutants } from '../../../lab/zoo/mutants/services/sqlite.ts';
-import { watchesMutants } from '../../../lab/zoo/mutants/services/watches.ts';
+import { staleWatchMutants, watchesMutants } from '../../../lab/zoo/mutants/services/watches.ts';
 import { writesMutants } from '../../../lab/zoo/mutants/services/writes.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
@@ -322,8 +322,8 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   tested.push(...readRequestMutants.map(({ name }) => name));
   // progress.long.test.ts and varied-runs.long.test.ts detect all of these.
   tested.push(...progressMutants.map(({ name }) => name));
-  // writes.long.test.ts detects all of these.
-  tested.push(...[...writesMutants, ...watchesMutants].map(({ name }) => name));
+  // writes.long.test.ts and watches.long.test.ts detect all of these.
+  tested.push(...[...writesMutants, ...watchesMutants, ...staleWatchMutants].map(({ name }) => name));
   // guide-path.long.test.ts detects all of these.
   tested.push(...guidePathMutants.map(({ name }) => name));
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));

@@ -100,20 +100,27 @@ timeline:
   - {at: 10s, for: 2s, crash: n3}
 `;
 
-/** The host n1 crashes while the groups that it leads have no load and are quiescent. */
+/**
+ * The host n1 crashes while the groups that it leads have no load and are quiescent. Nothing reports the crash,
+ * because a report starts an election even in a follower that fails to wake.
+ */
 export const idleGroupLosesLeader = `
 name: planted
 duration: 26s
-cluster: {groups: 4}
+cluster: {groups: 4, failover: {crashes-reported: 0%}}
 workload: {operations-per-second: 10, quiet: {at: 500ms, for: 5s}}
 timeline:
   - {at: 5s, for: 20s, crash: n1}
 `;
 
-/** The leader stays down for so long that the other replicas must elect a new one. */
+/**
+ * The leader stays down for so long that the other replicas must elect a new one. Nothing reports the crash, so
+ * only an election timeout can start that election.
+ */
 export const longLeaderCrash = `
 name: planted
 duration: 24s
+cluster: {failover: {crashes-reported: 0%}}
 timeline:
   - {at: 2s, for: 20s, crash: leader}
 `;
