@@ -29,11 +29,17 @@ export function mutatedSqlite(name: string): Promise<typeof import('../../../src
 
 /** Returns a function that imports a file of the mutated copy. */
 export function plantedCopy(name: string) {
+  const copy = plantedFolder(name);
+  return (file: string) => import(pathToFileURL(join(copy, file)).href);
+}
+
+/** Returns the folder of a mutated copy of the build. It is deleted after the test. */
+export function plantedFolder(name: string): string {
   const mutant = mutants.find((one) => one.name === name);
   if (mutant === undefined) throw new Error(`there is no mutant named ${name}`);
   // The copy must be inside the package, so that it resolves the same dependencies.
   const copy = scratchFolder(join(packageFolder, '.kontiki'), 'mutant-', 'a mutated copy of the build');
   onTestFinished(() => rmSync(copy, { recursive: true, force: true }));
   plant(mutant, join(packageFolder, 'dist'), copy);
-  return (file: string) => import(pathToFileURL(join(copy, file)).href);
+  return copy;
 }
