@@ -15,9 +15,14 @@ const options = { useRecords: false, moreTypes: true, copyBuffers: true };
 const release0_1_0_1 = new Packr(options);
 /** 0.1.0-1's codec without msgpackr's optional native addon, from a second copy of the module. */
 const release0_1_0_1WithoutNative = (() => {
+  const require = createRequire(import.meta.url);
+  const path = require.resolve('msgpackr');
+  // Test files share a process, so an earlier one may have cached a copy with the addon. A later one must not get this copy.
+  delete require.cache[path];
   vi.stubEnv('MSGPACKR_NATIVE_ACCELERATION_DISABLED', 'true');
-  const plain: typeof import('msgpackr') = createRequire(import.meta.url)('msgpackr');
+  const plain: typeof import('msgpackr') = require(path);
   vi.unstubAllEnvs();
+  delete require.cache[path];
   expect(plain.isNativeAccelerationEnabled).toBe(false);
   return new plain.Packr(options);
 })();
