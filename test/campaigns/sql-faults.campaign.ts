@@ -22,6 +22,7 @@ function firstViolation(build: string, from: number, count: number, needed?: Reg
   onTestFinished(() => void child.kill());
   return new Promise((resolve, reject) => {
     child.on('message', ({ violation }) => resolve(violation));
+    child.on('error', reject);
     child.on('close', (code, signal) =>
       reject(new Error(`the search ended without a result (${signal ?? code})`)),
     );

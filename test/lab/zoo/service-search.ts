@@ -9,13 +9,13 @@ export async function firstServiceViolation(
   from: number,
   count: number,
   mutant?: string,
-  isRelevant: (scenario: ownBuild.Scenario, text: string) => boolean = () => true,
+  isRelevant: (scenario: ownBuild.Scenario) => boolean = () => true,
 ): Promise<string | null> {
   const { parseScenario, runScenario } = mutant === undefined ? ownBuild : await mutatedBuild(mutant);
   for (let seed = from; seed < from + count; seed += 1) {
     const text = toYaml(generateService(SimulatedRandom.fromSeed(seed)));
     const scenario = parseScenario(text);
-    if (!isRelevant(scenario, text)) continue;
+    if (!isRelevant(scenario)) continue;
     const { verdict, violation } = await runScenario(scenario, { seed, tellsSteps: false });
     if (verdict === 'violated') return `seed ${seed}: ${violation?.checker}: ${violation?.message}`;
   }
