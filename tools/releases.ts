@@ -17,6 +17,7 @@ const releases = {
   '0.7.0': '426095067bd209e7438c3caa281eb87996f740dc',
   '0.8.0': 'e9990dfb002eda9375bcb9834373afa9cce42ffa',
   '0.9.0': 'ecda25dc1026c0e168150a740c0aaa24ef7b7a1f',
+  '0.10.0': 'bdf1678a2b779637743c4d0b25400668a63ec201',
 } as const;
 
 export type ReleaseName = keyof typeof releases;
