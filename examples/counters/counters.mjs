@@ -11,7 +11,11 @@ export class Counters {
   values = new Map();
 
   /** Adds `by` to the counter `name` and returns the new value. */
-  apply({ name, by }) {
+  apply(command) {
+    // A caller can send any value, and any error but a refusal would stop every replica.
+    const { name, by } = command ?? {};
+    if (typeof name !== 'string' || typeof by !== 'number')
+      throw new CommandRefused('expected a name and a number');
     const value = this.query(name) + by;
     // Refuse the command before changing any state. The caller receives this error, and the cluster keeps
     // running.

@@ -1,10 +1,12 @@
 import { cell, defineStateMachine } from 'kontiki';
 import { z } from 'zod';
 
+const Amount = z.int();
+
 export const machine = defineStateMachine({
   replicate: 'writes',
   tables: { total: cell(0) },
-  inputs: { add: z.int() },
-  commands: { add: (db, amount) => db.total.set(db.total.get() + amount) },
+  inputs: { add: Amount },
+  commands: { add: (db, amount) => db.total.set(db.total.get() + Amount.parse(amount)) },
   queries: { total: (db) => db.total.get() },
 });

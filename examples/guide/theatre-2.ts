@@ -17,14 +17,16 @@ export const theatre = defineStateMachine({
   events: { released: stream<Ticket>() },
   inputs: { sell: Order, hold: Order },
   commands: {
-    sell(db, { seat, guest }, { timers }) {
+    sell(db, order, { timers }) {
+      const { seat, guest } = Order.parse(order);
       const ticket = db.tickets.get(seat);
       const isOwnHold = ticket?.state === 'held' && ticket.guest === guest;
       if (ticket && !isOwnHold) throw new CommandRefused(`${seat} is taken`);
       timers.cancel('release', seat);
       return db.tickets.put({ seat, guest, state: 'sold' });
     },
-    hold(db, { seat, guest }, { timers }) {
+    hold(db, order, { timers }) {
+      const { seat, guest } = Order.parse(order);
       if (db.tickets.get(seat)) throw new CommandRefused(`${seat} is taken`);
       timers.set('release', seat, 600_000);
       return db.tickets.put({ seat, guest, state: 'held' });

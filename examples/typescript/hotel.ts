@@ -25,12 +25,23 @@ const PRICE_PER_NIGHT = 80;
 const HOLD_MS = 10 * 60_000;
 
 const Id = z.int();
+const EmailId = z.string();
 const Stay = z.object({
   room: z.string().min(1).max(20),
   guest: z.string().min(1).max(200),
   from: z.int().min(0).max(1_000_000),
   nights: z.int().min(1).max(30),
 });
+
+/**
+ * The schemas in `inputs` run in the caller, and a client with other code can skip them. So each command checks its input
+ * again before it writes, which also drops any field that the schema lacks.
+ */
+function checked<Input>(schema: z.ZodType<Input>, input: Input): Input {
+  const result = schema.safeParse(input);
+  if (result.success) return result.data;
+  throw new CommandRefused(z.prettifyError(result.error), { reason: 'invalid-input' });
+}
 
 function notFound(id: number): never {
   throw new CommandRefused(`there is no booking ${id}`, { reason: 'not-found' });
@@ -52,12 +63,12 @@ export const hotel = defineStateMachine({
     confirm: Id,
     cancel: Id,
     booking: Id,
-    markSent: z.string(),
+    markSent: EmailId,
     unsent: z.string().nullable(),
   },
   commands: {
-    hold(db, stay, { timers }) {
-      const { room, from, nights } = stay;
+    hold(db, input, { timers }) {
+      const { room, guest, from, nights } = checked(Stay, input);
       // Only the last booking that begins before this stay ends can overlap it.
       const [last] = db.bookings.list({
         index: 'byRoom',
@@ -70,9 +81,18 @@ export const hotel = defineStateMachine({
         throw new CommandRefused(`room ${room} is taken`, { reason: 'taken' });
       const id = db.lastId.set(db.lastId.get() + 1);
       timers.set('expire', String(id), HOLD_MS);
-      return db.bookings.put({ id, ...stay, price: PRICE_PER_NIGHT * nights, state: 'held' });
+      return db.bookings.put({
+        id,
+        room,
+        guest,
+        from,
+        nights,
+        price: PRICE_PER_NIGHT * nights,
+        state: 'held',
+      });
     },
-    confirm(db, id, { timers }) {
+    confirm(db, input, { timers }) {
+      const id = checked(Id, input);
       const booking = db.bookings.get(id) ?? notFound(id);
       if (booking.state === 'confirmed')
         throw new CommandRefused(`booking ${id} is confirmed already`, { reason: 'confirmed' });
@@ -82,7 +102,8 @@ export const hotel = defineStateMachine({
       db.outbox.put({ id: randomUUID(), to: booking.guest, text: `Booking ${id} is confirmed.` });
       return db.bookings.put({ ...booking, state: 'confirmed' });
     },
-    cancel(db, id, { timers }) {
+    cancel(db, input, { timers }) {
+      const id = checked(Id, input);
       const booking = db.bookings.get(id) ?? notFound(id);
       const refund = booking.state === 'confirmed' ? booking.price : 0;
       timers.cancel('expire', String(id));
@@ -91,7 +112,7 @@ export const hotel = defineStateMachine({
       return { refund };
     },
     markSent(db, id) {
-      db.outbox.delete(id);
+      db.outbox.delete(checked(EmailId, id));
     },
   },
   timers: {

@@ -1,0 +1,79 @@
+// A schema in `inputs` runs in the caller. These tests call the examples as a client that has no schemas.
+import { defineStateMachine, RaftNode } from 'kontiki';
+import { memoryStorage } from 'kontiki/storage';
+import { memoryNetwork } from 'kontiki/transport';
+import { expect, it, onTestFinished } from 'vitest';
+import { Counters } from '../../examples/counters/counters.mjs';
+import { machine as counter } from '../../examples/guide/counter.mjs';
+import { theatre } from '../../examples/guide/theatre.ts';
+import { theatre as theatre2 } from '../../examples/guide/theatre-2.ts';
+import { hotel } from '../../examples/typescript/hotel.ts';
+
+const nothing = () => {};
+const withoutSchemas = defineStateMachine({
+  replicate: 'writes',
+  tables: {},
+  commands: Object.fromEntries(
+    ['hold', 'confirm', 'cancel', 'markSent', 'sell', 'add'].map((name) => [name, nothing]),
+  ),
+  queries: {},
+});
+
+async function open(stateMachine) {
+  const node = await RaftNode.open({
+    id: 'a',
+    bootstrap: { members: [{ id: 'a', address: 'a' }] },
+    storage: memoryStorage(),
+    transport: memoryNetwork().transport('a'),
+    stateMachine,
+    forwardProposals: true,
+  });
+  node.on('handler-failed', nothing);
+  onTestFinished(() => node.close());
+  return node;
+}
+
+const STAY = { room: '101', guest: 'Ada', from: 1, nights: 2 };
+
+it("the hotel's `hold` ignores the fields that a caller must not choose", async () => {
+  const node = await open(hotel.create());
+  const desk = hotel.bind(node);
+  const confirmed = await desk.confirm((await desk.hold(STAY)).id);
+  const stay = { ...STAY, room: '102', guest: 'Eve' };
+  const held = await withoutSchemas.bind(node).hold({ ...stay, id: confirmed.id, price: 0, isPaid: true });
+  expect(held).toEqual({ ...stay, id: 2, price: 160, state: 'held' });
+  expect(await desk.booking(confirmed.id)).toEqual(confirmed);
+});
+
+it.each([
+  ['hold', null],
+  ['hold', { ...STAY, nights: -1 }],
+  ['hold', { ...STAY, from: '2' }],
+  ['confirm', [1]],
+  ['cancel', [1]],
+  ['markSent', 1],
+])('the hotel refuses %s(%j)', async (command, input) => {
+  const node = await open(hotel.create());
+  const booking = await hotel.bind(node).hold(STAY);
+  await expect(withoutSchemas.bind(node)[command](input)).rejects.toMatchObject({
+    name: 'CommandRefused',
+    details: { reason: 'invalid-input' },
+  });
+  expect(await hotel.bind(node).latest()).toEqual([booking]);
+});
+
+it.each([
+  ['add', '1', counter],
+  ['sell', { seat: 7, guest: 'Eve' }, theatre],
+  ['sell', { seat: 7, guest: 'Eve' }, theatre2],
+  ['hold', { seat: 'a1', guest: 7 }, theatre2],
+])("the guide's %s(%j) fails", async (command, input, definition) => {
+  const node = await open(definition.create());
+  await expect(withoutSchemas.bind(node)[command](input)).rejects.toMatchObject({ reason: 'handler-failed' });
+});
+
+it.each([[null], [{ name: {}, by: 1 }], [{ name: 'apples', by: 1n }]])(
+  'the counters refuse the malformed command %#',
+  (command) =>
+    expect(() => new Counters().apply(command)).toThrow(expect.objectContaining({ name: 'CommandRefused' })),
+);
