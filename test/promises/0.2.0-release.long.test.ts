@@ -14,6 +14,7 @@ import {
   release0_7_0,
   release0_8_0,
   release0_9_0,
+  release0_10_0,
 } from './0.3.0-workloads.ts';
 import { isMixedInThisRun } from './releases.ts';
 
@@ -30,6 +31,7 @@ const releases = (
     ['0.7.0', release0_7_0],
     ['0.8.0', release0_8_0],
     ['0.9.0', release0_9_0],
+    ['0.10.0', release0_10_0],
   ] as const
 ).filter(([name]) => isMixedInThisRun(name));
 
@@ -169,6 +171,12 @@ it.for(
       tls: true,
       activatedBy: { sqlite: 'n1', level: 'n3', coordination: null },
       release: release0_9_0,
+    },
+    {
+      what: 'hosts of 0.10.0 with TLS',
+      tls: true,
+      activatedBy: { sqlite: 'n3', level: 'n1', coordination: null },
+      release: release0_10_0,
     },
   ].filter(({ release = release0_2_0 }) => releases.some(([, due]) => due === release)),
 )(

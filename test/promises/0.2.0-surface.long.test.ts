@@ -13,7 +13,7 @@ import { testMachine } from '../lab/cli/test-machine.ts';
 // (docs/promises.md). released-surface.long.test.ts checks its exports and metrics.
 
 /** The commands and scenario files of later releases are recorded in the same way. */
-const versions = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'];
+const versions = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'];
 
 const read = (file: string): string => readFileSync(new URL(`../fixtures/${file}`, import.meta.url), 'utf8');
 

@@ -15,6 +15,7 @@ import {
   release0_7_0,
   release0_8_0,
   release0_9_0,
+  release0_10_0,
   type ServiceLibrary,
   startService,
   writeService,
@@ -85,6 +86,7 @@ const releases = (
     ['0.7.0', release0_7_0],
     ['0.8.0', release0_8_0],
     ['0.9.0', release0_9_0],
+    ['0.10.0', release0_10_0],
   ] as const
 ).filter(([name]) => isMixedInThisRun(name));
 

@@ -19,6 +19,7 @@ import {
   release0_7_0,
   release0_8_0,
   release0_9_0,
+  release0_10_0,
   type ServiceLibrary,
   startService,
   writeService,
@@ -58,6 +59,7 @@ describe.for([
   { version: '0.7.0', release: release0_7_0, asRecorded: withUtf8 },
   { version: '0.8.0', release: release0_8_0, asRecorded: withUtf8 },
   { version: '0.9.0', release: release0_9_0, asRecorded: withUtf8 },
+  { version: '0.10.0', release: release0_10_0, asRecorded: withUtf8 },
 ])('$version', ({ version, release, asRecorded }) => {
   const fixtures = `${import.meta.dirname}/../fixtures/${version}`;
   const recorded: {

@@ -20,6 +20,7 @@ export const release0_6_0 = (context: TestContext) => serviceRelease('0.6.0', co
 export const release0_7_0 = (context: TestContext) => serviceRelease('0.7.0', context);
 export const release0_8_0 = (context: TestContext) => serviceRelease('0.8.0', context);
 export const release0_9_0 = (context: TestContext) => serviceRelease('0.9.0', context);
+export const release0_10_0 = (context: TestContext) => serviceRelease('0.10.0', context);
 
 async function serviceRelease(name: ReleaseName, context: TestContext): Promise<ServiceLibrary> {
   const folder = await releaseFolder(name, context);

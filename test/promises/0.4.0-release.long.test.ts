@@ -6,7 +6,7 @@ import { releaseFolder } from './libraries.ts';
 
 const { commit, startCores } = await import(`${import.meta.dirname}/../fixtures/0.4.0/cores.mjs`);
 
-it.for(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)(
+it.for(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'] as const)(
   "cores of %s and current ones lead each other, and restart from each other's data",
   async (name, context) => {
     const release = await import(`${await releaseFolder(name, context)}/dist/src/raft-api/index.js`);

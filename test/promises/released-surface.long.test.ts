@@ -11,7 +11,18 @@ import { current, type Library, releaseFolder } from './libraries.ts';
 // The exports, defaults and metrics of the releases after 0.1.0-1 are still there (docs/promises.md). Additions are
 // fine.
 
-const releases = ['0.1.0-2', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const;
+const releases = [
+  '0.1.0-2',
+  '0.2.0',
+  '0.3.0',
+  '0.4.0',
+  '0.5.0',
+  '0.6.0',
+  '0.7.0',
+  '0.8.0',
+  '0.9.0',
+  '0.10.0',
+] as const;
 
 const mainOf = async (name: (typeof releases)[number], context: TestContext): Promise<Library> =>
   import(`${await releaseFolder(name, context)}/dist/src/index.js`);
@@ -47,7 +58,7 @@ it.for(releases)('%s: Raft options have their defaults, and metrics their shapes
   expect(current.metricCatalogue).toMatchObject(Object.fromEntries(definitions));
 });
 
-it.for(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)(
+it.for(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'] as const)(
   "%s: the coordinator's metrics have their shapes, and the service's error its code",
   async (name, context) => {
     const release = await import(`${await releaseFolder(name, context)}/dist/src/coordination/index.js`);
@@ -58,7 +69,7 @@ it.for(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)
   },
 );
 
-it.for(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)(
+it.for(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'] as const)(
   "%s: the service's metrics have their shapes",
   async (name, context) => {
     const release = await import(`${await releaseFolder(name, context)}/dist/src/metrics/service-metrics.js`);
