@@ -8,6 +8,7 @@ import { type CliEnvironment, messageOf } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import type { init } from './commands.ts';
 import { dependencySpecifier } from './dependency-specifier.ts';
+import { writeDockerIgnore, writeGitIgnore } from './ignore-files.ts';
 
 /** A folder of `examples` that `kontiki init` copies. */
 interface Template {
@@ -58,10 +59,6 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
   ],
 ]);
 
-/** The files that belong neither in version control nor in an image. */
-const IGNORED =
-  'node_modules/\ndata/\nkontiki-data/\ncerts/\nbackups/\nrestored/\n/left/\nrecovered/\n*.backup\n';
-
 /** A project runs without these files, so `init` keeps any that its folder already has, under any of these names. */
 const CONTAINER_FILES: Readonly<Record<string, readonly string[]>> = {
   Dockerfile: ['Dockerfile'],
@@ -76,7 +73,7 @@ const DEFAULT_ADVICE =
   `The default template, ${DEFAULT_TEMPLATE}, has a hand-written state machine. For a new service, prefer\n` +
   'defineStateMachine: run `npx kontiki init FOLDER --template typescript` with another folder.\n\n';
 
-/** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
+/** `kontiki init`: creates a small working project in a directory. It changes no existing file, except to extend an ignore file. */
 export function initCommand(
   { folder: directory, template: requested }: ArgumentsOf<typeof init>,
   env: CliEnvironment,
@@ -109,8 +106,8 @@ export function initCommand(
     for (const file of programs) copyFileSync(join(source, file), join(folder, file));
     for (const name of folders) copyFolder(join(source, name), join(folder, name));
     setGroupName(folder, programs, template);
-    const others = writeIfMissing(folder, '.gitignore', compiled ? `${IGNORED}dist/\n` : IGNORED);
-    if (programs.includes('Dockerfile')) others.push(...writeIfMissing(folder, '.dockerignore', IGNORED));
+    const others = writeGitIgnore(folder, compiled !== undefined);
+    if (files.includes('Dockerfile')) others.push(...writeDockerIgnore(folder));
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, chosen));
     if (requested === undefined) env.print(DEFAULT_ADVICE);
     env.print(formatNextSteps([...programs, ...folders, ...others], folder, chosen));
@@ -164,12 +161,6 @@ function writeManifest(folder: string, { packages, chaos, compiled }: Template):
 function copyFolder(from: string, to: string): void {
   mkdirSync(to);
   for (const file of readdirSync(from)) copyFileSync(join(from, file), join(to, file));
-}
-
-function writeIfMissing(folder: string, file: string, text: string): string[] {
-  if (existsSync(join(folder, file))) return [];
-  writeFileSync(join(folder, file), text);
-  return [file];
 }
 
 /**

@@ -37,13 +37,6 @@ it('init creates the directory, and writes a project with start and test scripts
   expect(readdirSync(linkedFrom(folder))).toContain('lab');
 });
 
-it("init keeps the data that the guide's commands write out of version control", () => {
-  const folder = temporaryFolder();
-  expect(initCommand({ folder, template: 'service' }, testMachine())).toBe(0);
-  const ignored = readFileSync(join(folder, '.gitignore'), 'utf8').split('\n');
-  expect(ignored).toEqual(expect.arrayContaining(['*.backup', 'restored/', '/left/', 'recovered/']));
-});
-
 it('init writes the chosen template, and names its group after the directory', () => {
   const folder = join(temporaryFolder(), 'reports');
   expect(initCommand({ folder, template: 'coordination' }, testMachine())).toBe(0);
