@@ -109,6 +109,61 @@ describe.skipIf(process.platform === 'win32')("the guide's recipe", () => {
     },
   );
 
+  it.skipIf(spawnSync('sqlite3', ['-version']).error)(
+    'exports every digit of a REAL from SQLite, and each kind of time',
+    async () => {
+      const { open, run } = await newProject();
+      const prices = [100 / 3, 0.1 + 0.2, Number(1234567890123456768n), 1e-7 / 3, null];
+      const times = [
+        "'2026-01-01 12:00:00'",
+        '1767268800',
+        '1767268800.0',
+        '2461042.0',
+        "'2026-01-01T13:00+01:00'",
+      ];
+      const rows = prices.map(
+        (price, at) => `(${at}, 'r', 'Ada', ${at}, 1, ${price}, 'held', NULL, ${times[at]})`,
+      );
+      await run(`sqlite3 hotel.db "
+        CREATE TABLE bookings (id, room, guest, first_night, nights, price REAL, state, payment_id, booked_at);
+        INSERT INTO bookings VALUES ${rows}"\n${guide.block('sqlite3')}`);
+      const { desk, endpoints } = await open();
+      await run(guide.block('bookings bookings.jsonl\n'), endpoints);
+      expect((await desk.latest()).toReversed()).toMatchObject(
+        prices.map((price) => ({ price, bookedAt: new Date('2026-01-01T12:00Z') })),
+      );
+    },
+  );
+
+  it("converts MongoDB's Extended JSON without changing a value", async () => {
+    const { cwd, open, run } = await newProject();
+    const id = '65a1f0c2e4b0a1b2c3d4e5f6';
+    const exported = {
+      id: { $oid: id },
+      guest: GUEST,
+      numbers: [{ $numberInt: '7' }, { $numberLong: '8' }, { $numberLong: '1212092628029698049' }, null],
+      doubles: ['19.9', '1.2345678901234568E+18', '-0.0', 'NaN'].map((text) => ({ $numberDouble: text })),
+      price: { $numberDecimal: '19.90' },
+      dates: [{ $date: { $numberLong: '-1000' } }, { $date: '2020-05-01T00:00:00Z' }],
+      photo: { $binary: { base64: 'AQI=', subType: '00' } },
+    };
+    writeFileSync(join(cwd, 'mongo.jsonl'), `${JSON.stringify(exported)}\r\n\n`);
+    await run(guide.block('mongo.jsonl'));
+    const { desk, endpoints } = await open();
+    await run(guide.block('bookings bookings.jsonl\n'), endpoints);
+    expect(await desk.latest()).toEqual([
+      {
+        id,
+        guest: GUEST,
+        numbers: [7, 8, 1212092628029698049n, null],
+        doubles: [19.9, Number(1234567890123456768n), -0, Number.NaN],
+        price: '19.90',
+        dates: [new Date(-1000), new Date('2020-05-01')],
+        photo: Uint8Array.of(1, 2),
+      },
+    ]);
+  });
+
   it('brings back from a backup only the row that was deleted wrongly', async () => {
     const { cwd, open, run } = await newProject();
     const { service, desk, endpoints } = await open();
@@ -141,7 +196,7 @@ describe.skipIf(process.platform === 'win32')("the guide's recipe", () => {
     for (const words of ['> entry.json', '--omit machine:57', 'scratch/local'])
       await run(guide.block(words).replaceAll(/\b57\b/g, index));
     expect(await run(guide.block('--backup before.backup'))).toBe('exit code 0\n');
-    await run(guide.block('readline'));
+    await run(guide.block('< before.jsonl'));
     expect(await run(guide.block('import bookings lost.jsonl'), endpoints)).toContain('Added 1 row');
     expect([await desk.booking(3), (await desk.totals()).bookings]).toEqual([lost, 2]);
   });

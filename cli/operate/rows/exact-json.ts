@@ -1,22 +1,26 @@
 import { DEPTH_MAX } from '../../../src/definition/data.ts';
 import { messageOf } from '../../environment.ts';
 import { InvalidInput } from '../cluster/failures.ts';
+import { endOfString, type JsonScan, scanJson } from './json-scan.ts';
+import { tooLarge } from './row-item.ts';
 
-/** Matches a string with the colon that makes it a name, a number, or a bracket. */
-const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|(-?\d[\d.eE+-]*)|[{}[\]]/g;
-
+/** No pattern may take more than linear time, even on a long run of blank lines. */
 const HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
-  [/^\s*$/, 'it is empty'],
+  [/^$/, 'it is empty'],
   [/\0/, 'save it as UTF-8'],
-  [/[}\]]\s*[\r\n][{[]/, 'put takes one row, so add many with `kontiki rows import`'],
   [/^(```|~~~)/m, 'delete the lines of the Markdown code fence'],
   [/[{[:,]\s*['“”„]/, 'use straight double quotes'],
   [/,\s*[}\]]/, 'delete the comma before the closing bracket'],
-  [/^\s*\/[/*]/m, 'delete the comments'],
-  [/[:,[]\s*(NaN|-?Infinity)/, 'write such a number as {"$number":"NaN"} or {"$number":"Infinity"}'],
+  [/(^|[ \t,])\/[/*]/m, 'delete the comments'],
+  [/[:,[]\s*(NaN|-?Inf)/, 'write such a number as {"$number":"NaN"} or {"$number":"Infinity"}'],
   [/\u00a0/, 'replace the non-breaking spaces'],
+  [/\b(ObjectId|ISODate)\(/, "this is the text of MongoDB's shell, so export the rows with mongoexport"],
   [/^[{[]?\s*[A-Za-z]/, 'text needs double quotes, which a shell may have removed'],
+  [/[^\s:,[][ \t]*[\r\n]\s*[{[]/, 'a comma or a closing bracket is missing at the end of a line'],
 ];
+const SEVERAL_ROWS = 'put takes one row, so add many with `kontiki rows import`';
+/** A hint is sought in this many characters, which bounds the memory that the search takes. */
+const HINT_CHARACTERS_MAX = 4 * 2 ** 20;
 
 /**
  * Parses JSON that a person has edited. Unlike `JSON.parse`, it refuses to drop a repeated field or to round an integer.
@@ -26,47 +30,52 @@ const HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
 export function parseExactJson(given: string, source: string): unknown {
   // DOS tools end a file with Ctrl-Z.
   const text = (given.endsWith('\x1a') ? given.slice(0, -1) : given).trim();
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch (error) {
-    const hint = HINTS.find(([pattern]) => pattern.test(text))?.[1];
-    throw new InvalidInput(`${source} is not JSON (${messageOf(error)})${hint ? `: ${hint}` : ''}`);
-  }
-  const loss = lossIn(text);
-  if (loss !== null) throw new InvalidInput(`${source}: ${loss}`);
+  const scan = scanJson(text);
+  if (scan.excess !== null) refuseExcess(scan, source);
+  const json = parse(text, source);
+  if (scan.loss !== null) throw new InvalidInput(`${source}: ${scan.loss}`);
   return json;
 }
 
-function lossIn(text: string): string | null {
-  const open: Set<string>[] = [];
-  for (const [token, quoted = '', colon, number] of text.matchAll(TOKEN)) {
-    if (number !== undefined && !isExact(number))
-      return `a number cannot hold ${number} exactly. Write it as text, or as {"$bigint":"..."}`;
-    if ('{['.includes(token)) open.push(new Set());
-    else if ('}]'.includes(token)) open.pop();
-    // A tag takes one more level than its value.
-    if (open.length > DEPTH_MAX + 1) return `it has more than ${DEPTH_MAX} levels`;
-    if (colon === undefined) continue;
-    const names = open.at(-1) as Set<string>;
-    const name: string = JSON.parse(quoted);
-    if (names.has(name)) return `the field ${quoted} appears twice`;
-    names.add(name);
+/** Refuses a row that is too long to be read to its end. @throws InvalidInput with the cause that its beginning shows. */
+export function refuseUnfinished(text: string, source: string): never {
+  refuseExcess(scanJson(text), source);
+}
+
+/** A row that lacks a bracket swallows the later ones, and so exceeds a limit too. A mistake of syntax is therefore reported first. */
+function refuseExcess(scan: JsonScan, source: string): never {
+  const beginning = parse(scan.beginning(), source);
+  if (scan.excess === 'depth') throw new InvalidInput(`${source}: it has more than ${DEPTH_MAX} levels`);
+  throw tooLarge(beginning, source, scan.excess === null);
+}
+
+function parse(text: string, source: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    const syntax = withEmptyStrings(text.slice(0, HINT_CHARACTERS_MAX));
+    const hint = hasSeveralRows(syntax) ? SEVERAL_ROWS : HINTS.find(([pattern]) => pattern.test(syntax))?.[1];
+    throw new InvalidInput(`${source} is not JSON (${messageOf(error)})${hint ? `: ${hint}` : ''}`);
   }
-  return null;
 }
 
-/**
- * Beyond 2^53, a number must print with the digits that were given. It is not enough that it has the given value, because
- * an application would show the id 2^60 with other digits. An exponent marks a value as approximate.
- */
-function isExact(text: string): boolean {
-  const size = Math.abs(Number(text));
-  if (!Number.isFinite(size)) return false;
-  return size < 2 ** 53 || /[eE]/.test(text) || digitsOf(text) === digitsOf(size.toExponential());
+/** The text of a valid string can look like any mistake. */
+function withEmptyStrings(text: string): string {
+  const parts: string[] = [];
+  let from = 0;
+  for (let at = text.indexOf('"'); at >= 0; at = text.indexOf('"', from)) {
+    parts.push(text.slice(from, at));
+    from = endOfString(text, at);
+  }
+  parts.push(text.slice(from));
+  return parts.join('""');
 }
 
-/** Returns the significant digits of a number that is at least 1. */
-function digitsOf(text: string): string | undefined {
-  return /^\d*[1-9]/.exec(text.replace(/[-.]/g, ''))?.[0];
+function hasSeveralRows(syntax: string): boolean {
+  let depth = 0;
+  for (const { 0: bracket, index } of syntax.matchAll(/[{}[\]]/g)) {
+    depth += bracket === '{' || bracket === '[' ? 1 : -1;
+    if (depth === 0) return /^\s*[{[]/.test(syntax.slice(index + 1));
+  }
+  return false;
 }

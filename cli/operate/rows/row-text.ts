@@ -1,12 +1,14 @@
 // The text of a row is one line of JSON. A value that JSON lacks is an object with one field, its *tag*, such as `$date`. A field
 // of the row whose name begins with `$` gets a second one, so the text gives back exactly the data that it was made from.
+
 import { types } from 'node:util';
 import type { KeyParts } from '../../../src/definition/admin/protocol.ts';
-import { fieldOf, type Path } from '../../../src/definition/refusals.ts';
+import { fieldOf } from '../../../src/definition/refusals.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
+import { printable } from '../../../src/platform/printable.ts';
 import { InvalidInput } from '../cluster/failures.ts';
-import { printable } from '../cluster/output.ts';
 import { parseExactJson } from './exact-json.ts';
+import { shortened } from './shortened.ts';
 
 /** The result is safe to print. */
 export function formatValue(value: unknown): string {
@@ -66,13 +68,16 @@ interface TagReader {
 const TAGS: Readonly<Record<string, TagReader>> = {
   $date: { expected: 'a valid time with its zone, such as "2027-01-31T12:00:00Z"', read: dateIn },
   $bigint: {
-    expected: 'an integer in quotes',
+    expected: 'an integer in quotes, of at most 4096 bits',
     read: (text) => (/^-?\d{1,2000}$/.test(text) ? BigInt(text) : null),
   },
-  $buffer: { expected: 'base64', read: (text) => (isBase64(text) ? Buffer.from(text, 'base64') : null) },
+  $buffer: { expected: 'base64', read: bytesIn },
   $bytes: {
     expected: 'base64',
-    read: (text) => (isBase64(text) ? new Uint8Array(Buffer.from(text, 'base64')) : null),
+    read(text) {
+      const bytes = bytesIn(text);
+      return bytes && new Uint8Array(bytes);
+    },
   },
   $number: {
     expected: '"NaN", "Infinity", "-Infinity" or "-0"',
@@ -80,25 +85,52 @@ const TAGS: Readonly<Record<string, TagReader>> = {
   },
 };
 
-function untagged(json: unknown, source: string, path: Path): unknown {
-  if (Array.isArray(json)) return json.map((item, at) => untagged(item, source, [...path, at]));
+/** @param path - Leads to `json`. All calls share it, because a copy for each value would multiply the cost by the depth. */
+function untagged(json: unknown, source: string, path: (string | number)[]): unknown {
+  if (typeof json !== 'object') return json;
+  const child = (value: unknown, step: string | number): unknown => {
+    path.push(step);
+    const result = untagged(value, source, path);
+    path.pop();
+    return result;
+  };
+  if (Array.isArray(json)) return json.map(child);
   if (!hasFields(json)) return json;
   const names = Object.keys(json);
   const tag = names.find((name) => /^\$(?!\$)/.test(name));
   if (tag === undefined)
-    return Object.fromEntries(
-      names.map((name) => [name.replace(/^\$/, ''), untagged(json[name], source, [...path, name])]),
-    );
+    return Object.fromEntries(names.map((name) => [name.replace(/^\$/, ''), child(json[name], name)]));
   if (names.length === 1 && json.$undefined === true) return undefined;
   const reader = names.length === 1 ? TAGS[tag] : undefined;
   const text = json[tag];
   const value = reader !== undefined && typeof text === 'string' ? reader.read(text) : null;
   if (value !== null) return value;
-  const expected =
-    reader?.expected ?? `one of ${Object.keys(TAGS).join(', ')} alone, or $$ for a name that begins with $`;
-  // A tag around null is not taken for null, because SQLite also returns null for a date that it cannot parse.
-  const hint = reader && text === null ? `, found null. For a missing value, write null without ${tag}` : '';
-  throw new InvalidInput(`${source}: ${fieldOf('row', [...path, tag])}: expected ${expected}${hint}`);
+  throw new InvalidInput(
+    `${source}: ${fieldOf('row', [...path, tag])}: ${describeBadTag(tag, text, reader)}`,
+  );
+}
+
+const MONGODB_TAGS =
+  /^\$(oid|uuid|number(Int|Long|Double|Decimal)|binary|timestamp|regularExpression|code|symbol|dbPointer|minKey|maxKey)$/;
+const GUIDE = 'docs/guide/operations.md';
+
+function describeBadTag(tag: string, found: unknown, reader: TagReader | undefined): string {
+  if (MONGODB_TAGS.test(tag) || (tag === '$date' && hasFields(found) && '$numberLong' in found))
+    return `found MongoDB's Extended JSON. Write an ObjectId as text, and other values in plain JSON. The command in ${GUIDE}#export-from-mongodb converts such a file`;
+  if (reader === undefined)
+    return `expected one of ${Object.keys(TAGS).join(', ')} alone, or $$ for a name that begins with $`;
+  const shown = typeof found === 'object' && found !== null ? 'an object or a list' : JSON.stringify(found);
+  return `expected ${reader.expected}, found ${shortened(shown)}${adviceOnTag(tag, found)}`;
+}
+
+/** A tag around null is not taken for null, because SQLite also returns null for a date that it cannot parse. */
+function adviceOnTag(tag: string, found: unknown): string {
+  const recipe = `${GUIDE}#export-from-postgres-or-sqlite`;
+  if (tag === '$date' && typeof found === 'number')
+    return `. Convert a Unix time in the export, as in ${recipe}`;
+  if (found !== null) return '';
+  if (tag !== '$date') return `. For a missing value, write null without ${tag}`;
+  return `. SQLite's strftime returns null for a time that it cannot read, such as a Unix time, so export as in ${recipe}. Only if the source has no value, write null without $date`;
 }
 
 /**
@@ -117,7 +149,9 @@ function dateIn(given: string): Date | null {
   return isDay && !Number.isNaN(date.getTime()) ? date : null;
 }
 
-/** `Buffer.from` skips what it cannot decode. */
-function isBase64(text: string): boolean {
-  return Buffer.from(text, 'base64').toString('base64') === text.padEnd(4 * Math.ceil(text.length / 4), '=');
+/** `Buffer.from` skips what it cannot decode. Postgres and MySQL break base64 into lines. */
+function bytesIn(text: string): Buffer | null {
+  const bytes = Buffer.from(text, 'base64');
+  const encoded = bytes.toString('base64');
+  return text.replace(/[\r\n]+/g, '').padEnd(encoded.length, '=') === encoded ? bytes : null;
 }

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { hasFields } from '../row-text.ts';
+import { shortened } from '../shortened.ts';
 
 /** The names in a row can be data, as in a map from ids to values, so only this many are kept at each depth. */
 const FIELDS_MAX = 200;
@@ -48,7 +49,12 @@ export class FieldTypes {
   #addChildren(parent: string, value: unknown, depth: number, line: number): void {
     if (hasFields(value))
       for (const name in value)
-        this.#addField(depth === 0 ? name : `${parent}.${name}`, value[name], depth, line);
+        this.#addField(
+          depth === 0 ? shortened(name) : `${parent}.${shortened(name)}`,
+          value[name],
+          depth,
+          line,
+        );
     // A row that is a list has its fields by position.
     else if (Array.isArray(value))
       for (const [at, item] of value.entries())

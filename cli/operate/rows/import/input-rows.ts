@@ -1,4 +1,5 @@
 import { InvalidInput } from '../../cluster/failures.ts';
+import { refuseUnfinished } from '../exact-json.ts';
 import { itemFrom } from '../row-item.ts';
 import { hasFields, parseValue } from '../row-text.ts';
 import { type InputText, InvalidEncoding } from './input-text.ts';
@@ -42,9 +43,10 @@ export async function* rowsIn(input: InputText, signal: AbortSignal): AsyncGener
   }
 }
 
-function parse({ text, line }: RowText, input: InputText): InputRow {
+function parse({ text, line, isUnfinished }: RowText, input: InputText): InputRow {
   const place = placeOf(input, line);
   try {
+    if (isUnfinished) refuseUnfinished(text, place);
     const value = parseValue(text, place);
     if (isErrorOfExport(value))
       throw new InvalidInput(

@@ -1,11 +1,14 @@
 // Divides a stream of text into the texts of its rows, which `parseValue` then checks. The rows follow each other, as in an export,
 // or are the elements of one JSON array. A row may take several lines, and commas between rows are optional in both forms.
+import { scanJson } from '../json-scan.ts';
 import { ROW_TEXT_MAX } from '../row-item.ts';
 
 export interface RowText {
   readonly text: string;
   /** The line on which the row begins. */
   readonly line: number;
+  /** Whether the row has not ended within `ROW_TEXT_MAX`. The input cannot be read any further. */
+  readonly isUnfinished?: true;
 }
 
 /** The text at a line is no row. All earlier rows have been yielded. */
@@ -21,6 +24,7 @@ export class NoRow extends Error {
 const BETWEEN_ROWS = ' \t\r\n,\ufeff\x1a';
 /** A first line that is longer than this, and begins a list of objects, is taken for an array of rows. */
 const LOOKAHEAD_MAX = 4 * 2 ** 20;
+const SHORT_HEAD_MAX = 4096;
 
 const CSV_ADVICE =
   'found CSV, which has no types: 007 could be text or a number. Convert it to one JSON object per line, with the types that your handlers expect';
@@ -41,6 +45,8 @@ export class RowSplitter {
   #form: 'unknown' | 'rows' | 'array' | 'after-array' = 'unknown';
   /** The text that is held back until the form is known. */
   #head = '';
+  /** The length at which `#head` is next examined. A long one must double first, which keeps the cost linear. */
+  #examineAt = 0;
   #hasRows = false;
   #isAfterReturn = false;
   /** The line and the earlier pieces of the row that has begun. */
@@ -52,7 +58,12 @@ export class RowSplitter {
   /** @throws NoRow */
   *push(text: string): Generator<RowText> {
     if (this.#form !== 'unknown') return yield* this.#split(text);
-    this.#head += text;
+    // Blank lines before the first row do not show the form, so they are only counted.
+    const start = this.#head === '' ? text.search(/[^ \t\r\n\ufeff]|$/) : 0;
+    yield* this.#split(text.slice(0, start));
+    this.#head += text.slice(start);
+    if (this.#head.length < this.#examineAt) return;
+    if (this.#head.length > SHORT_HEAD_MAX) this.#examineAt = Math.min(2 * this.#head.length, LOOKAHEAD_MAX);
     if (showsForm(this.#head)) yield* this.flush();
   }
 
@@ -92,11 +103,7 @@ export class RowSplitter {
     }
     if (this.#row === null) return;
     this.#row.text += text.slice(from);
-    if (this.#row.text.length > ROW_TEXT_MAX)
-      throw new NoRow(
-        this.#row.line,
-        `this row does not end within ${ROW_TEXT_MAX / 2 ** 20} MiB. It may lack a bracket`,
-      );
+    if (this.#row.text.length > ROW_TEXT_MAX) yield { ...this.#row, isUnfinished: true };
   }
 
   #countLine(character: string): void {
@@ -140,14 +147,15 @@ export class RowSplitter {
 
 /** A row can be a list too, so the form of a text that begins with one shows only after its first line. */
 function showsForm(head: string): boolean {
-  return head.length >= LOOKAHEAD_MAX || /^\s*([^\s[]|\[[^\r\n]*[\r\n]\s*\S)/.test(head);
+  return head.length >= LOOKAHEAD_MAX || /^([^[]|\[[^\r\n]*[\r\n]\s*\S)/.test(head);
 }
 
 function isArrayOfRows(head: string): boolean {
-  if (!/^\s*\[\s*[{[\]]/.test(head)) return false;
-  const [, firstLine] = /^\s*([^\r\n]*)[\r\n]\s*[{[]/.exec(head) ?? [];
+  if (!/^\[\s*[{[\]]/.test(head)) return false;
+  const [, firstLine = ''] = /^([^\r\n]*)[\r\n]\s*[{[]/.exec(head) ?? [];
+  if (scanJson(firstLine).excess !== null) return true;
   try {
-    JSON.parse(firstLine ?? '');
+    JSON.parse(firstLine);
     return false;
   } catch {
     return true;

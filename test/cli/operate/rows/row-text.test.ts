@@ -78,7 +78,17 @@ it.each([
   ['{"a":{"$date":"2027-02-30T00:00:00Z"}}', 'row.a.$date: expected a valid time'],
   ['{"a":{"$date":"2027-02-01T10:00:00"}}', 'with its zone'],
   ['{"a":{"$bytes":"not base64!"}}', 'expected base64'],
-  ['{"a":{"$date":null}}', 'found null. For a missing value, write null without $date'],
+  ['{"a":1234567890123456769.0}', 'cannot hold 1234567890123456769.0'],
+  ['{"a":{"$date":null}}', 'returns null for a time that it cannot read'],
+  ['{"a":{"$date":1767225600}}', 'found 1767225600. Convert a Unix time'],
+  ['{"a":{"$bigint":null}}', 'found null. For a missing value, write null without $bigint'],
+  ['{"_id":{"$oid":"65a1"}}', "row._id.$oid: found MongoDB's Extended JSON"],
+  ['{"a":[1,{"$numberLong":"7"}]}', "row.a[1].$numberLong: found MongoDB's"],
+  ['{"a":{"$date":{"$numberLong":"-1"}}}', "row.a.$date: found MongoDB's"],
+  ['{_id: ObjectId("65a1")}', 'mongoexport'],
+  ['{"a":"he said: \'no\', ]","b":NaN}', 'write such a number'],
+  ['{"a":[{}\n{}]}', 'a comma or a closing bracket is missing'],
+  ['{"a":{"$bytes":"AQI=="}}', 'expected base64'],
   ['{"a":{"$bigint":""}}', 'an integer in quotes'],
   ['{"a":{"$Date":"x"}}', 'or $$ for a name'],
   ['{"__proto__":{}}', 'not allowed as the name'],
@@ -88,10 +98,18 @@ it.each([
   ['\n', 'it is empty'],
 ])('%j is refused', (given, message) => expect(() => itemFrom(given, 'row.json')).toThrow(message));
 
-it.each(['19.90', '0.33333333333333333333', '1.0e+20', '1212092628029698000', '1000000000000000000000.00'])(
-  'the number %s is accepted',
-  (given) => expect(parseValue(given, 'row')).toBe(Number(given)),
-);
+it.each([
+  '19.90',
+  '0.33333333333333333333',
+  '1.0e+20',
+  '1212092628029698000',
+  '1000000000000000000000.00',
+  '1234567890123456767.9',
+  '-1234567890123456768.0',
+])('the number %s is accepted', (given) => expect(parseValue(given, 'row')).toBe(Number(given)));
+
+it('base64 may be broken into lines, as by Postgres', () =>
+  expect(parseValue('{"$bytes":"AQID\\nBA=="}', 'row')).toEqual(Uint8Array.of(1, 2, 3, 4)));
 
 it.each([
   '2026-03-04T10:38:41.999837+00:00',

@@ -1,0 +1,20 @@
+// Errors, keys and file names can quote text that an application's users have chosen. Such text must not control the terminal that
+// shows it, or look like a line of Kontiki's own.
+
+/** The characters with which text could control a terminal, start a forged line or reorder what is shown. */
+const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+
+const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
+/** Returns `text` as one line that is safe to print: control characters become `\u001b` and the like. */
+export function printable(text: string): string {
+  return text.replace(UNSAFE, escaped);
+}
+
+/** Like `printable`, but keeps tabs and line breaks. Every line after the first is indented, so none can pass for a new message. */
+export function printableBlock(text: string, indent = '  '): string {
+  return text.replaceAll('\r\n', '\n').replace(UNSAFE, (character) => {
+    if (character === '\n') return `\n${indent}`;
+    return character === '\t' ? character : escaped(character);
+  });
+}
