@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import type { Readable } from 'node:stream';
 import type { ClientOptions } from '../src/client/index.ts';
+import { printableBlock } from '../src/platform/printable.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
 /**
@@ -124,7 +125,7 @@ export function refuse(
   verb = 'run',
 ): ExitCode {
   env.printError(
-    `${problems.join('\n')}\nNothing was ${verb}. See \`kontiki ${command} --help\` for usage.\n`,
+    `${problems.map((problem) => printableBlock(problem)).join('\n')}\nNothing was ${verb}. See \`kontiki ${command} --help\` for usage.\n`,
   );
   return exitCode.badInput;
 }

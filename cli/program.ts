@@ -12,6 +12,7 @@ import { type CliEnvironment, messageOf } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { FailureOutput } from './failure-output.ts';
 import { warnOfIgnored } from './ignored-options.ts';
+import { escapingEnvironment } from './lab/escaping-environment.ts';
 import { explore } from './lab/exploring/commands.ts';
 import { fuzz, merge, soak, zoo } from './lab/fuzzing/commands.ts';
 import { list, parity, replay, run, schema } from './lab/scenarios/commands.ts';
@@ -119,7 +120,8 @@ export function defineProgram(
   const addLab: typeof add = (definition, load) =>
     add<typeof definition>({ ...definition, lastValueWins: true }, async (args) => {
       await prepareForLab();
-      return load(args);
+      const implementation = await load(args);
+      return (args, env, simulate) => implementation(args, escapingEnvironment(env), simulate);
     });
   program.commandsGroup('Getting started:');
   addLab(init, async () => (await import('./lab/starting/init.ts')).initCommand);

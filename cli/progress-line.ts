@@ -1,3 +1,4 @@
+import { printable } from '../src/platform/printable.ts';
 import type { CliEnvironment } from './environment.ts';
 
 /** The minimum time between progress updates: `REDRAW_MS` on a terminal, `REPEAT_MS` otherwise. */
@@ -40,7 +41,8 @@ export class ProgressLine {
     this.#isVisible = false;
   }
 
-  #show(text: string): void {
+  #show(given: string): void {
+    const text = printable(given);
     const columns = this.#env.terminalColumns;
     if (columns === null) {
       this.#env.printError(`${text}\n`);

@@ -1,4 +1,5 @@
 import { isTransient } from '../../src/coordination/connection.ts';
+import { printableBlock } from '../../src/platform/printable.ts';
 import { isNetworkCode } from './outside/network-errors.ts';
 
 /** Thrown by `serviceUnderFaults`. The message describes the failure and its faults, and `cause` is the error behind it. */
@@ -14,7 +15,7 @@ export class ApplicationAtFault extends Error {
     message: string,
     details: { cause: unknown; faults: readonly string[]; replay: string | null },
   ) {
-    super(message, { cause: details.cause });
+    super(printableBlock(message, ''), { cause: details.cause });
     this.faults = details.faults;
     this.replay = details.replay;
   }

@@ -1,3 +1,4 @@
+import { printable } from '../../src/platform/printable.ts';
 import type { Contradiction } from '../scenario/checks/partial-scenario.ts';
 import { ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
 import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
@@ -96,7 +97,7 @@ export function readScenario(
   const { name, duration, timeline, ...rest } = checked.data;
   return {
     ...rest,
-    name: name ?? nameOf(file),
+    name: name ?? printable(nameOf(file)),
     file,
     durationMs: duration,
     timeline: timeline

@@ -1,3 +1,4 @@
+import { printable } from '../../src/platform/printable.ts';
 import { formatProblem, ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { readYaml, type YamlDocument } from '../scenario/yaml-document.ts';
@@ -56,7 +57,7 @@ function parseVariant(document: YamlDocument, variant: Variant, source: Scenario
   const value = structuredClone(document.value);
   const misplaced = variant.flatMap((override) => {
     const why = write(value, override);
-    return why === null ? [] : `--set ${override.path.join('.')}: ${source.file} ${why}`;
+    return why === null ? [] : `--set ${override.path.join('.')}: ${printable(source.file)} ${why}`;
   });
   if (misplaced.length > 0) return misplaced;
   try {

@@ -1,3 +1,4 @@
+import { printable } from '../../src/platform/printable.ts';
 import { formatMoment } from '../../src/tooling/quantities.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { wasMachineTooBusy } from './machine-too-busy.ts';
@@ -39,7 +40,7 @@ export function formatPair(pair: ParityResult, style: Style): string {
       remarks.map((one) => `  ${label}: ${one}`),
     ),
     ...violations.map((message) => `  ${style.bad(message)}`),
-    ...(processes.kept ? [`  files kept in ${processes.kept}`] : []),
+    ...(processes.kept ? [`  files kept in ${printable(processes.kept)}`] : []),
     '',
   ].join('\n');
 }

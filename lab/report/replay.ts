@@ -1,3 +1,4 @@
+import { printable } from '../../src/platform/printable.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 
 /** Returns the command that runs a scenario again with the same seed, quoted for this system's shell. */
@@ -36,7 +37,14 @@ export function quote(word: string): string {
   // The playground runs in a browser, which has no `process`.
   if (globalThis.process?.platform === 'win32') {
     // A final backslash would escape the closing quote. No path on Windows contains a quote itself.
-    return /^[\w./:+-]+$/.test(word) ? word : `"${word.replace(/\\+$/, '$&$&')}"`;
+    return /^[\w./:+-]+$/.test(word) ? word : `"${printable(word).replace(/\\+$/, '$&$&')}"`;
   }
+  if (word !== printable(word)) return `$'${word.replace(/[^ -~]|['\\]/gu, escapedBytes)}'`;
   return /^[\w./@:+,=%-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+/** Within `$'...'`, a shell reads these escapes as the character's bytes, whatever its locale. */
+function escapedBytes(character: string): string {
+  const bytes = new TextEncoder().encode(character);
+  return Array.from(bytes, (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
 }

@@ -136,7 +136,11 @@ export function operationsLine(operations: RunResult['operations']): string {
 /** Formats a labelled row, with the first line next to the label and the other lines aligned below it. */
 export function row(label: string, lines: readonly string[], style: Style): string[] {
   const padded = label.padEnd(LABEL_WIDTH);
-  return lines.map((line, i) => `  ${i === 0 ? style.faint(padded) : ' '.repeat(LABEL_WIDTH)}  ${line}`);
+  const blank = ' '.repeat(LABEL_WIDTH);
+  // A quoted error can have line breaks of its own.
+  return lines
+    .flatMap((line) => line.split('\n'))
+    .map((line, i) => `  ${i === 0 ? style.faint(padded) : blank}  ${line}`);
 }
 
 const LABEL_WIDTH = 'longest unavailable'.length;

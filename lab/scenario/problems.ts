@@ -1,3 +1,5 @@
+import { printable } from '../../src/platform/printable.ts';
+
 /** One validation problem in a scenario file. */
 export interface ScenarioProblem {
   /** The position in the file. Line and column both start at 1. */
@@ -38,5 +40,6 @@ export class ScenarioError extends Error {
  */
 export function formatProblem(file: string, problem: ScenarioProblem): string {
   const where = problem.where === '' ? '' : `${problem.where}: `;
-  return `${file}:${problem.line}:${problem.column}: ${where}found ${problem.found}, expected ${problem.expected}`;
+  const { line, column, found, expected } = problem;
+  return printable(`${file}:${line}:${column}: ${where}found ${found}, expected ${expected}`);
 }

@@ -1,3 +1,4 @@
+import { printableBlock } from '../../src/platform/printable.ts';
 import { ownLineOf } from '../applications/sandbox/call-site.ts';
 import { printBriefly } from '../state-machines/instance/print.ts';
 import type { Injection } from '../world/results/run-result.ts';
@@ -14,7 +15,7 @@ export class ScriptFailed extends Error {
   readonly seed: number;
 
   constructor(message: string, details: { readonly seed: number; readonly cause?: unknown }) {
-    super(message, details.cause === undefined ? {} : { cause: details.cause });
+    super(printableBlock(message, ''), details.cause === undefined ? {} : { cause: details.cause });
     this.seed = details.seed;
   }
 }

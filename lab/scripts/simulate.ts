@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { emitWarning } from 'node:process';
 import { InvalidOptions } from '../../src/common/errors.ts';
 import type { Definition } from '../../src/definition/define.ts';
+import { printable } from '../../src/platform/printable.ts';
 import { captureStack } from '../applications/sandbox/call-site.ts';
 import { interceptTimeAndRandomness } from '../state-machines/instance/environment.ts';
 import { examineNewInstances } from '../state-machines/instance/new-instances.ts';
@@ -171,5 +172,5 @@ function longSleepAdviser(): (what: string) => void {
 
 function warn(code: string, what: string, sentences: ReadonlySet<string>): void {
   if (sentences.size > 0)
-    emitWarning(`simulate passed, but ${what}.`, { code, detail: [...sentences].join('\n') });
+    emitWarning(`simulate passed, but ${what}.`, { code, detail: [...sentences].map(printable).join('\n') });
 }

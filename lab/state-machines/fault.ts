@@ -1,3 +1,5 @@
+import { printableBlock } from '../../src/platform/printable.ts';
+
 /** A bug found in a state machine: its kind, and a message with the specifics. */
 export interface Fault {
   readonly kind: FaultKind;
@@ -89,7 +91,7 @@ export class StateMachineAtFault extends Error {
   readonly code = 'KONTIKI_STATE_MACHINE_AT_FAULT';
   readonly kind: FaultKind;
   constructor(message: string, kind: FaultKind) {
-    super(message);
+    super(printableBlock(message, ''));
     this.name = 'StateMachineAtFault';
     this.kind = kind;
   }

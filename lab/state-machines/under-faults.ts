@@ -1,6 +1,7 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
+import { printable } from '../../src/platform/printable.ts';
 import { withFailoverByTimeout } from '../features/failover/settings.ts';
 import { defaultSeed, SEEDS } from '../support/default-seed.ts';
 import type { RunResult } from '../world/results/run-result.ts';
@@ -189,7 +190,7 @@ class Trials {
     if (slips.size > 0)
       emitWarning('underFaults passed, but a handler has a likely mistake.', {
         code: 'KONTIKI_HANDLER_MISTAKE',
-        detail: [...slips].join('\n'),
+        detail: [...slips].map(printable).join('\n'),
       });
     const all = [...warnings, ...uses, ...slips];
     return all.length === 0 ? report : { ...report, warnings: all };

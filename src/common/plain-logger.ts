@@ -1,4 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
+import { emitWarning } from '../platform/warning.ts';
 
 /** The methods of a logger that Kontiki calls outside a replica. A pino logger has them. An error is in `fields.err`. */
 export interface PlainLogger {
@@ -14,10 +15,7 @@ export function log(logger: PlainLogger, level: keyof PlainLogger, fields: objec
   try {
     logger[level](fields, message);
   } catch {
-    process.emitWarning(`the logger threw when it was given this line: ${message}`, {
-      type: 'KontikiWarning',
-      code: LOGGER_FAILED,
-    });
+    emitWarning(`the logger threw when it was given this line: ${message}`, LOGGER_FAILED);
   }
 }
 

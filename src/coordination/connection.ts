@@ -24,6 +24,7 @@ import type { Clock } from '../platform/clock.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { Pacer } from '../platform/slices.ts';
 import { sleep } from '../platform/timer.ts';
+import { emitWarning } from '../platform/warning.ts';
 import { invalid, type OriginOptions } from './arguments.ts';
 import { ClusterVersion } from './cluster-version.ts';
 import { type CoordinationRefusal, CoordinationRefused } from './errors.ts';
@@ -150,7 +151,7 @@ export class Connection {
 
   /** Reports a call that is valid, but probably a mistake. */
   warn(message: string): void {
-    if (this.logger === undefined) process.emitWarning(message, { type: 'KontikiWarning' });
+    if (this.logger === undefined) emitWarning(message);
     else log(this.logger, 'warn', {}, message);
   }
 

@@ -1,5 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { messageOf } from '../platform/thrown-value.ts';
+import { emitWarning } from '../platform/warning.ts';
 
 const directories = new Set<string>();
 
@@ -21,8 +22,6 @@ function remove(path: string): void {
   try {
     rmSync(path, { recursive: true, force: true, maxRetries: 3 });
   } catch (error) {
-    process.emitWarning(`cannot delete the directory of a temporary member: ${messageOf(error)}`, {
-      type: 'KontikiWarning',
-    });
+    emitWarning(`cannot delete the directory of a temporary member: ${messageOf(error)}`);
   }
 }

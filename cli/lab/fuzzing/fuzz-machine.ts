@@ -6,6 +6,7 @@ import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/state-mac
 import { fuzzMachine, underFaults } from '../../../lab/state-machines/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { isDefinition } from '../../../src/node/base/defined-hooks.ts';
+import { printable } from '../../../src/platform/printable.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -33,7 +34,7 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
   const seed = args.seed === undefined ? (options.seed ?? request.seed) : request.seed;
   const isReplay = options.replay !== undefined;
   if (isReplay) announceReplay(args, env);
-  else env.printError(`fuzzing the state machine in ${module}, seed ${seed}\n`);
+  else env.printError(`fuzzing the state machine in ${printable(module)}, seed ${seed}\n`);
   const progressLine = new ProgressLine(env);
   const beganAt = env.now();
   let started = 0;
@@ -97,7 +98,7 @@ function announceReplay({ machine, seed, runs, out }: FuzzArguments, env: CliEnv
   const folder = out === fuzz.parameters['--out <dir>'].default ? undefined : out;
   for (const [name, value] of Object.entries({ seed, runs, out: folder }))
     if (value !== undefined) warnOfIgnored(`--${name}`, 'with a module that has a `replay`', env);
-  env.printError(`replaying the failure in ${machine}\n`);
+  env.printError(`replaying the failure in ${printable(String(machine))}\n`);
 }
 
 /** Imports the `underFaults` options from a module. Returns an error message if the module cannot be used. */

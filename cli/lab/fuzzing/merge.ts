@@ -2,6 +2,7 @@ import { sizeOf } from '../../../lab/fuzz/campaign.ts';
 import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
 import { type Counterexample, parseShardResult, type ShardResult } from '../../../lab/fuzz/shard-result.ts';
 import { formatJunit, type JunitCase } from '../../../lab/report/junit.ts';
+import { printable } from '../../../src/platform/printable.ts';
 import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, existingText, FileRefused, refuse } from '../../environment.ts';
@@ -18,6 +19,7 @@ import {
 } from './fuzz-output.ts';
 
 interface Shard extends ShardResult {
+  /** The name of the file, as messages show it. */
   readonly file: string;
 }
 
@@ -67,7 +69,7 @@ export function mergeCommand(args: ArgumentsOf<typeof merge>, env: CliEnvironmen
 function readShard(file: string, env: CliEnvironment, problems: string[]): Shard | null {
   try {
     const result = parseShardResult(env.readText(file, 'json'));
-    if (typeof result !== 'string') return { ...result, file };
+    if (typeof result !== 'string') return { ...result, file: printable(file) };
     problems.push(`${file}: found ${result}, expected a file that \`kontiki fuzz --json\` wrote`);
   } catch (error) {
     if (!(error instanceof FileRefused)) throw error;

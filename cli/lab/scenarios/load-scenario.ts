@@ -2,6 +2,7 @@ import { parseForRun } from '../../../lab/parser/parse.ts';
 import { type Override, parseVariants } from '../../../lab/parser/variants.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
+import { printable } from '../../../src/platform/printable.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';
 import { shippedScenarioFile, shippedScenarioHint, shippedScenarios } from './shipped-scenarios.ts';
 
@@ -22,7 +23,7 @@ export function loadScenarios(
     return variants === null ? [parseForRun(source)] : parseVariants(source, variants, problems);
   } catch (error) {
     if (!(error instanceof ScenarioError) && !(error instanceof FileRefused)) throw error;
-    problems.push(...error.message.split('\n'));
+    problems.push(...(error instanceof FileRefused ? [printable(error.message)] : error.message.split('\n')));
     return [];
   }
 }

@@ -6,6 +6,7 @@ import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { describeObservation } from '../../../lab/world/results/describe-observation.ts';
 import type { Injection, RunResult } from '../../../lab/world/results/run-result.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
+import { printableBlock } from '../../../src/platform/printable.ts';
 import { describeState } from '../../../src/raft/describe.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse, untilInterrupted } from '../../environment.ts';
@@ -63,7 +64,8 @@ export async function replayCommand(
     if (subject?.show === undefined) printer.printStates();
     else printer.printCalls(await subject.show(result), result.injections);
     const hasNoViolation = violation === null || (untilMs !== undefined && violation.atMs >= untilMs);
-    if (!hasNoViolation) env.print(`\n${violation.checker} at ${violation.atMs} ms: ${violation.message}\n`);
+    if (!hasNoViolation)
+      env.print(`\n${violation.checker} at ${violation.atMs} ms: ${printableBlock(violation.message)}\n`);
     return exitCode.ok;
   }).catch((error: unknown) => {
     if (subject === null || !(error instanceof InvalidOptions)) throw error;

@@ -58,7 +58,7 @@ export async function certsCommand(args: ArgumentsOf<typeof certs>, env: CliEnvi
       env.print(args.json ? formatJson(outcomes) : formatText(outcomes));
       return exitCode.ok;
     } catch (error) {
-      if (error instanceof FileRefused) return refuse(env, 'certs', [error.message], 'created');
+      if (error instanceof FileRefused) return refuse(env, 'certs', error.message.split('\n'), 'created');
       env.printError(`${signal.aborted ? 'Interrupted.' : messageOf(error)}\nNothing was created.\n`);
       return signal.aborted ? exitCode.interrupted : exitCode.machineFailed;
     }

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
+import { printable } from '../../../src/platform/printable.ts';
 import {
   type CertificateFile,
   encryptedKeyProblem,
@@ -17,7 +18,7 @@ import { tcpAddressMistake } from '../../../src/transport/tcp/address-mistake.ts
 import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
 import { durationOption } from '../../option-values.ts';
 import { holdsPem } from '../../secrets.ts';
-import { printable, shellWord } from './output.ts';
+import { shellWord } from './output.ts';
 
 /** The options that every command for a running cluster takes. Spread them into its `parameters`. */
 export const connectionParameters = {

@@ -1,15 +1,6 @@
+import { printable } from '../../../src/platform/printable.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { ProgressLine } from '../../progress-line.ts';
-
-/** The characters with which text could control a terminal, start a forged line or reorder what is shown. */
-const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
-
-const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-
-/** Returns `text` as one line that is safe to print: control characters become `\u001b` and the like. */
-export function printable(text: string): string {
-  return text.replace(UNSAFE, escaped);
-}
 
 /**
  * Returns JSON that is safe to print, and that parses to the original strings. A bigint becomes a string. With
@@ -74,12 +65,12 @@ export class Output {
 
   /** Announces a step of a long operation at once. On a terminal, the next progress text replaces it. */
   step(text: string): void {
-    this.#progress.begin(printable(text));
+    this.#progress.begin(text);
   }
 
   /** Shows progress within a step, unless some was shown recently. */
   progress(text: () => string): void {
-    this.#progress.update(() => printable(text()));
+    this.#progress.update(text);
   }
 
   clearProgress(): void {

@@ -1,3 +1,4 @@
+import { printable } from '../../../src/platform/printable.ts';
 import type { HardState } from '../../../src/raft/effect.ts';
 import { members } from '../../../src/raft/membership/configuration.ts';
 import type { BackupHeader } from '../../../src/storage/backup-format.ts';
@@ -8,7 +9,6 @@ import type { Finding } from '../../../src/storage/offline/finding.ts';
 import type { GroupInspection, Inspection } from '../../../src/storage/offline/inspection.ts';
 import type { SnapshotSummary } from '../../../src/storage/offline/snapshot-summary.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
-import { printable } from '../cluster/output.ts';
 
 /**
  * The number of most recent terms that `kontiki inspect` lists for a log. For earlier terms it prints only

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { printable } from '../../../src/platform/printable.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { InspectionRefused } from '../../../src/storage/errors.ts';
 import type { ReadingOptions } from '../../../src/storage/offline/stopped-directory.ts';
@@ -9,7 +10,6 @@ import { type CliEnvironment, interruptible, messageOf } from '../../environment
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { ProgressLine } from '../../progress-line.ts';
 import { scratchFolder } from '../../scratch-folder.ts';
-import { printable } from '../cluster/output.ts';
 import { storageOf } from './service.ts';
 
 /** The result of reading one data directory: a value, or the reason why the directory could not be read. */

@@ -1,3 +1,4 @@
+import { printable } from '../../../src/platform/printable.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
 import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import { settingsOf } from '../replay.ts';
@@ -34,7 +35,7 @@ export function labelColumns(rows: readonly ComparedRuns[]): Column[] {
   });
   const isAmbiguous = ({ scenario, file }: RunResult): boolean =>
     firsts.some((one) => one.scenario === scenario && one.file !== file);
-  const scenarios = text('scenario', (run) => (isAmbiguous(run) ? run.file : run.scenario));
+  const scenarios = text('scenario', (run) => (isAmbiguous(run) ? printable(run.file) : run.scenario));
   return [
     ...(paths.length === 0 || new Set(scenarios.cells).size > 1 ? [scenarios] : []),
     ...paths.map((path) => text(path.replace(/^cluster\./, ''), ({ variant }) => variant?.[path] ?? '')),

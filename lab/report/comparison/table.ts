@@ -1,3 +1,4 @@
+import { printable } from '../../../src/platform/printable.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import { type Remark, remarksOf } from '../omissions.ts';
 import { rerunCommand, settingsOf } from '../replay.ts';
@@ -28,7 +29,7 @@ export function formatComparison(rows: readonly ComparedRuns[], style: Style): s
 export function formatVariantRemarks(rows: readonly ComparedRuns[], style: Style): string {
   const firsts = rows.flatMap(({ results }) => results.slice(0, 1));
   const hasSeveralFiles = firsts.some(({ file }) => file !== firsts[0]?.file);
-  const traits = firsts.map((run) => [...(hasSeveralFiles ? [run.file] : []), ...settingsOf(run)]);
+  const traits = firsts.map((run) => [...(hasSeveralFiles ? [printable(run.file)] : []), ...settingsOf(run)]);
   const distinct = traits.map((ofRow) =>
     ofRow.filter((one) => !traits.every((other) => other.includes(one))),
   );

@@ -1,5 +1,6 @@
 import { log, type PlainLogger, ThrottledLog } from '../../common/plain-logger.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
+import { emitWarning } from '../../platform/warning.ts';
 import type { Connection } from '../connection.ts';
 import { JobProblem } from './job-problem.ts';
 import { type Claim, OCCURRENCES_MAX, type Skip } from './job-record.ts';
@@ -93,7 +94,7 @@ export class JobReporter {
   #warn({ job, reason, code }: JobProblem, message: string, err: unknown): void {
     const level = reason === 'abandoned' ? 'error' : 'warn';
     // A service always has a logger, and programs of release 0.3.0 may listen for the warning.
-    process.emitWarning(message, { type: 'KontikiWarning', code });
+    emitWarning(message, code);
     this.#log.write(`${reason} ${messageOf(err)}`, level, () => [{ job, reason, err }, message]);
   }
 }

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { isWorkerThread } from '../../platform/system/node-machine.ts';
+import { emitWarning } from '../../platform/warning.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
 import { logEvents } from './logging.ts';
 import { type NamedEvent, onUnhandledEvent } from './unhandled-events.ts';
@@ -64,7 +65,7 @@ export class EventReporter {
   warn(code: string, message: string): void {
     const { logger, hasCustomPlatform } = this.#settings;
     if (logger !== undefined) logger.warn({ code }, message);
-    else if (!hasCustomPlatform) process.emitWarning(message, { type: 'KontikiWarning', code });
+    else if (!hasCustomPlatform) emitWarning(message, code);
   }
 
   #call(listeners: readonly unknown[], event: object): void {

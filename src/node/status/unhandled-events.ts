@@ -1,5 +1,6 @@
 import { Removed } from '../../common/errors.ts';
 import { codeOf, isInstance, messageOf } from '../../platform/thrown-value.ts';
+import { emitWarning } from '../../platform/warning.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
 import { describeRebuild } from '../state/persistence/stored-state.ts';
@@ -24,7 +25,7 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
   const warn = (summary: string, error: unknown): void => {
     if (hasLogger) return;
     const code = codeOf(error) ?? undefined;
-    process.emitWarning(`${subject} ${summary}: ${messageOf(error)}`, { type: 'KontikiWarning', code });
+    emitWarning(`${subject} ${summary}: ${messageOf(error)}`, code);
   };
   if (name === 'result-not-kept') {
     const { index, error } = event;

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { InvalidOptions } from '../../common/errors.ts';
+import { printableBlock } from '../../platform/printable.ts';
 import { cleanValue } from '../inputs/reader.ts';
 import type { ServiceOptions } from '../options.ts';
 
@@ -15,7 +16,7 @@ export function defaultLogger(): NonNullable<ServiceOptions['logger']> {
     if (levels.indexOf(level) < lowest) return;
     const { group, err } = Object(first);
     const line = `kontiki ${level}${group ? ` (group ${group})` : ''}: ${text ?? first}`;
-    process.stderr.write(`${line}\n${err === undefined ? '' : `${inspect(err)}\n`}`);
+    process.stderr.write(`${printableBlock(err === undefined ? line : `${line}\n${inspect(err)}`)}\n`);
   };
   return { info: method('info'), warn: method('warn'), error: method('error') };
 }

@@ -2,6 +2,7 @@ import { dirname } from 'node:path';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { restrictFile, truncateFile } from '../../platform/files/node-file-probes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
+import { emitWarning } from '../../platform/warning.ts';
 import {
   type Connect,
   classifyError,
@@ -533,10 +534,6 @@ function hasTemporaryFiles(connection: DriverConnection): boolean {
   } finally {
     attempt(connection, 'DROP TABLE IF EXISTS temp.kontiki_probe');
   }
-}
-
-function emitWarning(message: string): void {
-  process.emitWarning(message, { type: 'KontikiWarning' });
 }
 
 const EXTERNAL_CONTENT = "SELECT 1 FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%content%'";

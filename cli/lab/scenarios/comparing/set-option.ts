@@ -1,6 +1,7 @@
 import { stringify } from 'yaml';
 import { type Override, overlap } from '../../../../lab/parser/variants.ts';
 import { readYaml } from '../../../../lab/scenario/yaml-document.ts';
+import { printable } from '../../../../src/platform/printable.ts';
 import { formatCount } from '../../../../src/tooling/quantities.ts';
 
 const VARIANTS_MAX = 100;
@@ -68,5 +69,7 @@ function textOf(value: unknown): string {
     lineWidth: 0,
     doubleQuotedAsJSON: true,
   } as const;
-  return stringify([value], format).trim().slice(1, -1).trim();
+  const text = stringify([value], format).trim().slice(1, -1).trim();
+  // YAML leaves some control characters as they are, but also reads the escapes of JSON.
+  return text === printable(text) ? text : printable(JSON.stringify(value));
 }

@@ -6,6 +6,7 @@ import { pinnedPath } from '../../../platform/files/pinned-directories.ts';
 import type { Child, ChildExit, Spawn } from '../../../platform/processes.ts';
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
+import { emitWarning } from '../../../platform/warning.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
 import type { VacuumEvent } from '../space/own-space.ts';
@@ -224,7 +225,7 @@ export class WriterLink {
     if (id === CLOSE_ID) this.#child?.kill();
     if (id === CLOSE_ID || this.#failure !== null) return;
     const error = kind === 'error' ? unpackError(value as PackedError) : null;
-    if (kind === 'warning') process.emitWarning(String(value), { type: 'KontikiWarning' });
+    if (kind === 'warning') emitWarning(String(value));
     else if (kind === 'vacuum') this.#settings.onVacuum(value as VacuumEvent);
     else if (id === OPEN_ID) this.#onOpened(error, value as StoredState | null);
     else if (error !== null && (this.#needsSpace || this.#isOutOfSpace(id, error))) this.#pause();
