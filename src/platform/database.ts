@@ -22,7 +22,7 @@ const DAMAGE_MESSAGE = /no such file|invalid argument|cannot find the file|file 
  * from `open`.
  */
 export function isDamagedDatabase(error: unknown): boolean {
-  const errors = [error, (error as { readonly cause?: unknown }).cause];
+  const errors = [error, (error as { readonly cause?: unknown } | null | undefined)?.cause];
   return errors.some((one) => {
     const { code, message = '' } = (one ?? {}) as { readonly code?: unknown; readonly message?: string };
     return code === 'LEVEL_CORRUPTION' || (code === 'LEVEL_IO_ERROR' && DAMAGE_MESSAGE.test(message));

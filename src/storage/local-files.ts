@@ -18,7 +18,7 @@ export interface LocalFiles {
   holdSpareSpace(isNeeded: boolean): Promise<void>;
 }
 
-/** The files of an open storage were deleted, moved or replaced. */
+/** The files of an open storage were deleted, moved or replaced, or the database that lists a host's groups is damaged. */
 export interface DirectoryLoss {
   readonly directory: string;
   /** Names a file that is gone. */

@@ -4,7 +4,7 @@ import { Hardware } from '../../lab/world/simulated/hardware.ts';
 import { SimulatedNetwork } from '../../lab/world/simulated/network/network.ts';
 import { simulatedTransport } from '../../lab/world/simulated/network/transport.ts';
 import { type GroupOptions, RaftHost, type RaftHostOptions, type RaftNode } from '../../src/index.ts';
-import { fileStorage, type StoragePlatform } from '../../src/storage/index.ts';
+import { type FileStorageOptions, fileStorage, type StoragePlatform } from '../../src/storage/index.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../src/transport/wire.ts';
 import { Total } from '../node/nodes.ts';
 
@@ -108,6 +108,8 @@ class Machine extends Hardware {
   readonly #id: string;
   /** The scrub interval that the storage gets from the next start on. */
   scrubIntervalMs = 3_600_000;
+  /** The backend and the shards of the storage. Set them before the first start. */
+  layout: Pick<FileStorageOptions, 'backend' | 'shards'> = {};
   #process: SimulatedProcess | null = null;
   #starts = 0;
   #busyUntilMs = 0;
@@ -132,7 +134,12 @@ class Machine extends Hardware {
     return RaftHost.open({
       id: this.#id,
       platform: { clock, random: this.#world.simulation.random.stream(process.name) },
-      storage: fileStorage({ directory: '/data', scrubIntervalMs: this.scrubIntervalMs, platform }),
+      storage: fileStorage({
+        directory: '/data',
+        scrubIntervalMs: this.scrubIntervalMs,
+        ...this.layout,
+        platform,
+      }),
       transport: simulatedTransport(this.#world.network, process, this.#id),
       ...options,
     });

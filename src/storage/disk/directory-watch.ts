@@ -54,6 +54,13 @@ export class DirectoryWatch {
     return this.#checking;
   }
 
+  /** Records a loss, also one that no check of the files can find. Returns false if one is known, or the watch has stopped. */
+  reportLoss(what: string): boolean {
+    if (this.#loss !== null || this.#isStopped) return false;
+    this.#loss = this.#lossOf(what);
+    return true;
+  }
+
   /** No file is in use once the promise resolves. */
   async stop(): Promise<void> {
     this.#isStopped = true;
@@ -71,7 +78,12 @@ export class DirectoryWatch {
     // An I/O error proves no loss. A listing can miss a file that is being replaced, so a finding is confirmed.
     const find = (): Promise<string | null> => this.#findMissing().catch(() => null);
     const what = (await find()) && (await find());
-    if (what === null || this.#isStopped) return null;
+    if (what === null || this.#isStopped) return this.#loss;
+    if (this.reportLoss(what)) this.#storage.onLost(what);
+    return this.#loss;
+  }
+
+  #lossOf(what: string): DirectoryLoss {
     const mark = (): Promise<void> => {
       this.#marking ??= this.#beginQuarantine(what, false)
         .catch(() => {})
@@ -86,9 +98,7 @@ export class DirectoryWatch {
       await this.#abandoning;
       return this.#folder && `${this.#settings.directory}/${this.#folder}`;
     };
-    this.#loss = { directory: this.#settings.directory, what, mark, abandon };
-    this.#storage.onLost(what);
-    return this.#loss;
+    return { directory: this.#settings.directory, what, mark, abandon };
   }
 
   async #findMissing(): Promise<string | null> {

@@ -1,5 +1,6 @@
 import { Histogram } from '../../metrics/histogram.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { isDamagedDatabase } from '../../platform/database.ts';
 import type { DirectoryLock } from '../../platform/disk.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { HardState } from '../../raft/effect.ts';
@@ -16,7 +17,9 @@ import type {
 } from '../contract.ts';
 import { StorageFailed } from '../errors.ts';
 import type { LocalFiles } from '../local-files.ts';
+import { REGISTRY } from '../log-records.ts';
 import { refuseBadName } from '../names.ts';
+import type { Backend } from './backends/backend.ts';
 import { DirectoryWatch } from './directory-watch.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import type { GroupLog } from './log/group-log.ts';
@@ -32,7 +35,7 @@ import { removeSnapshotFolder, removeUnfinishedSnapshots } from './own-files.ts'
 import { bytesIn, isQuarantineName, quarantinedFolders, STORAGE_QUARANTINE } from './quarantined-folders.ts';
 import { FoundLogs } from './recovery/found-logs.ts';
 import { reopenGroupLog } from './recovery/open-log.ts';
-import { type OpenedShard, openShard, shardName } from './recovery/open-shard.ts';
+import { type OpenedShard, openShard, shardName, shardNumberOf } from './recovery/open-shard.ts';
 import { refuseTooManyQuarantines } from './recovery/quarantine.ts';
 import { isDiskFull } from './refusals.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
@@ -314,8 +317,21 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return this.#files().marks;
   }
 
-  failLog(what: string, cause: unknown): StorageFailed {
-    return this.isShared ? this.#failureOf(what, cause) : this.fail(what, cause);
+  /**
+   * A damaged database fails the whole storage. It can refuse every read, also of a block that a repair has just written,
+   * and only an opening of the storage checks its files and replaces it.
+   */
+  failLog(what: string, cause: unknown, backend: Backend): StorageFailed {
+    const concernsOneLog = this.isShared && !isDamagedDatabase(cause);
+    return concernsOneLog ? this.#failureOf(what, cause) : this.fail(what, cause, backend);
+  }
+
+  /**
+   * The backend that stores a host's list of its groups. If its database is damaged, the next opening gives up the whole
+   * storage and ends all replicas, whose memory may hold the last copy. That damage thus counts as a loss of the directory.
+   */
+  get #registryBackend(): Backend | undefined {
+    return this.#shards[shardNumberOf(REGISTRY, this.#settings.shards)]?.shard.backend;
   }
 
   #failureOf(what: string, cause: unknown): StorageFailed {
@@ -327,8 +343,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    * Marks the instance as permanently failed (poisons it): nothing more is written, and all queued writes are
    * rejected. Only the first failure is kept.
    */
-  fail(what: string, cause: unknown): StorageFailed {
+  fail(what: string, cause: unknown, backend?: Backend): StorageFailed {
     if (this.#failure === null) {
+      if (this.isShared && isDamagedDatabase(cause) && backend === this.#registryBackend)
+        this.#watch?.reportLoss(`its database was damaged: ${messageOf(cause)}`);
       this.#failure = this.#failureOf(what, cause);
       for (const { shard } of this.#shards) shard.rejectQueued(this.#failure);
       if (this.#closing === null) this.#resolveFailed(this.#failure);

@@ -15,6 +15,8 @@ import { GroupRegistry } from '../../../src/host/group-registry.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { clusterUnderLoad, soon } from './supervised.ts';
 
+const scrubIntervalMs = Number(process.env.KONTIKI_SCRUB_MS ?? 500);
+
 const common = {
   identity: /^raft\/identity$/,
   'one hard state': /^raft\/hard-state-1$/,
@@ -131,7 +133,7 @@ describe.each([
   );
 
   it.for(cases)('%s %s while %s', async ([kind, how, when], context) => {
-    const storage = { backend, segmentBytes: 16_384, scrubIntervalMs: 500 };
+    const storage = { backend, segmentBytes: 16_384, scrubIntervalMs };
     const cluster = await clusterUnderLoad(context, { storage, onGroupFailure });
     // The first member is the one that could bootstrap a second cluster.
     const [victim, other] = cluster.members;
@@ -141,7 +143,7 @@ describe.each([
       for (const group of ['default', 'sql']) await cluster.cli('transfer-leader', 'n1', '--group', group);
       damage(victim.options.directory, backend, kind, how);
       // The scrub and the checks for deleted files read the damage meanwhile.
-      await sleep(how === 'deleted' ? 5000 : 1500);
+      await sleep(how === 'deleted' ? 5000 : scrubIntervalMs + 1000);
       await expectRecovery(cluster, victim, mayChangeRows);
     }
     // Some files are read only at a start.

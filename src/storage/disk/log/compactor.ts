@@ -108,9 +108,9 @@ export class Compactor {
   }
 
   #run(what: string, job: () => Promise<void>): Promise<void> {
-    const { host } = this.#shard;
+    const { host, backend } = this.#shard;
     this.#jobs = this.#jobs.then(async () => {
-      if (host.failure === null) await job().catch((cause: unknown) => host.fail(what, cause));
+      if (host.failure === null) await job().catch((cause: unknown) => host.fail(what, cause, backend));
     });
     return this.#jobs;
   }

@@ -12,6 +12,7 @@ import type {
 } from '../../contract.ts';
 import { EntriesGone, type StorageFailed } from '../../errors.ts';
 import { mistakeIn } from '../../validate-write.ts';
+import type { Backend } from '../backends/backend.ts';
 import type { LogEnd } from '../format/block-header.ts';
 import type { WatermarkFile } from '../metadata/watermark-file.ts';
 import { isHole, type LiveBlock, type LiveBlocks } from './live-blocks.ts';
@@ -41,12 +42,13 @@ export interface LogHost {
   readonly seed: number;
   /** The error that made the whole storage unusable, or null while it is healthy. */
   readonly failure: StorageFailed | null;
-  fail(what: string, cause: unknown): StorageFailed;
+  /** @param backend - The backend whose operation has failed, if any. */
+  fail(what: string, cause: unknown, backend?: Backend): StorageFailed;
   /**
    * Returns the error for a failure that concerns one log. It also fails the storage, unless several groups
-   * share it.
+   * share it and its database is intact.
    */
-  failLog(what: string, cause: unknown): StorageFailed;
+  failLog(what: string, cause: unknown, backend: Backend): StorageFailed;
   readonly committedPositions: Pick<WatermarkFile, 'committedOf' | 'saveCommitted'>;
 }
 
@@ -160,7 +162,7 @@ export class GroupLog implements LogStorage {
 
   /** Fails this log until it is reopened. The other logs of a shared storage keep working. */
   fail(what: string, cause: unknown): StorageFailed {
-    return this.failWith(this.#shard.host.failLog(what, cause));
+    return this.failWith(this.#shard.host.failLog(what, cause, this.#shard.backend));
   }
 
   failWith(failure: StorageFailed): StorageFailed {

@@ -129,7 +129,7 @@ export class Shard implements LogShard, ReclaimableShard {
     try {
       await this.backend.append(records.map(({ block }) => block));
     } catch (cause) {
-      throw this.host.fail('the open record could not be written', cause);
+      throw this.host.fail('the open record could not be written', cause, this.backend);
     }
     for (const { log, cutFrom, block } of records) {
       const { number } = block.header;
@@ -250,7 +250,11 @@ export class Shard implements LogShard, ReclaimableShard {
   }
 
   #failJob(job: Batch | PendingFill, cause: unknown): void {
-    const failure = this.host.fail('a write or sync failed, so what reached the disk is unknown', cause);
+    const failure = this.host.fail(
+      'a write or sync failed, so what reached the disk is unknown',
+      cause,
+      this.backend,
+    );
     this.#inFlight = 0;
     for (const { reject } of requestsOf(job)) reject(failure);
   }

@@ -42,7 +42,7 @@ export async function openGroupLog(
   const coveredDamage =
     covered === null ? {} : { covered: { ...covered, report: `${label}: ${covered.report}` } };
   const failed = (cause: unknown): never => {
-    throw shard.host.failLog(`a configuration of group ${group} cannot be read`, cause);
+    throw shard.host.failLog(`a configuration of group ${group} cannot be read`, cause, shard.backend);
   };
   const lost = lostFloor && {
     floor: lostFloor,
@@ -105,7 +105,7 @@ export async function reopenGroupLog(
   const { group, label, blocks, end, hardState, nextNumber, openRecord, isFloorOnDisk } = log;
   const common = { label, blocks, end, nextNumber, openRecord, isFloorOnDisk };
   const failed = (cause: unknown): never => {
-    throw shard.host.failLog(`a configuration of group ${group} cannot be read`, cause);
+    throw shard.host.failLog(`a configuration of group ${group} cannot be read`, cause, shard.backend);
   };
   // The blocks with configuration entries are read below, and one that is damaged must not fail every attempt.
   const suspects = blocks
