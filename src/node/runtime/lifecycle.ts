@@ -12,6 +12,7 @@ import { unsettledAfter } from '../base/unsettled.ts';
 import { startupProblems } from '../cluster/address-checks.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import { LostDirectory } from '../storage/lost-directory.ts';
+import { RecurringDamage } from '../storage/recurring-damage.ts';
 import { StorageReopening } from '../storage/storage-reopening.ts';
 import { type FreshStart, openBoot } from './open-boot.ts';
 import { quiescentReplica } from './quiescent-replica.ts';
@@ -37,6 +38,7 @@ export class Lifecycle {
   readonly #parts: LifecycleParts;
   readonly #replica: Replica;
   readonly #reopener: StorageReopening;
+  readonly #damage: RecurringDamage;
   #reopening: Promise<void> = Promise.resolve();
   #closing: Promise<void> | null = null;
   #stopping: Promise<void> | null = null;
@@ -45,6 +47,7 @@ export class Lifecycle {
     this.#settings = parts.settings;
     this.#parts = parts;
     this.#replica = parts.replica;
+    this.#damage = new RecurringDamage(parts.settings.clock);
     this.#reopener = new StorageReopening(parts.settings.clock, parts.settings.random, (error, retryInMs) =>
       parts.emit('storage-reopen-failed', { error, retryInMs }),
     );
@@ -98,7 +101,7 @@ export class Lifecycle {
   }
 
   #begin(boot: Boot): void {
-    this.#replica.attach(new RunningBoot(boot, this.#parts, this.#actionsFor(boot)));
+    this.#replica.attach(new RunningBoot(boot, this.#parts, this.#actionsFor(boot), this.#damage));
   }
 
   #actionsFor(boot: Boot): BootActions {
@@ -128,6 +131,7 @@ export class Lifecycle {
   #onStorageFailed(boot: Boot, error: unknown): void {
     if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;
     this.#settings.observer?.({ kind: 'write-failed', error });
+    this.#damage.onStorageFailed(error);
     this.#endBoot(boot);
     this.#parts.emit('storage-failed', { error });
     this.#reopen(boot, null);

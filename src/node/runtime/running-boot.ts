@@ -25,6 +25,7 @@ import type { SessionStamps } from '../sessions/session-stamps.ts';
 import type { TimedState } from '../state/time/timed-state.ts';
 import { LogRepair } from '../storage/log-repair.ts';
 import { QuarantineList } from '../storage/quarantine-list.ts';
+import type { RecurringDamage } from '../storage/recurring-damage.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import { buildLeaderPath } from './leader-path.ts';
@@ -71,7 +72,7 @@ export class RunningBoot {
   readonly services: Services;
   readonly #clock: BootClock;
 
-  constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
+  constructor(boot: Boot, parts: RunningBootParts, actions: BootActions, damage: RecurringDamage) {
     const { instruments, timed, memory } = parts;
     const { stamps } = parts.sessions;
     const { persistent } = parts.applier;
@@ -89,7 +90,10 @@ export class RunningBoot {
       ? new StampKeeper(boot.core, settings, agreement)
       : null;
     this.startup = new ClusterStartup(boot, settings, actions);
-    this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
+    this.repair = new LogRepair(boot, settings, this.startup, instruments, {
+      ...actions,
+      supplied: () => damage.onSupplied(boot.log.recovered),
+    });
     this.quarantines = new QuarantineList(boot, persistent, clock);
     this.boots = new SharedBoots(state, clock, negotiation, actions);
     this.gate = new ProposalGate(state, clock, parts, actions);
@@ -142,6 +146,7 @@ export class RunningBoot {
       this.admission,
       this.forwarding,
       this.repair,
+      damage.serviceFor(boot, actions),
       persistent?.serviceFor(actions.emit),
       agreement,
       this.memory,

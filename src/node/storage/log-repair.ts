@@ -19,7 +19,10 @@ interface LogRepairSettings {
   readonly random: Random;
 }
 
-type LogRepairActions = Pick<BootActions, 'input' | 'send' | 'emit' | 'storageFailed'>;
+interface LogRepairActions extends Pick<BootActions, 'input' | 'send' | 'emit' | 'storageFailed'> {
+  /** Called when other replicas have supplied all that the log lacked. */
+  supplied(): void;
+}
 
 /**
  * Handles log damage during one boot (one opening of the storage). It repairs the local log from other
@@ -67,6 +70,7 @@ export class LogRepair implements BootService {
           this.#suppliers.add(from);
           instruments.entriesRepaired(count);
         },
+        supplied: actions.supplied,
         repaired: (recovered) => {
           this.#filled = true;
           actions.input((now) => core.repaired(now, recovered));
@@ -106,6 +110,7 @@ export class LogRepair implements BootService {
       entries: this.#repairedEntries,
       peers: [...this.#suppliers],
     });
+    if (!this.#filled) this.#actions.supplied();
     return false;
   }
 

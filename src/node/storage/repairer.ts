@@ -30,6 +30,8 @@ export interface RepairerActions {
   send(to: NodeId, request: RepairRequest): void;
   /** Called when entries from a peer have become durable in the local log. */
   entriesRepaired(from: NodeId, count: number): void;
+  /** Called when peers have supplied all missing entries. The last of them are still being written. */
+  supplied(): void;
   /** Called when the last missing range has been filled and the log is intact. */
   repaired(log: RecoveredLog): void;
   /**
@@ -222,6 +224,8 @@ export class Repairer {
         this.#actions.storageFailed(error);
       },
     );
+    // The first hole is filled last, and from its end.
+    if (entries[0]?.index === this.#holes[0]?.from) this.#actions.supplied();
   }
 
   /**

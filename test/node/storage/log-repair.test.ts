@@ -70,6 +70,7 @@ async function damaged() {
       send: (envelope) => sent.push(envelope),
       emit: (name, event) =>
         calls.push(name === 'damage-repaired' ? event : `${name}: ${(event as { report: string }).report}`),
+      supplied: () => {},
       storageFailed: (error) => calls.push(error),
     },
   );

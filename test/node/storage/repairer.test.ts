@@ -65,6 +65,7 @@ class RepairerHarness {
           this.recoveredLog = recoveredLog;
           calls.push('repaired');
         },
+        supplied: () => {},
         abandoned: () => calls.push('abandoned'),
         storageFailed: (error) => calls.push(`failed: ${(error as Error).message}`),
       },

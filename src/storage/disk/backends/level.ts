@@ -4,6 +4,7 @@ import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { Database, OpenDatabase } from '../../../platform/database.ts';
 import { type Disk, nullWhenMissing } from '../../../platform/disk.ts';
 import type { GroupId } from '../../../raft/identity.ts';
+import { BlockDamaged } from '../../block-damaged.ts';
 import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
 import { type BlockHeader, parseHeader } from '../format/block-header.ts';
 import { describeUnreadableDatabase } from '../recovery/scan-shard.ts';
@@ -113,7 +114,7 @@ export class LevelBackend implements Backend {
   async read(location: BlockLocation): Promise<Buffer> {
     const { group, number } = location.backendLocation as BlockKey;
     const value = await this.#database.get(makeKey(group, number));
-    if (value === undefined) throw new Error('the block is missing from the database');
+    if (value === undefined) throw new BlockDamaged('the block is missing from the database');
     return bufferOf(value);
   }
 

@@ -1,5 +1,6 @@
 import type { Work } from '../../../platform/work.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
+import { BlockDamaged } from '../../block-damaged.ts';
 import type { Backend, BlockLocation } from '../backends/backend.ts';
 import { bodyIsIntact, isIntactBlock, readEntries } from '../format/block.ts';
 import type { BlockHeader } from '../format/block-header.ts';
@@ -59,7 +60,7 @@ async function bytesOf(
     throw error;
   }
   await backend.flagDamaged(location);
-  throw new Error('the block checksum does not match');
+  throw new BlockDamaged('the block checksum does not match');
 }
 
 /**
