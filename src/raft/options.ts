@@ -17,6 +17,10 @@ export interface RaftOptions {
    */
   readonly electionTimeoutMaxMs: number;
   readonly heartbeatIntervalMs: number;
+  /**
+   * Makes a replica check that it could win before it campaigns. Slow disks need it: without it, they can prevent an
+   * election.
+   */
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   /**

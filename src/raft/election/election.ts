@@ -12,7 +12,14 @@ import type { RaftState } from '../state.ts';
 import { armElectionTimer, halveHeadStart } from './election-timer.ts';
 import { becomeLeader } from './leadership.ts';
 import { becomeFollower, endFailover, enterTerm, setLeader, setRole } from './roles.ts';
-import { endVoteWait, isStoringVote, onCandidateRefused, onStoringVote, waitLonger } from './slow-votes.ts';
+import {
+  endVoteWait,
+  isStoringVote,
+  onCandidateRefused,
+  onStoringVote,
+  onVoteRefused,
+  waitLonger,
+} from './slow-votes.ts';
 import { isStorageStalled } from './stall.ts';
 
 /**
@@ -33,7 +40,7 @@ export function onElectionTimeout(context: Context): void {
   else if (state.now < state.silentUntil) armElectionTimer(context);
   // The next two cases give an election on slow disks its time; see slow-votes.ts.
   else if (isStoringVote(state)) clearLeader(context);
-  else if (!hasLostWithoutPreVote(state) && waitLonger(state)) repeatVoteRequests(context);
+  else if (waitLonger(state)) repeatVoteRequests(context);
   else if (state.options.preVote) requestPreVotes(context);
   else campaign(context, 'no contact with a leader');
 }
@@ -69,18 +76,6 @@ function voteRequest({ log, hardState, campaignsByTransfer }: RaftState): Reques
     lastLogTerm: lastTerm(log),
     leadershipTransfer: campaignsByTransfer,
   };
-}
-
-/**
- * Without PreVote, the replicas of a long partition each campaign alone, and gather extra time in equal terms. Once they
- * are connected again and have refused each other, none of them may wait that time out. With PreVote, a candidate that
- * has lost does wait, because its rival may be about to win.
- */
-function hasLostWithoutPreVote(state: RaftState): boolean {
-  if (state.options.preVote) return false;
-  const hasRefused = (voter: MemberId): boolean =>
-    state.votes.some(({ member, granted }) => !granted && sameMember(member, voter));
-  return !isQuorum(currentConfiguration(state), (voter) => !hasRefused(voter));
 }
 
 /**
@@ -172,7 +167,8 @@ export function handleRequestVote(context: Context, from: ReplicaId, message: Re
   }
   if (votedFor === null) saveHardState(state, state.hardState.term, from);
   state.owed.vote = { candidate: from };
-  armElectionTimer(context);
+  // Without PreVote, a candidate may be one that receives nothing. Its repeated requests must not hold back its voters.
+  if (votedFor === null || state.options.preVote) armElectionTimer(context);
   if (votedFor === null) onStoringVote(state);
 }
 
@@ -247,7 +243,10 @@ function recordVote(context: Context, from: MemberId, granted: boolean): void {
   const { state } = context;
   if (state.votes.some(({ member }) => sameMember(member, from))) return;
   state.votes.push({ member: { id: from.id, incarnation: from.incarnation }, granted });
-  if (!granted) return;
+  if (!granted) {
+    onVoteRefused(context);
+    return;
+  }
   const won = isQuorum(currentConfiguration(state), (voter) =>
     state.votes.some((vote) => vote.granted && sameMember(vote.member, voter)),
   );

@@ -1,3 +1,4 @@
+import type { Context } from '../context.ts';
 import { isVoteDurable } from '../log/durability-rules.ts';
 import type { RaftState } from '../state.ts';
 import type { VoteWait } from './state.ts';
@@ -23,6 +24,10 @@ import type { VoteWait } from './state.ts';
  * The extra time is given once for each term, and ends as soon as a leader is known. A replica that was partitioned or
  * away counts one term when it returns, however many it has missed, and so keeps the ordinary timeout. Failed pre-votes
  * begin no term, and do not count.
+ *
+ * Without PreVote, terms also fail on healthy disks, because the replicas of a partition each campaign alone. The second
+ * rule must not delay the election after the healing. It then applies only to a candidate, which keeps repeating its
+ * requests, and only until a voter refuses it (see `onVoteRefused`).
  */
 
 /** Split votes make one or two terms fail now and then, even on fast disks. */
@@ -31,12 +36,24 @@ const DOUBLINGS_MAX = 3;
 /** A disk that has hung once says little about the next write, so its time counts for at most this many longest timeouts. */
 const STORING_TIMEOUTS_MAX = 2;
 
-export const noVoteWait: Readonly<VoteWait> = { terms: 0, storingSince: null, extraMs: 0 };
+/** Rivals on slow disks spread their next campaigns over this many writes of a vote. */
+const SPREAD_WRITES = 6;
+
+export const noVoteWait: Readonly<VoteWait> = {
+  terms: 0,
+  storingSince: null,
+  extraMs: 0,
+  isOverdue: false,
+  storedMs: [0, 0],
+};
 
 export function onTermEntered(state: RaftState): void {
-  const { options, voteWait } = state;
+  const { options, voteWait, hardState } = state;
+  voteWait.isOverdue = false;
   voteWait.terms = Math.min(voteWait.terms + 1, FAILED_TERMS_TOLERATED + DOUBLINGS_MAX);
-  const factor = 2 ** Math.max(0, voteWait.terms - FAILED_TERMS_TOLERATED);
+  // Only a candidate enters a term with a vote.
+  const doubles = options.preVote || hardState.votedFor !== null;
+  const factor = doubles ? 2 ** Math.max(0, voteWait.terms - FAILED_TERMS_TOLERATED) : 1;
   voteWait.extraMs = ((factor - 1) * (options.electionTimeoutMinMs + options.electionTimeoutMaxMs)) / 2;
   onStoringVote(state);
 }
@@ -59,6 +76,25 @@ export function onCandidateRefused(state: RaftState): void {
   if (state.hardState.votedFor === null) state.voteWait = { ...noVoteWait, terms: state.voteWait.terms };
 }
 
+/**
+ * Without PreVote, a refusal replaces a candidate's extra time. The vote is probably split, and a voter that has not
+ * answered may be down, so the candidate cannot wait to learn that it has lost. With PreVote it does wait, because votes
+ * rarely split, and its rival may be about to win.
+ *
+ * Rivals that campaign within one write of each other split the vote again (paper 5.2). If the election timeout has too
+ * narrow a range for that, the candidate waits for one write of its voters, and then for a random time that widens the
+ * range. Otherwise the ordinary timeout applies, even if it has already expired. The faster of the last two writes counts,
+ * because one slow write may be a hang that is over.
+ */
+export function onVoteRefused({ state, random }: Context): void {
+  const { options, voteWait } = state;
+  if (options.preVote) return;
+  const writeMs = Math.ceil(Math.min(...voteWait.storedMs));
+  const spreadMs = SPREAD_WRITES * writeMs - (options.electionTimeoutMaxMs - options.electionTimeoutMinMs);
+  voteWait.extraMs = spreadMs < 1 ? 0 : writeMs + random.integer(0, Math.floor(spreadMs));
+  if (voteWait.isOverdue && state.timers.election !== null) state.timers.election = state.now;
+}
+
 export function isStoringVote({ voteWait }: RaftState): boolean {
   return voteWait.storingSince !== null;
 }
@@ -72,8 +108,9 @@ export function countStoringTime(state: RaftState): void {
   const tookMs = now - voteWait.storingSince;
   voteWait.storingSince = null;
   // An election timeout lasts for several heartbeat intervals, so it has room for writes that take less than half of one.
-  if (2 * tookMs < options.heartbeatIntervalMs) return;
-  const countedMs = Math.min(tookMs, STORING_TIMEOUTS_MAX * options.electionTimeoutMaxMs);
+  const isFast = 2 * tookMs < options.heartbeatIntervalMs;
+  const countedMs = isFast ? 0 : Math.min(tookMs, STORING_TIMEOUTS_MAX * options.electionTimeoutMaxMs);
+  voteWait.storedMs = [countedMs, voteWait.storedMs[0]];
   voteWait.extraMs += state.role === 'candidate' ? 2 * countedMs : countedMs;
 }
 
@@ -86,6 +123,7 @@ export function waitLonger(state: RaftState): boolean {
   if (voteWait.extraMs === 0) return false;
   const waitMs = Math.min(voteWait.extraMs, state.options.electionTimeoutMinMs);
   voteWait.extraMs -= waitMs;
+  voteWait.isOverdue = true;
   state.timers.election = state.now + waitMs;
   return true;
 }

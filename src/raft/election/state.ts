@@ -30,6 +30,10 @@ export interface VoteWait {
   storingSince: number | null;
   /** How much longer the replica waits once its election timer has expired. */
   extraMs: number;
+  /** Whether the election timer of this term has expired, so that only extra time is left. */
+  isOverdue: boolean;
+  /** How long the last two writes of a term or a vote took, the latest first. A fast write counts as 0. */
+  storedMs: readonly [number, number];
 }
 
 /** Records which parts of this replica have stopped making progress; see stall.ts. */

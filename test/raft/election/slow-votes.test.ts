@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { noVoteWait } from '../../../src/raft/election/slow-votes.ts';
 import { Cluster } from '../cluster.ts';
 
 const ids = ['n1', 'n2', 'n3'];
@@ -77,7 +78,7 @@ describe('an election on slow disks', () => {
     expect(extraMs).toEqual([0, 0, 1, 3, 7, 7, 7].map((timeouts) => timeouts * 750));
     // The candidate repeats its requests meanwhile, so the extra time does not delay the end of the loss.
     expect(timeToElect(cluster)).toBeLessThanOrEqual(1000 + STEP_MS);
-    expect(cluster.core('n2').state.voteWait).toEqual({ terms: 0, storingSince: null, extraMs: 0 });
+    expect(cluster.core('n2').state.voteWait).toEqual(noVoteWait);
   });
 });
 
@@ -132,5 +133,65 @@ describe('the ordinary timeout applies', () => {
       expect(cluster.core('n2').state.role).toBe('candidate');
       expect(timeToElect(cluster), `seed ${seed}`).toBeLessThanOrEqual(2000);
     }
+  });
+});
+
+describe('without PreVote', () => {
+  const options = { preVote: false };
+  const medianOf = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
+
+  test('two of three elect a leader within the ordinary timeout after their partition has healed', () => {
+    const timesMs = seeds.map((seed) => {
+      const cluster = withoutLeader(seed, options);
+      cluster.run(20_000 + 300 * seed, () => false);
+      return timeToElect(cluster);
+    });
+    expect(medianOf(timesMs)).toBeLessThan(400);
+    expect(Math.max(...timesMs)).toBeLessThanOrEqual(1000 + STEP_MS);
+  });
+
+  /** Lets `n2` campaign alone until it has the longest extra time, and then get the vote of `n3` without learning of it. */
+  function withUnheardVote() {
+    const cluster = withoutLeader(1, options);
+    cluster.now += 1000;
+    while (cluster.core('n2').state.hardState.term < 10) {
+      cluster.fireTimer('n2');
+      cluster.settle(({ to }) => to.id !== 'n2');
+    }
+    expect(cluster.core('n2').state.voteWait.extraMs).toBe(7 * 750);
+    expect(cluster.core('n3').state.hardState).toMatchObject({ term: 10, votedFor: { id: 'n2' } });
+    return cluster;
+  }
+
+  test('a voter keeps the ordinary timeout, however many terms have failed', () => {
+    const cluster = withUnheardVote();
+    cluster.crash('n2');
+    cluster.run(1000);
+    expect(cluster.core('n3').state.role).toBe('candidate');
+  });
+
+  test("a candidate's repeated requests do not restart its voter's timer", () => {
+    const cluster = withUnheardVote();
+    const { election } = cluster.core('n3').state.timers;
+    cluster.fireTimer('n2');
+    cluster.settle(({ to }) => to.id !== 'n2');
+    expect(cluster.core('n3').state).toMatchObject({ role: 'follower', timers: { election } });
+  });
+
+  test('disks that have hung once do not delay the next term', () => {
+    for (const seed of seeds) {
+      const cluster = withoutLeader(seed, options);
+      for (const id of ['n2', 'n3']) cluster.replica(id).disk.persistsAtOnce = false;
+      cluster.run(10_000);
+      expect(timeToElect(cluster, { n2: 0, n3: 0 }), `seed ${seed}`).toBeLessThan(2000);
+    }
+  });
+
+  test.each([
+    ['all disks', { n2: 1000, n3: 1000 }],
+    ['one of the two disks', { n3: 1600 }],
+  ])('an election succeeds when %s take longer than the election timeout', (_, writeMs) => {
+    for (const seed of seeds)
+      expect(timeToElect(withoutLeader(seed, options), writeMs), `seed ${seed}`).toBeLessThan(30_000);
   });
 });

@@ -61,7 +61,7 @@ export const electionMutants: readonly Mutant[] = [
     file: 'src/raft/election/election.js',
     edits: [
       { find: 'else if (isStoringVote(state))', plant: 'else if (ownVoteIsMissing(state))' },
-      { find: '!hasLostWithoutPreVote(state) && waitLonger(state)', plant: 'false' },
+      { find: 'else if (waitLonger(state))', plant: 'else if (false)' },
     ],
   },
   {
