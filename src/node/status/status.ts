@@ -40,6 +40,7 @@ export function statusOf({
   const rolledBack = running?.boots.rollbacks.members ?? [];
   const memory = running?.memory?.status();
   const { certificates } = settings.transport.stats();
+  const { heartbeatIntervalMs, electionTimeoutMinMs } = settings.raft;
   const notReady = whyNotReady(
     replica,
     stalenessMs,
@@ -89,6 +90,7 @@ export function statusOf({
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
     ...(settings.transport.listensEverywhere === true && { listensEverywhere: true }),
+    timing: { heartbeatIntervalMs, electionTimeoutMinMs },
   };
 }
 

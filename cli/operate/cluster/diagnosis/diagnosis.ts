@@ -11,6 +11,7 @@ import { definitionNotesOf } from './definition-findings.ts';
 import { describeLostQuorum, describeRollback } from './lost-quorum.ts';
 import { SHORT_OF_MEMORY, shortagesOf } from './memory-findings.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
+import { timingNotesOf } from './timing-findings.ts';
 
 /** Something that an operator should know about a cluster, and what to do about it. */
 export interface Finding {
@@ -327,6 +328,7 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
       finding('zone-majority', null, message, 'Use hosts in three zones, and run `kontiki hosts rebalance`.'),
     );
   }
+  notes.push(...timingNotesOf(members).map((note) => ({ ...note, member: null })));
   const common = Math.min(...members.map(({ status }) => status?.versions.supported.stateMachine.max ?? 0));
   const trier = members.find(({ status }) => {
     const failed = status?.versions.failedTrial?.version;
