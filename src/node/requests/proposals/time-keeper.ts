@@ -5,6 +5,7 @@ import type { Entry, Index, Term } from '../../../raft/log/entry.ts';
 import { cachedEntry, lastTerm, termAt } from '../../../raft/log/log.ts';
 import type { Proposal, Raft } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
+import { CONTENT_TABLE, isLibraryRecord, VERSIONS_TABLE } from '../../../storage/library-format.ts';
 import { encodeTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
@@ -40,6 +41,8 @@ const DATE_CHECK_MS = 1000;
  *   old. Time that a command spent in a queue or on its way from another replica is thus recorded before it.
  * - A follower restarts its count whenever its log may have gained a command or a record. If it is elected, its
  *   first record covers only time after all of those entries were appended.
+ * - An activation neither sets a delay nor advances the time, so the count continues through it. The next record
+ *   covers the time before the activation, including the trial of its migration.
  *
  * With `replicate: 'writes'`, the leader runs the timers after their record, and a handler can run long after the last
  * record. The `Evaluator` adds that lag to the delays. A timer with a date needs no record until that date.
@@ -62,6 +65,8 @@ export class TimeKeeper implements BootService {
   /** The end of the log when `#countsFrom` was last brought up to date. */
   #seenIndex: Index;
   #seenTerm: Term;
+  /** The log may have commands up to this index. Until they are applied, they may hide pending timers. */
+  #commandIndex: Index;
   /** The position of the last record that this replica appended, and when it appended the first of that term. */
   #recordIndex: Index = 0;
   #recordTerm: Term = 0;
@@ -89,6 +94,7 @@ export class TimeKeeper implements BootService {
     this.#timer = new WakeTimer(clock, () => this.#recordIfDue());
     this.#countsFrom = clock.now();
     this.#seenIndex = state.log.lastIndex;
+    this.#commandIndex = state.log.lastIndex;
     this.#seenTerm = lastTerm(state.log);
   }
 
@@ -120,6 +126,7 @@ export class TimeKeeper implements BootService {
       if (isFirst || elapsedMs < 0) this.#firstRecordAt = now;
       result = { ...result, from: result.from + 1 };
     } else result = core.propose(now, proposals, forwardedBy, isReserved);
+    this.#commandIndex = log.lastIndex;
     this.#seenIndex = log.lastIndex;
     this.#seenTerm = lastTerm(log);
     return result;
@@ -140,10 +147,19 @@ export class TimeKeeper implements BootService {
     const { log } = this.#state;
     let isUnaffected = termAt(log, this.#seenIndex) === this.#seenTerm;
     for (let index = log.lastIndex; isUnaffected && index > this.#seenIndex; index -= 1)
-      isUnaffected = isUntimed(cachedEntry(log, index));
-    if (!isUnaffected) this.#countsFrom = now;
+      isUnaffected = this.#continuesThrough(cachedEntry(log, index));
+    if (!isUnaffected) {
+      this.#countsFrom = now;
+      this.#commandIndex = log.lastIndex;
+    }
     this.#seenIndex = log.lastIndex;
     this.#seenTerm = lastTerm(log);
+  }
+
+  /** If no delay can be pending, an activation restarts the count, so that a new cluster's time does not include its start. */
+  #continuesThrough(entry: Entry | undefined): boolean {
+    if (entry === undefined || !isOfActivation(entry)) return isUntimed(entry);
+    return this.#timed.timers.size > 0 || this.#state.appliedIndex < this.#commandIndex;
   }
 
   /** Returns when a record is needed even if no command arrives, or null if none is needed for now. */
@@ -212,4 +228,10 @@ export class TimeKeeper implements BootService {
 function isUntimed(entry: Entry | undefined): boolean {
   if (entry === undefined || entry.kind === 'command') return false;
   return entry.kind !== 'session' || isTimestampOnly(entry.payload);
+}
+
+/** Whether an entry is an activation, or a part of its content. */
+function isOfActivation(entry: Entry): boolean {
+  if (entry.kind !== 'session' || !isLibraryRecord(entry)) return false;
+  return entry.payload[1] === VERSIONS_TABLE || entry.payload[1] === CONTENT_TABLE;
 }
