@@ -104,6 +104,11 @@ export class ClusterView {
     return link !== undefined && leader?.id === link.id && term === latest?.term ? link : null;
   }
 
+  /** The link to the leader, even if it is not usable yet. Null if the leader is unknown, or the client never connects to it. */
+  get expectedLeaderLink(): ReplicaLink | null {
+    return this.#links.get(this.leader?.id ?? '') ?? null;
+  }
+
   /**
    * The connection on which to send requests that need the leader. It leads to the leader itself or, if the
    * client cannot reach the leader, to a replica that knows the leader and forwards requests to it.

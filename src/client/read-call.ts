@@ -3,6 +3,7 @@ import { type KontikiError, OutcomeUnknown, Overloaded, ReadFailed } from '../co
 import { type CallLimits, ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { Dispatcher, FailureOptions } from './dispatcher.ts';
 import type { ReplicaLink } from './replica-link.ts';
+import { isUnknownQuery, UnknownQuery } from './unknown-query.ts';
 
 export interface ReadCallContext<Answer> {
   readonly dispatcher: Dispatcher;
@@ -20,6 +21,7 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
   readonly #clientRequest: ClientRequest;
   /** The request id of the latest attempt. */
   #id = 0;
+  #unknownQuery: UnknownQuery | null = null;
   /** Whether the caller or a replica has said that the query may be long. */
   isDeclaredLong = false;
   isLong = false;
@@ -84,7 +86,19 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
     if (outcome.kind === 'long') {
       this.isDeclaredLong = true;
       this.#context.dispatcher.dispatchAfterWait(this);
-    } else this.request.succeed(this.#context.answerOf(outcome));
+    } else if (outcome.kind !== 'answered' || !isUnknownQuery(outcome.payload) || !this.#askLeader())
+      this.request.succeed(this.#context.answerOf(outcome));
+  }
+
+  /** Returns false if the refusal is final. The wait takes at most half of the timeout, so that the caller still gets the refusal. */
+  #askLeader(): boolean {
+    const { dispatcher } = this.#context;
+    this.#unknownQuery ??= new UnknownQuery(dispatcher);
+    const isLate = dispatcher.clock.now() - this.begunAt >= this.timeoutMs / 2;
+    if (isLate || !this.#unknownQuery.shouldRetry(this.link)) return false;
+    this.mayReadNearby = false;
+    dispatcher.retry(this, this.#unknownQuery.retries);
+    return true;
   }
 
   protected unfinishedError(isSent: boolean, why: string, options: FailureOptions): KontikiError {

@@ -1,8 +1,10 @@
 import type { StreamRequest } from '../../common/client-protocol/client-request.ts';
 import { Closed } from '../../common/errors.ts';
 import type { Feed, FeedSource } from '../../common/watches/feed.ts';
+import { parseResult } from '../../common/watches/protocol.ts';
 import { ownCopy } from '../../platform/bytes/own-copy.ts';
 import type { Outcome, ReplicaLink } from '../replica-link.ts';
+import { isUnknownQuery, UnknownQuery } from '../unknown-query.ts';
 import { RoutedStream, type StreamParts } from './routed-stream.ts';
 
 /** How long a watch waits for a route to the leader, if the follower that it reaches instead has no watches. */
@@ -16,6 +18,8 @@ export class RemoteWatch extends RoutedStream implements FeedSource {
   readonly #refusal: () => Closed | null;
   /** The time since which the route has led only to replicas without watches. */
   #refusedSince: number | null = null;
+  /** Present while the replicas that the watch has asked lack its query. */
+  #unknownQuery: UnknownQuery | null = null;
 
   constructor(parts: StreamParts, feed: Feed, refusal: () => Closed | null) {
     super(parts, feed);
@@ -32,8 +36,15 @@ export class RemoteWatch extends RoutedStream implements FeedSource {
   override onOutcome(outcome: Outcome): void {
     if (outcome.kind !== 'answered') super.onOutcome(outcome);
     else if (outcome.payload.length === 0) this.onServed();
-    // The payload shares the memory of all messages that arrived with it.
-    else this.#feed.receive(ownCopy(outcome.payload));
+    else this.#onResult(outcome.payload);
+  }
+
+  #onResult(message: Uint8Array): void {
+    const isUnknown = isUnknownQuery(parseResult(message).outcome);
+    this.#unknownQuery = isUnknown ? (this.#unknownQuery ?? new UnknownQuery(this.dispatcher)) : null;
+    if (this.#unknownQuery?.shouldRetry(this.link)) this.retry(this.#unknownQuery.retries);
+    // The message shares the memory of all messages that arrived with it.
+    else this.#feed.receive(ownCopy(message));
   }
 
   interrupt(error: Closed): void {

@@ -1,7 +1,7 @@
 import { errorOf, type Failure } from '../../common/client-protocol/client-failure.ts';
 import type { StreamRequest } from '../../common/client-protocol/client-request.ts';
 import { Closed, NotLeader, ReadFailed } from '../../common/errors.ts';
-import { describeStuck } from '../../common/subscriptions/describe-stuck.ts';
+import { describeStarting, describeStuck } from '../../common/subscriptions/describe-unserved.ts';
 import type { ReaderTurns } from '../../common/subscriptions/reader-turns.ts';
 import type { Dispatcher } from '../dispatcher.ts';
 import type { Outcome, ReplicaLink, ResponseHandler } from '../replica-link.ts';
@@ -108,7 +108,9 @@ export abstract class RoutedStream implements ResponseHandler {
 
   whyUnserved(): string {
     const { routeToLeader: link, whyNoLeader } = this.dispatcher.cluster;
-    return link?.notice.isStuck === true ? describeStuck(link.id) : whyNoLeader;
+    if (link?.notice.isStuck === true) return describeStuck(link.id);
+    const isStarting = link !== null && link === this.link && !link.isSilent;
+    return isStarting ? `${describeStarting(link.id)}; ${whyNoLeader}` : whyNoLeader;
   }
 
   /** Returns the request that attaches the stream to this replica, or null if the stream has failed or waits instead. */
@@ -145,6 +147,11 @@ export abstract class RoutedStream implements ResponseHandler {
 
   protected fail(why: string, reason: ReadFailed['reason']): void {
     this.#reader.fail(new ReadFailed(`the ${this.noun} cannot be served: ${why}`, { reason }));
+  }
+
+  /** The connection to the replica that the stream is attached to. */
+  protected get link(): ReplicaLink | null {
+    return this.#attempt?.link ?? null;
   }
 
   get #isServed(): boolean {
@@ -191,8 +198,10 @@ export abstract class RoutedStream implements ResponseHandler {
     return this.#unservedSince;
   }
 
-  protected retry(): void {
-    this.#failures += 1;
+  /** Leaves the current replica, and routes the stream again after a backoff for this many failures. */
+  protected retry(failures = this.#failures + 1): void {
+    this.#detach();
+    this.#failures = failures;
     if (this.#isRouteDue) return;
     this.#isRouteDue = true;
     const backOff = (): void =>

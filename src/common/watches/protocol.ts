@@ -2,7 +2,8 @@
 //
 // The caller sends a `WatchRequest`, and the replica answers with a series of messages:
 //
-//     no bytes                   the replica serves the watch. If the caller has no result yet, this follows a linearizable read
+//     no bytes                   the replica serves the watch. If the caller has no result yet, this follows a linearizable read,
+//                                unless a migration holds that up
 //     a digest, then an outcome  the result of the query, which uses up the caller's credit
 //     only a digest              the same, if the caller already has that result, but has asked for a fresh run
 //

@@ -65,7 +65,9 @@ export class EffectRunner implements BootService {
     this.#taker = taker;
     this.#process = plugin?.process;
     this.#consistency = consistency;
-    const progress = (): number => applier.appliedIndex + (this.#process?.progress() ?? 0);
+    // A definition's migration is one entry. A leader that handed over while it takes steps would find every member as busy.
+    const progress = (): number =>
+      applier.appliedIndex + (applier.isMigrating ? applier.steps : 0) + (this.#process?.progress() ?? 0);
     this.#watch = new StallWatch(settings.clock, settings, progress, {
       stalled: (what, forMs) => {
         if (actions.isOver()) return;

@@ -1,14 +1,19 @@
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import { canLeadAlone } from '../../raft/membership/membership.ts';
 import { currentWithinMs } from '../../raft/reads/keeping-up.ts';
 import type { RaftState } from '../../raft/state.ts';
+import type { ReplicaHandle } from '../base/replica-handle.ts';
 import type { BootService } from '../base/service.ts';
 import type { Applier } from './applier.ts';
 
 interface StandstillParts {
-  readonly settings: { readonly applyStallMs: number };
+  readonly settings: { readonly applyStallMs: number; readonly clock: Clock };
+  readonly versions: { readonly defined: object | undefined };
+  readonly memory: { readonly slot: { readonly isWaiting: boolean } | null } | null;
   readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'steps' | 'isIdle' | 'isMigrating'>;
   readonly reads: { readonly grants: number };
-  readonly replica: {
+  readonly replica: Pick<ReplicaHandle, 'withCore'> & {
     readonly running: { readonly agreement: { readonly notices: { readonly isObeying: boolean } } } | null;
   };
 }
@@ -21,11 +26,17 @@ interface StandstillParts {
  * A replica is current while it gets new freshness proofs (raft/reads/freshness.ts), which heartbeats bring in an idle cluster too.
  * Staleness alone would not do, because it also grows under overload, during a snapshot's transfer and during a migration.
  *
- * This class needs no timer. A replica that knows a leader sends or receives heartbeats, unless it is quiescent, is the sole voter
- * or awaits the trial of a migration, and then no other replica has a later state.
+ * A definition's migration makes progress while it takes steps, or waits for its slot. That of another state machine reports no
+ * steps, so it always counts as progress.
+ *
+ * Heartbeats cause the checks. A replica that knows a leader sends or receives them, unless it is quiescent, is the sole voter or
+ * awaits the trial of a migration, and then no other replica has a later state. The migration of a sole voter is an exception,
+ * because it holds up new watches. Only that needs a timer.
  */
 export class Standstill implements BootService {
   isStuck = false;
+  /** Whether a definition's migration was being applied, or was waiting for its slot, at the last check. */
+  isMigrating = false;
   readonly #parts: StandstillParts;
   readonly #onChange: () => void;
   /** The time since the replica was last current or made progress. */
@@ -39,6 +50,7 @@ export class Standstill implements BootService {
   #hasProgress = false;
   /** The value of `reads.grants` when `#forMs` was last reset. */
   #grants = 0;
+  #timer: Timer | null = null;
 
   constructor(parts: StandstillParts, onChange: () => void) {
     this.#parts = parts;
@@ -53,6 +65,7 @@ export class Standstill implements BootService {
     const awaitsTrial = this.#parts.replica.running?.agreement.notices.isObeying === true;
     // Without a leader, the timeouts run anyway.
     this.#checkedAt = leader === null || rests || awaitsTrial ? null : now;
+    this.#followMigration(state);
     const isCatchingUp = this.#isCatchingUp(state);
     if (this.#isCurrent(state) || isCatchingUp) {
       this.#forMs = 0;
@@ -66,15 +79,33 @@ export class Standstill implements BootService {
     return true;
   }
 
+  stop(): void {
+    this.#timer?.stop();
+  }
+
+  #followMigration({ role, progress, options }: RaftState): void {
+    const { applier, versions, settings, replica } = this.#parts;
+    const isMigrating = applier.isMigrating && versions.defined !== undefined;
+    if (isMigrating && role === 'leader' && progress.length === 0) {
+      this.#timer ??= new Timer(settings.clock);
+      this.#timer.startIfIdle(options.heartbeatIntervalMs, () =>
+        replica.withCore((now, core) => core.tick(now)),
+      );
+    } else this.#timer?.stop();
+    if (isMigrating === this.isMigrating) return;
+    this.isMigrating = isMigrating;
+    this.#onChange();
+  }
+
   #isCurrent(state: RaftState): boolean {
     const provenAt = state.freshness.proven?.at;
     const isNew = provenAt !== undefined && provenAt !== this.#provenAt;
     this.#provenAt = provenAt;
-    return isNew || state.rests || (state.role === 'leader' && canLeadAlone(state));
+    return isNew || state.rests || (state.role === 'leader' && canLeadAlone(state) && !this.isMigrating);
   }
 
   #hasAdvanced({ commitIndex, appliedIndex, durable, receiving }: RaftState): boolean {
-    const { applier } = this.#parts;
+    const { applier, versions, memory } = this.#parts;
     const applied = applier.appliedIndex + applier.steps;
     const stored = durable.index + (receiving?.writtenOffset ?? 0);
     // The log of a replica whose state machine hangs keeps growing, and so does that of a leader that cannot commit.
@@ -83,7 +114,8 @@ export class Standstill implements BootService {
       applied > this.#applied || (stored > this.#stored && (awaitsStorage || receiving !== null));
     this.#applied = applied;
     this.#stored = stored;
-    return hasAdvanced || applier.isMigrating;
+    const reportsSteps = versions.defined !== undefined && memory?.slot?.isWaiting !== true;
+    return hasAdvanced || (applier.isMigrating && !reportsSteps);
   }
 
   /**

@@ -1,7 +1,7 @@
 import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../../../common/errors.ts';
 import type { SubscriptionRequest } from '../../../common/subscriptions/buffered-subscription.ts';
 import { Compacted } from '../../../common/subscriptions/cursor-errors.ts';
-import { describeStuck } from '../../../common/subscriptions/describe-stuck.ts';
+import { describeStarting, describeStuck } from '../../../common/subscriptions/describe-unserved.ts';
 import { ReaderTurns } from '../../../common/subscriptions/reader-turns.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Pacer, SLICE_MS, Slices } from '../../../platform/slices.ts';
@@ -21,7 +21,7 @@ export interface HubParts {
   readonly replica: Pick<Replica, 'stopped' | 'isClosing' | 'leader' | 'running' | 'lastState'>;
   readonly reads: Pick<ReadQueue<unknown, unknown>, 'barrier'>;
   readonly consistency: { readonly isolation: string | null };
-  readonly standstill: { readonly isStuck: boolean };
+  readonly standstill: { readonly isStuck: boolean; readonly isMigrating: boolean };
   readonly timed: { readonly events: { history(stream: string): EventHistory | null } };
 }
 
@@ -55,6 +55,7 @@ export class SubscriptionHub {
   readonly #listeners = new Set<() => void>();
   #hasLeader = false;
   #isStuck = false;
+  #isMigrating = false;
   #clusterId: string | null = null;
   #isFlushDue = false;
 
@@ -84,14 +85,19 @@ export class SubscriptionHub {
 
   whyUnserved(): string {
     const { replica, standstill } = this.parts;
-    return replica.leader !== null && standstill.isStuck
-      ? describeStuck('this replica')
-      : whyNoLeader(replica);
+    if (replica.leader === null) return whyNoLeader(replica);
+    if (standstill.isStuck) return describeStuck('this replica');
+    const agreement = replica.running?.agreement;
+    if (agreement?.isTrying || agreement?.notices.isObeying)
+      return 'the leader is trying a migration, and reads wait for that';
+    return standstill.isMigrating
+      ? 'this replica is applying a migration, and reads wait for that'
+      : describeStarting('this replica');
   }
 
   /**
-   * Calls `listener` whenever the replica gains or loses a known leader, becomes stuck or recovers, changes its cluster id, or
-   * stops. With many listeners, the call may come some turns later.
+   * Calls `listener` whenever the replica gains or loses a known leader, becomes stuck or recovers, begins or ends a definition's
+   * migration, changes its cluster id, or stops. With many listeners, the call may come some turns later.
    */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
@@ -102,17 +108,19 @@ export class SubscriptionHub {
   update(): void {
     const { leader, lastState, stopped } = this.parts.replica;
     const clusterId = lastState?.clusterId ?? null;
-    const { isStuck } = this.parts.standstill;
+    const { isStuck, isMigrating } = this.parts.standstill;
     const error = stopped === undefined ? this.#isolation() : new Closed(stopped);
     if (error !== null) this.endAll(this.#subscribers.keys(), error);
     else if (
       (leader !== null) === this.#hasLeader &&
       clusterId === this.#clusterId &&
-      isStuck === this.#isStuck
+      isStuck === this.#isStuck &&
+      isMigrating === this.#isMigrating
     )
       return;
     if (isStuck !== this.#isStuck) this.onStandstill?.(isStuck);
     this.#isStuck = isStuck;
+    this.#isMigrating = isMigrating;
     this.#hasLeader = leader !== null;
     this.#clusterId = clusterId;
     this.#pacer.runEach([...this.#listeners], (listener) => this.#listeners.has(listener) && listener());

@@ -16,7 +16,7 @@ import { type HubParts, SUBSCRIPTIONS_MAX, type SubscriptionHub } from '../subsc
 import { RerunSchedule } from './rerun-schedule.ts';
 import { WatchedQuery, Watcher, type WatchOutlet } from './watched-query.ts';
 
-export interface WatchHubParts extends Pick<HubParts, 'clock' | 'replica' | 'consistency'> {
+export interface WatchHubParts extends Pick<HubParts, 'clock' | 'replica' | 'consistency' | 'standstill'> {
   readonly reads: Pick<ReadQueue<unknown, unknown>, 'uncountedBarrier' | 'whenReadable'>;
   readonly applier: { readonly readableIndex: number | null };
   readonly versions: { readonly defined: DefinedHooks | undefined };
@@ -312,10 +312,14 @@ export class WatchHub {
   /**
    * Stops the timeout of a watch that continues here, without waiting for its read. That read takes as long as the replica needs
    * to catch up, for example from a snapshot. A nearly full replica may be about to refuse the read, so it promises nothing.
+   *
+   * A new watch is accepted early only during a migration. If that hangs, the replica is stuck, and the timeout runs again. A
+   * trial that hangs leaves every replica current, so a new watch that was accepted during one would never end.
    */
   #acceptEarly(watcher: Watcher): void {
-    const { subscriptions, replica } = this.#parts;
-    if (watcher.known === null || watcher.isAccepted || !this.#watchers.has(watcher)) return;
+    const { subscriptions, replica, standstill } = this.#parts;
+    if (watcher.isAccepted || !this.#watchers.has(watcher)) return;
+    if (watcher.known === null && !standstill.isMigrating) return;
     if (!subscriptions.isServing || replica.lastState?.stall.diskNearlyFull === true) return;
     watcher.isAccepted = true;
     watcher.outlet.send(watcher, ACCEPTED);
