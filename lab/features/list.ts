@@ -5,6 +5,7 @@ import { catchUpFeature } from './catch-up/feature.ts';
 import type { Feature } from './contract.ts';
 import { coordinationFeature } from './coordination/feature.ts';
 import { modelFeature } from './coordination/model/feature.ts';
+import { newClientsFeature } from './definition/deploys/feature.ts';
 import { definitionFeature } from './definition/feature.ts';
 import { watchesFeature } from './definition/watches/feature.ts';
 import { writesFeature } from './definition/writes/feature.ts';
@@ -81,4 +82,5 @@ export const features: readonly Feature[] = [
   slowDisksFeature,
   serviceWritesFeature,
   tenantsFeature,
+  newClientsFeature,
 ];

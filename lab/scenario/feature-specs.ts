@@ -71,6 +71,7 @@ export interface DefinitionSpec {
   readonly treeEntriesMax?: number | undefined;
   readonly replicate?: 'commands' | 'writes' | 'changeover' | undefined;
   readonly watches?: boolean | undefined;
+  readonly newClients?: boolean | undefined;
 }
 
 /** How a migration and its trial behave. */

@@ -26,6 +26,7 @@ import { upgradeMutants } from './mutants/runtime/upgrades.ts';
 import { whileLeaderMutants } from './mutants/runtime/while-leader.ts';
 import { coordinationMutants } from './mutants/services/coordination.ts';
 import { definitionMutants } from './mutants/services/definitions.ts';
+import { deployMutants } from './mutants/services/deploys.ts';
 import { guidePathMutants } from './mutants/services/guide-path.ts';
 import { serviceMutants } from './mutants/services/service.ts';
 import { sqlDatabaseMutants, sqliteMutants } from './mutants/services/sqlite.ts';
@@ -44,6 +45,7 @@ export const mutants: readonly Mutant[] = [
   ...coordinationMutants,
   ...whileLeaderMutants,
   ...definitionMutants,
+  ...deployMutants,
   ...diagnosticMutants,
   ...electionMutants,
   ...failoverMutants,

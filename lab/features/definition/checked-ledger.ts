@@ -16,7 +16,14 @@ import {
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Checker } from '../../checkers/checker.ts';
 import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
-import { type LedgerOptions, ledgerOptions, type Transfer, VIEWS, type ViewName } from './ledger.ts';
+import {
+  type LedgerOptions,
+  ledgerOptions,
+  NEW_QUERY,
+  type Transfer,
+  VIEWS,
+  type ViewName,
+} from './ledger.ts';
 import { type DueTime, type ModelState, type Outcome, outcomeOf, PlainModel } from './plain-model.ts';
 
 /** What the replicas of one run share. */
@@ -79,6 +86,8 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
   readonly [hooks]: StateMachineHooks;
   /** The input of the latest query. */
   lastInput: unknown;
+  /** Whether this replica answers `NEW_QUERY`, with a view. Otherwise the definition refuses it. */
+  hasNewQuery = false;
   protected readonly machine: StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
   protected readonly internals: MachineInternals;
   protected readonly model: PlainModel;
@@ -145,7 +154,10 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
   }
 
   query(query: DefinedCall): unknown {
-    this.lastInput = (query as unknown as Envelope)[2];
+    const [format, name, input] = query as unknown as Envelope;
+    if (name === NEW_QUERY)
+      return this.machine.query(this.hasNewQuery ? ([format, 'view', 'count'] as never) : query);
+    this.lastInput = input;
     const answer = this.machine.query(query);
     const expected = this.model.query(query as unknown as Envelope);
     this.expect(

@@ -24,12 +24,20 @@ const definition = section({
   watches: flag()
     .optional()
     .describe('Whether members and clients watch queries of the ledger. Default: false.'),
+  'new-clients': flag()
+    .optional()
+    .describe(
+      'Whether clients keep connecting, and at once read a query that only some members have. It needs `workload.outside`. Default: false.',
+    ),
 })
-  .transform(({ 'keys-last': idempotencyMs, 'tree-entries': treeEntriesMax, ...rest }) => ({
-    idempotencyMs,
-    treeEntriesMax,
-    ...rest,
-  }))
+  .transform(
+    ({ 'keys-last': idempotencyMs, 'tree-entries': treeEntriesMax, 'new-clients': newClients, ...rest }) => ({
+      idempotencyMs,
+      treeEntriesMax,
+      ...(newClients && { newClients }),
+      ...rest,
+    }),
+  )
   .optional()
   .describe(
     'Runs a ledger from `defineStateMachine` in the first group, beside the key-value workload. `upgrade` steps deploy its versions.',
@@ -101,7 +109,14 @@ function generate(random: SimulatedRandom, document: ScenarioDocument): Scenario
 
 function findConflicts({ written: { cluster, workload } }: PartialScenario): Contradiction[] {
   const paths = workload.definition === undefined ? [] : otherMachinesIn(cluster, workload);
-  return paths.map((path) => ({ path, expected: 'this only without `workload.definition`' }));
+  const conflicts = paths.map((path) => ({ path, expected: 'this only without `workload.definition`' }));
+  const { definition, outside = 'none' } = Object(workload);
+  if (Object(definition)['new-clients'] === true && outside === 'none')
+    conflicts.push({
+      path: ['workload', 'definition', 'new-clients'],
+      expected: 'this only with `workload.outside`',
+    });
+  return conflicts;
 }
 
 /** Returns the settings that replace the state machine, or give it timers or stamps of its own. */

@@ -109,6 +109,9 @@ export function paddingOf(value: unknown): string {
   return ''.padEnd(17_000, JSON.stringify(value));
 }
 
+/** A query that the ledger lacks. See `CheckedLedger.hasNewQuery`. */
+export const NEW_QUERY = 'newest';
+
 export type ViewName = keyof typeof VIEWS;
 export type CommandName = keyof typeof commands;
 export const COMMAND_NAMES = Object.keys(commands) as CommandName[];

@@ -1,7 +1,7 @@
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import { sleep } from '../../../src/platform/timer.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { WorldObservation } from '../../checkers/checker.ts';
+import type { Checker, WorldObservation } from '../../checkers/checker.ts';
 import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
 import { type ExternalClient, hasExternalClients } from '../../workload/external-clients.ts';
 import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
@@ -9,6 +9,8 @@ import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { besideKv, withLedger } from './beside-kv.ts';
 import { CheckedLedger, LedgerChecker } from './checked-ledger.ts';
+import { NewClients } from './deploys/new-clients.ts';
+import { RecordedTime } from './deploys/recorded-time.ts';
 import { LedgerCalls } from './ledger-calls.ts';
 import { OverdueTimers } from './overdue-timers.ts';
 import { LedgerWatches } from './watches/ledger-watches.ts';
@@ -31,7 +33,7 @@ export function hasOperator({ scenario: { workload } }: SimulatedRun): boolean {
 
 /** `workload.definition`: calls the ledger on random members, and through a client if the workload has any. */
 export class SimulatedLedger implements GroupDriver {
-  readonly checkers: readonly [LedgerChecker, OverdueTimers, ...WatchChecker[]];
+  readonly checkers: readonly [LedgerChecker, OverdueTimers, RecordedTime, ...Checker[]];
   readonly #run: SimulatedRun;
   readonly #group: CheckedGroup;
   readonly #ended = new AbortController();
@@ -39,14 +41,23 @@ export class SimulatedLedger implements GroupDriver {
   readonly #runs: HandlerRuns | null;
   readonly #changesOver: boolean;
   readonly #ledgers = new Map<NodeId, CheckedLedger>();
+  readonly #watchChecker: WatchChecker | undefined;
+  readonly #newClients: NewClients | undefined;
   readonly #watches: LedgerWatches | undefined;
   #pending = 0;
 
   constructor(spec: DefinitionSpec, run: SimulatedRun, group: CheckedGroup) {
     const { replicate = 'commands' } = spec;
-    const watchCheckers = spec.watches === true ? [new WatchChecker(run.report)] : [];
-    this.checkers = [new LedgerChecker(spec, run.report), new OverdueTimers(run), ...watchCheckers];
-    this.#watches = watchCheckers[0] && new LedgerWatches(watchCheckers[0], run, group);
+    this.#watchChecker = spec.watches === true ? new WatchChecker(run.report) : undefined;
+    this.#watches = this.#watchChecker && new LedgerWatches(this.#watchChecker, run, group);
+    this.#newClients = spec.newClients === true ? new NewClients(run, group) : undefined;
+    const optional = [this.#watchChecker, this.#newClients].flatMap((checker) => checker ?? []);
+    this.checkers = [
+      new LedgerChecker(spec, run.report),
+      new OverdueTimers(run),
+      new RecordedTime(run),
+      ...optional,
+    ];
     this.#run = run;
     this.#group = group;
     this.#runs =
@@ -60,20 +71,22 @@ export class SimulatedLedger implements GroupDriver {
     withLedger(inner, (versions) => {
       const ledger = this.#newLedger(versions);
       this.#ledgers.set(machine, ledger);
-      this.checkers[2]?.follow(ledger);
+      this.#watchChecker?.follow(ledger);
       this.#watches?.onProcess(machine, process);
+      this.#newClients?.onLedger(machine, ledger);
       return ledger;
     });
 
   observe(world: WorldObservation): void {
     if (world.kind !== 'replica') return;
-    this.checkers[2]?.stale.observe(world.replica, world.observation);
+    this.#watchChecker?.stale.observe(world.replica, world.observation);
     const ledger = this.#ledgers.get(world.replica);
     if (world.observation.kind === 'applied' && ledger !== undefined)
-      this.checkers[2]?.onApplied(world.replica, ledger, world.observation.entry.index);
-    if (!this.#changesOver || world.observation.kind !== 'step') return;
+      this.#watchChecker?.onApplied(world.replica, ledger, world.observation.entry.index);
+    if (world.observation.kind !== 'step') return;
+    if (ledger !== undefined) this.checkers[2].onStep(world.replica, world.observation.state, ledger);
     const { role, hardState } = world.observation.state;
-    if (role === 'leader' && !(ledger instanceof CheckedWrites))
+    if (this.#changesOver && role === 'leader' && !(ledger instanceof CheckedWrites))
       this.#runs?.termsOfOldCode.add(hardState.term);
   }
 
@@ -108,6 +121,7 @@ export class SimulatedLedger implements GroupDriver {
   start(): void {
     this.#track(this.#callUntilHealed());
     void this.#watches?.watchUntil(this.#ended.signal, () => this.#whyLedgerChanges !== null);
+    if (this.#newClients !== undefined) this.#track(this.#newClients.connectUntil(this.#ended.signal));
     if (hasOperator(this.#run))
       this.#track(this.#newOperator().correctUntil(this.#ended.signal, this.#group.clients));
   }
