@@ -156,7 +156,7 @@ const table: OptionTable<AnyOptions> = {
   seed: expecting('an integer', Number.isSafeInteger),
   replay: expecting(
     "the string from a failure's message, such as '42:s7:0'",
-    (text) => isText(text) && /^-?\d{1,16}:[rst]?\d{1,9}(:\d{1,9})*$/.test(text),
+    (text) => isText(text) && /^-?\d{1,16}:[rst]?\d{1,9}(:\d{1,9})*v?$/.test(text),
   ),
   html: expecting('a path or false', (path) => path === false || isText(path)),
 };

@@ -60,6 +60,8 @@ export interface RunPlan {
   readonly scenario?: Scenario;
   /** The run is planned as an earlier release did, so that a `replay` string from that release keeps its faults. */
   readonly plannedAs?: EarlierRelease | undefined;
+  /** See `SimulationOptions`. */
+  readonly activationsDropTime?: boolean;
 }
 
 export interface Survey {

@@ -1,4 +1,4 @@
-import type { SimulatedAs } from '../support/simulated-as.ts';
+import { type SimulatedAs, VERSIONS_MARK } from '../support/simulated-as.ts';
 import type { EarlierRelease, RunPlan } from './plan.ts';
 
 /**
@@ -7,6 +7,7 @@ import type { EarlierRelease, RunPlan } from './plan.ts';
  * - `SEED:sRUN:ID...` is a run of the search, with the ids of its faults.
  * - `SEED:0` is the survey, and a scenario's first run. `SEED:0:N` is the scenario's run with the seed SEED + N.
  * - With a `scenario`, releases after 0.9.0 put `t` before the run's number instead, as in `SEED:tRUN:ID...` and `SEED:t0`.
+ * - With `previous`, releases after 0.10.0 append `VERSIONS_MARK`.
  * - `SEED:RUN:ID...` is a run as release 0.4.0 planned it, and `SEED:rRUN:ID...` as 0.5.0 did.
  *
  * A string needs no fingerprint, because every replay that passes has a warning.
@@ -17,7 +18,7 @@ export interface Replay {
   readonly ids: readonly number[];
   /** See `RunPlan.plannedAs`. */
   readonly plannedAs: EarlierRelease | undefined;
-  /** Applies to the test's `scenario`. A test without one prints the same strings as it did in 0.9.0. */
+  /** A test without `scenario` and `previous` prints the same strings as it did in 0.9.0, and runs as it did then. */
   readonly simulatedAs: SimulatedAs;
 }
 
@@ -25,17 +26,28 @@ const MARKS = { '0.4.0': '', '0.5.0': 'r', current: 's' };
 const SCENARIO_MARK = 't';
 
 export function parseReplay(text: string): Replay {
-  const [seed = 0, number = 0, ...ids] = text.split(/:[rst]?/).map(Number);
-  const simulatedAs = text.includes(SCENARIO_MARK) ? 'current' : '0.9.0';
-  if (number === 0 || simulatedAs === 'current' || text.includes(MARKS.current))
+  const [seed = 0, number = 0, ...ids] = text
+    .replace(VERSIONS_MARK, '')
+    .split(/:[rst]?/)
+    .map(Number);
+  const hasScenario = text.includes(SCENARIO_MARK);
+  const unmarkedAs = hasScenario ? '0.10.0' : '0.9.0';
+  const simulatedAs = text.endsWith(VERSIONS_MARK) ? 'current' : unmarkedAs;
+  if (number === 0 || hasScenario || text.includes(MARKS.current))
     return { seed, number, ids, plannedAs: undefined, simulatedAs };
   return { seed, number, ids, plannedAs: text.includes(MARKS['0.5.0']) ? '0.5.0' : '0.4.0', simulatedAs };
 }
 
-/** @param simulatedAs - How the test's scenario was simulated, or null if it has none. */
-export function formatReplay(seed: number, plan: RunPlan, simulatedAs: SimulatedAs | null): string {
+export function formatReplay(
+  seed: number,
+  plan: RunPlan,
+  simulatedAs: SimulatedAs,
+  test: { readonly scenario?: unknown; readonly previous?: unknown },
+): string {
   const { number, faults, scenario, plannedAs } = plan;
   const usualMark = number === 0 ? '' : MARKS[plannedAs ?? 'current'];
+  const mark = test.scenario !== undefined && simulatedAs !== '0.9.0' ? SCENARIO_MARK : usualMark;
   const ids = scenario !== undefined && plan.seed !== seed ? [plan.seed - seed] : faults.map(({ id }) => id);
-  return [seed, `${simulatedAs === 'current' ? SCENARIO_MARK : usualMark}${number}`, ...ids].join(':');
+  const end = test.previous !== undefined && simulatedAs === 'current' ? VERSIONS_MARK : '';
+  return `${[seed, `${mark}${number}`, ...ids].join(':')}${end}`;
 }

@@ -98,7 +98,7 @@ export class RunContext {
   readonly #ordinals = new Map<string, number>();
 
   constructor(options: AnyOptions, plan: RunPlan, observe?: Observer) {
-    const simulation = new Simulation({ seed: plan.seed });
+    const simulation = new Simulation({ seed: plan.seed, activationsDropTime: plan.activationsDropTime });
     const quality = { latency: { fromUs: 200, toUs: 3000 }, lossPerMille: 0, duplicatePerMille: 0 };
     const clock = new SimulatedClock({ simulation, name: 'world' });
     this.plan = plan;

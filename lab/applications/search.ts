@@ -14,6 +14,7 @@ import {
   targetOf,
   type Window,
 } from './plan.ts';
+import type { Replay } from './replay-string.ts';
 import { EPOCH_MS, type RunContext } from './run-context.ts';
 import { lineOf } from './sandbox/call-site.ts';
 
@@ -31,12 +32,15 @@ export class Search {
   /** The last round in which each target was covered. */
   readonly #covered = new Map<string, number>();
   readonly #plannedAs: EarlierRelease | undefined;
+  readonly #activationsDropTime: boolean;
   #round = 0;
   readonly #surveyed: RunContext[] = [];
 
-  /** @param plannedAs - See `RunPlan.plannedAs`. */
-  constructor(options: AnyOptions, seed: number, plannedAs?: EarlierRelease) {
-    this.#plannedAs = plannedAs;
+  /** @param replayed - Names the earlier releases whose plans and simulation a `replay` string expects. */
+  constructor(options: AnyOptions, seed: number, replayed?: Pick<Replay, 'plannedAs' | 'simulatedAs'>) {
+    this.#plannedAs = replayed?.plannedAs;
+    this.#activationsDropTime =
+      options.previous !== undefined && (replayed?.simulatedAs ?? 'current') !== 'current';
     this.#options = options;
     this.#random = SimulatedRandom.fromSeed(seed);
   }
@@ -133,7 +137,11 @@ export class Search {
   }
 
   execute(plan: RunPlan, settings?: RunSettings): Promise<ApplicationRun> {
-    return new ApplicationRun(this.#options, plan, settings).execute();
+    return new ApplicationRun(
+      this.#options,
+      { ...plan, activationsDropTime: this.#activationsDropTime },
+      settings,
+    ).execute();
   }
 
   /**

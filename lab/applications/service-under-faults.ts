@@ -66,7 +66,7 @@ class ApplicationTest {
     this.#options = options;
     this.#seed = seed;
     this.#replayed = replayed;
-    this.#search = new Search(options, seed, replayed?.plannedAs);
+    this.#search = new Search(options, seed, replayed);
     this.#deadlineMs = realNowMs() + timeMs;
   }
 
@@ -182,15 +182,16 @@ class ApplicationTest {
 
   /** Runs a failure again, to learn whether it can be replayed, and to record it for the report. */
   async #repeat(run: RunContext): Promise<{ shown: RunContext; replay: string | null; advice: string[] }> {
-    const { html, scenario } = this.#options;
-    const simulatedAs = scenario === undefined ? null : (this.#replayed?.simulatedAs ?? 'current');
+    const { html } = this.#options;
+    const simulatedAs = this.#replayed?.simulatedAs ?? 'current';
     const page = new FailurePage(run);
     const { context: again } = await this.#search.execute(
       run.plan,
       html === false ? {} : { observe: page.observe },
     );
     const difference = differenceBetween(run, again);
-    const replay = difference === null ? formatReplay(this.#seed, run.plan, simulatedAs) : null;
+    const replay =
+      difference === null ? formatReplay(this.#seed, run.plan, simulatedAs, this.#options) : null;
     const lines = [
       replay === null
         ? `The failure cannot be replayed, because ${difference}.`

@@ -6,8 +6,9 @@
 // - `/p0:4:2.t1f`: before that, fast-check followed this path from the drawn commands.
 // - `/c0:2`: a cluster was shrunk by these choices.
 //
-// The string ends with `#` and the fingerprint of the drawn case (fingerprint.ts). Those of 0.9.0 and earlier have none.
-import type { SimulatedAs } from '../support/simulated-as.ts';
+// The string ends with `#` and the fingerprint of the drawn case (fingerprint.ts). Those of 0.9.0 and earlier have none. That of
+// a cluster that activates a version is followed by `VERSIONS_MARK`.
+import { type SimulatedAs, VERSIONS_MARK } from '../support/simulated-as.ts';
 import type { ClusterTrial } from './cluster/cluster-trial.ts';
 
 /** The parsed form of a replay string, which identifies a failure so that it can be reproduced. */
@@ -55,14 +56,14 @@ export function withChoices(drawn: string, choices: readonly number[]): string {
   return `${drawn}/c${choices.join(':')}`;
 }
 
-export function withFingerprint(replay: string, fingerprint: string): string {
-  return `${replay}#${fingerprint}`;
+export function withFingerprint(replay: string, fingerprint: string, activatesVersion: boolean): string {
+  return `${replay}#${fingerprint}${activatesVersion ? VERSIONS_MARK : ''}`;
 }
 
 export const FINGERPRINT_LENGTH = 8;
 
 const REPLAY =
-  /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?:c([\d:]*)|(?:p([\d:]+)\.)?t([\da-f]+)))?(?:#([\da-f]{8}))?$/;
+  /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?:c([\d:]*)|(?:p([\d:]+)\.)?t([\da-f]+)))?(?:#([\da-f]{8})v?)?$/;
 
 /**
  * Parses the `replay` option.
@@ -73,7 +74,7 @@ export function parseReplay(text: string): Replay {
   const [, kind, digits, rest, choices, path = '', trimmed, fingerprint = null] = REPLAY.exec(text) ?? [];
   const common = {
     seed: Number(digits),
-    simulatedAs: fingerprint === null ? ('0.9.0' as const) : ('current' as const),
+    simulatedAs: simulatedAsOf(text, fingerprint),
     fingerprint,
     shrunk: trimmed === undefined ? null : { path, trimmed: BigInt(`0x${trimmed}`) },
   };
@@ -90,4 +91,9 @@ export function parseReplay(text: string): Replay {
   throw new RangeError(
     `replay: expected the replay string from a failure message, such as "cluster:42", found ${JSON.stringify(text)}`,
   );
+}
+
+function simulatedAsOf(text: string, fingerprint: string | null): SimulatedAs {
+  if (fingerprint === null) return '0.9.0';
+  return text.endsWith(VERSIONS_MARK) ? 'current' : '0.10.0';
 }

@@ -167,6 +167,7 @@ class Trials {
       scenario: scenario && isOldReplay ? withFailoverByTimeout(scenario) : scenario,
       setsDatesBack: hasOwnFaults && !isOldReplay,
       announcesCommits: !isOldReplay,
+      activationsDropTime: this.#replay !== null && this.#replay.simulatedAs !== 'current',
     };
     this.#standalone = new StandalonePhase(this.#search, this.#time, (replay) => this.#completed(replay));
     this.#seed = options.seed ?? defaultSeed();
@@ -255,7 +256,10 @@ class Trials {
   /** Adds the fingerprint to a failure's replay string, unless the failure was found in the simulation of 0.9.0. */
   #completed(replay: string): string {
     if (this.#replay?.simulatedAs === '0.9.0') return replay;
-    return withFingerprint(replay, fingerprintOf(this.#search, parseReplay(replay)));
+    const parsed = parseReplay(replay);
+    const { before, after } = this.#subject.versions;
+    const isMarked = parsed.kind === 'cluster' && before < after && !this.#search.activationsDropTime;
+    return withFingerprint(replay, fingerprintOf(this.#search, parsed), isMarked);
   }
 
   #untestedHandlers(): string[] {

@@ -3,8 +3,15 @@
  * while the lab simulates the same cluster. A change to a default of the simulation must therefore spare the older strings.
  *
  * - `0.9.0`: release 0.9.0 or an earlier one has printed the string.
- * - `current`: a later release has printed it, or the test has no string.
+ * - `0.10.0`: the string lacks `VERSIONS_MARK`. That release or a later one has printed it.
+ * - `current`: the string has that mark, or the test has no string.
  *
  * A failure during a replay gets a string of the same kind, because it was found in that simulation.
  */
-export type SimulatedAs = '0.9.0' | 'current';
+export type SimulatedAs = '0.9.0' | '0.10.0' | 'current';
+
+/**
+ * Ends the string of a test that can activate a version while timers are pending. Up to 0.10.0, that made them late, and so
+ * changed the times of all later entries. Other tests run as they did in that release, and print the same strings.
+ */
+export const VERSIONS_MARK = 'v';

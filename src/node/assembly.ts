@@ -44,7 +44,7 @@ import { inSlices } from './state/snapshots/snapshot-source.ts';
 import { SnapshotTaker } from './state/snapshots/snapshot-taker.ts';
 import { Standstill } from './state/standstill.ts';
 import { withSnapshotHead } from './state/tables/snapshot-head.ts';
-import { TimedState } from './state/time/timed-state.ts';
+import { activationsDropTime, TimedState } from './state/time/timed-state.ts';
 import { DiskSpace } from './storage/disk-space.ts';
 
 /** The default request timeout, in milliseconds. */
@@ -142,6 +142,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.timed = new TimedState(stateMachine[hooks], this.versions);
     this.sessions = new NodeSessions(this, options, codec);
     const { defined } = this.versions;
+    this.timed.activationsDropTime = Object(customPlatformOf(options))[activationsDropTime] === true;
     this.memory = ReplicaMemory.of(stateMachine[hooks], this.timed, customPlatformOf(options));
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(

@@ -16,6 +16,7 @@ export interface ClusterTrial {
   readonly steps: readonly Step[];
   readonly setsDatesBack: boolean;
   readonly announcesCommits: boolean;
+  readonly activationsDropTime: boolean;
   /**
    * Stops the clients and faults this long after they start, overriding the scenario. Null uses the
    * scenario's full duration.
@@ -139,7 +140,15 @@ class ClusterRun {
 
   constructor(
     subject: Subject,
-    { scenario, seed, steps, setsDatesBack, announcesCommits, endsAfterMs }: ClusterTrial,
+    {
+      scenario,
+      seed,
+      steps,
+      setsDatesBack,
+      announcesCommits,
+      activationsDropTime,
+      endsAfterMs,
+    }: ClusterTrial,
     time: TimeBudget,
     playOptions?: ScenarioPlayOptions,
   ) {
@@ -153,6 +162,7 @@ class ClusterRun {
       steps,
       setsDatesBack,
       announcesCommits,
+      activationsDropTime,
       observe: (observation) => (this.play ?? this.#timeline).observe(observation),
       onViolation: (violation) => this.play?.run.found(violation),
       afterSlice: () => {

@@ -21,6 +21,7 @@ export interface ClusterSearch extends StandaloneSearch {
   /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
   readonly setsDatesBack: boolean;
   readonly announcesCommits: boolean;
+  readonly activationsDropTime: boolean;
 }
 
 /**
@@ -52,13 +53,14 @@ export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial
       search.subject.isPersistent,
     );
   const timeline = [...faults, ...generateRollout(random.stream('rollout'), search.subject, scenario)];
-  const { setsDatesBack, announcesCommits } = search;
+  const { setsDatesBack, announcesCommits, activationsDropTime } = search;
   return {
     scenario: { ...scenario, timeline },
     seed,
     steps,
     setsDatesBack,
     announcesCommits,
+    activationsDropTime,
     endsAfterMs: null,
   };
 }

@@ -36,6 +36,8 @@ export interface WitnessedClusterOptions {
   readonly setsDatesBack: boolean;
   /** False for a `replay` string of 0.9.0. The announcements would draw latencies, and so give its seed another run. */
   readonly announcesCommits?: boolean;
+  /** See `SimulationOptions`. */
+  readonly activationsDropTime?: boolean;
   /** Set for a run that cannot be started again when the first query turns out to wait. */
   readonly mayQueriesWait?: boolean;
   readonly observe: (observation: WorldObservation) => void;
@@ -79,7 +81,7 @@ export class WitnessedCluster {
     this.#subject = subject;
     this.#scenario = scenario;
     this.witness = new LogWitness(subject, (operation) => this.clients.calls[operation]?.value);
-    this.simulation = new Simulation({ seed });
+    this.simulation = new Simulation({ seed, activationsDropTime: options.activationsDropTime });
     const simulation = this.simulation;
     this.#realCalls = new RealCalls(simulation);
     this.clocks = new ReplicaClocks(options.setsDatesBack);

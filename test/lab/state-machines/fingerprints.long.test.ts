@@ -130,7 +130,7 @@ it("a hand-written state machine's replay warns too, and its fingerprint is the 
       ...options,
     });
   const replay = await replayOf(run(900, 50, { replay: 'long:1#00000000' }));
-  expect(parseReplay(replay)).toMatchObject({ simulatedAs: 'current', fingerprint: 'eaba4e53' });
+  expect(parseReplay(replay)).toMatchObject({ simulatedAs: '0.10.0', fingerprint: 'eaba4e53' });
   expect(await run(Infinity, 50, { replay })).not.toHaveProperty('warnings');
   expect(await run(900, 5, { replay })).toHaveProperty('warnings', WARNING);
 });

@@ -45,3 +45,31 @@ it("a string of 0.9.0 fails over by timeout in the user's scenario, and a later 
   expect(await commandsOf('cluster:1/c1:1')).toBe(listedIn090);
   expect(await commandsOf('cluster:1/c1:1#00000000')).not.toBe(listedIn090);
 });
+
+it('an activation makes delays late for a string of 0.10.0, and not for a later one', async () => {
+  const release = (max) => () => ({
+    hasTimer: false,
+    apply(amount, { timers, version, time }) {
+      // Without a cluster, the time is a multiple of 10 ms.
+      if (version === 2 && this.hasTimer && time % 10 > 0) throw new Error(`the time is ${time}`);
+      timers.set('pending', 60_000);
+      this.hasTimer ||= version === 1;
+      return amount;
+    },
+    query() {},
+    [library.hooks]: { timers: { fire() {} }, versions: { min: 1, max }, migrate() {} },
+  });
+  const options = { stateMachine: release(2), previous: release(1), commands: lab.fc.nat(5), faults: [] };
+  const failureOf = (replay) =>
+    lab
+      .underFaults({ ...options, timeMs: 600_000, replay })
+      .catch(({ message }) => [
+        Number(/the time is (\d+)/.exec(message)[1]),
+        /replay: '(.*)'/.exec(message)[1],
+      ]);
+  const [timeIn0100, printedBy0100] = [2183, 'cluster:1/c1:1:5:5:5:5:5:5:6#7595476f'];
+  expect(await failureOf(printedBy0100)).toEqual([timeIn0100, printedBy0100]);
+  const [time, replay] = await failureOf(`${printedBy0100}v`);
+  expect(time).toBeGreaterThan(timeIn0100);
+  expect(replay).toBe(`${printedBy0100}v`);
+});
