@@ -12,7 +12,6 @@ import { type CliEnvironment, messageOf } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { FailureOutput } from './failure-output.ts';
 import { warnOfIgnored } from './ignored-options.ts';
-import { escapingEnvironment } from './lab/escaping-environment.ts';
 import { explore } from './lab/exploring/commands.ts';
 import { fuzz, merge, soak, zoo } from './lab/fuzzing/commands.ts';
 import { list, parity, replay, run, schema } from './lab/scenarios/commands.ts';
@@ -120,6 +119,7 @@ export function defineProgram(
   const addLab: typeof add = (definition, load) =>
     add<typeof definition>({ ...definition, lastValueWins: true }, async (args) => {
       await prepareForLab();
+      const { escapingEnvironment } = await import('./lab/escaping-environment.ts');
       const implementation = await load(args);
       return (args, env, simulate) => implementation(args, escapingEnvironment(env), simulate);
     });
