@@ -35,7 +35,7 @@ const Stay = z.object({
 
 /**
  * The schemas in `inputs` run in the caller, and a client with other code can skip them. So each command checks its input
- * again before it writes, which also drops any field that the schema lacks.
+ * again before it writes, which also drops the fields that the schema lacks.
  */
 function checked<Input>(schema: z.ZodType<Input>, input: Input): Input {
   const result = schema.safeParse(input);
