@@ -13,6 +13,8 @@ export const deployMutants: readonly Mutant[] = [
     name: 'old-follower-refuses-a-query',
     description: "A client passes on a follower's `unknown-query`, although the leader has the query.",
     source: 'docs/reference/definitions.md: a new query',
+    // About 2% of the scenarios of a general campaign have new clients.
+    testOnly: true,
     file: 'src/client/unknown-query.js',
     edits: [{ find: 'leader === null || leader === link', plant: 'true' }],
   },
