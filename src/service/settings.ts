@@ -11,6 +11,7 @@ import { formatValue } from '../raft/option-validation.ts';
 import { stepsOf } from '../sqlite/migrations/steps/folder.ts';
 import type { StepList } from '../sqlite/migrations/steps/steps.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../transport/address.ts';
+import { deletedByBuild, REFUSES_BUILD_OUTPUT } from './inputs/build-output.ts';
 import { type CertificateFile, findCertificateFile } from './inputs/certificate-files.ts';
 import { dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints.ts';
@@ -191,6 +192,9 @@ function directoryOf(sources: Sources, isStandalone: boolean, id: string): strin
   checkDeployment(sources, isStandalone, found.value !== '' || warning !== undefined);
   const misplaced = misplacedData(path, id);
   if (misplaced !== null) sources.problems.push(`${found.source}: ${misplaced}`);
+  const deleted = deletedByBuild(path);
+  const findings = REFUSES_BUILD_OUTPUT in sources.options ? sources.problems : sources.warnings;
+  if (deleted !== null) findings.push(`${found.source}: ${deleted}`);
   return path;
 }
 
