@@ -38,7 +38,7 @@ export default defineConfig({
     alias: [
       { find: /^kontiki$/, replacement: at('./src/index.ts') },
       {
-        find: /^kontiki\/(client|coordination|level|service|storage|transport)$/,
+        find: /^kontiki\/(browser|client|coordination|level|service|storage|transport|web)$/,
         replacement: at('./src/$1/index.ts'),
       },
       { find: /^kontiki\/storage\/conformance$/, replacement: at('./src/storage/conformance.ts') },

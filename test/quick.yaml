@@ -250,6 +250,14 @@ service:
     - test/service/storage.test.ts
     - test/service/typed-settings.test.ts
 
+# A process has one shared service, a stream releases its watch, and a page notices a failure and reconnects.
+web:
+  owns: [src/web, src/browser, test/web]
+  tests:
+    - test/web/event-stream.test.ts
+    - test/web/live-value.test.ts
+    - test/web/shared-service.test.ts
+
 # Commands refuse bad input, guard the quorum, and exit with the code that matches their result.
 cli:
   owns: [cli, test/cli]

@@ -1,12 +1,12 @@
 import type { Plugin } from 'rolldown';
-import { type EntryPoint, entryPoints, specifierOf } from './entry-points.ts';
+import { specifierOf, type WrappedEntryPoint, wrappedEntryPoints } from './entry-points.ts';
 import { FAST_CHECK_FILE } from './shared-fast-check.ts';
 
 /** A plugin that writes the two small ES modules through which each entry point reaches the bundle. */
 export const entryFiles: Plugin = {
   name: 'entry-files',
   generateBundle(_options, bundle) {
-    for (const entry of entryPoints) {
+    for (const entry of wrappedEntryPoints) {
       const chunk = bundle[entry.bundle];
       if (chunk?.type !== 'chunk') throw new Error(`the bundle has no file ${entry.bundle}`);
       this.emitFile({ type: 'asset', fileName: entry.wrapper, source: wrapperOf(entry, chunk.exports) });
@@ -16,7 +16,7 @@ export const entryFiles: Plugin = {
 };
 
 /** Node.js loads the wrapper. It lists the names, because `export *` would add `module.exports` to them. */
-function wrapperOf({ separate, bundle, wrapper }: EntryPoint, names: readonly string[]): string {
+function wrapperOf({ separate, bundle, wrapper }: WrappedEntryPoint, names: readonly string[]): string {
   const first = separate === 'lab/index.js' ? ['lab/support/named-imports.js', FAST_CHECK_FILE] : [];
   return [
     ...first.map((file) => `import '${specifierOf(file, wrapper)}';\n`),
@@ -30,7 +30,7 @@ function wrapperOf({ separate, bundle, wrapper }: EntryPoint, names: readonly st
  * although Node.js will load the wrapper, so the selector also names that file: Turbopack follows `require.resolve`, and
  * `@vercel/nft` follows `new URL`.
  */
-function selectorOf({ separate, wrapper, selector }: EntryPoint): string {
+function selectorOf({ separate, wrapper, selector }: WrappedEntryPoint): string {
   const traced = specifierOf(wrapper, selector);
   return `import { createRequire } from 'node:module';
 

@@ -5,6 +5,10 @@ import { posix } from 'node:path';
 export interface EntryPoint {
   readonly separate: string;
   readonly bundle: string;
+}
+
+/** An entry point for which Node.js loads the bundle even on `import`, so that a process has one copy of its classes. */
+export interface WrappedEntryPoint extends EntryPoint {
   readonly wrapper: string;
   readonly selector: string;
 }
@@ -15,19 +19,34 @@ interface Conditions {
   readonly default: string;
 }
 
-const manifest: { exports: Record<string, Conditions | string> } = JSON.parse(
+/** The conditions of `kontiki/browser`. It has no classes, and `import` must resolve to the file that a page can load. */
+interface PlainConditions {
+  readonly require: string;
+  readonly default: string;
+}
+
+const manifest: { exports: Record<string, Conditions | PlainConditions | string> } = JSON.parse(
   readFileSync('package.json', 'utf8'),
 );
 const inDist = (target: string): string => posix.relative('dist', target);
 
-export const entryPoints: readonly EntryPoint[] = Object.values(manifest.exports)
-  .filter((conditions) => typeof conditions !== 'string')
+const exported = Object.values(manifest.exports).filter((conditions) => typeof conditions !== 'string');
+
+export const wrappedEntryPoints: readonly WrappedEntryPoint[] = exported
+  .filter((conditions) => 'node' in conditions)
   .map((conditions) => ({
     separate: inDist(conditions.default),
     bundle: inDist(conditions['node-addons'].default),
     wrapper: inDist(conditions['node-addons'].import),
     selector: inDist(conditions.node),
   }));
+
+export const entryPoints: readonly EntryPoint[] = [
+  ...wrappedEntryPoints,
+  ...exported
+    .filter((conditions) => 'require' in conditions)
+    .map((conditions) => ({ separate: inDist(conditions.default), bundle: inDist(conditions.require) })),
+];
 
 /** Returns the specifier with which one file of `dist` imports another. */
 export function specifierOf(file: string, importer: string): string {

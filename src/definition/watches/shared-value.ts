@@ -17,6 +17,12 @@ export type Frozen<Value> = Value extends
     : { readonly [Name in keyof Value]: Frozen<Value[Name]> };
 
 /**
+ * The key of a watch's internal method that is like `next`, but yields the function that `share` has returned. All viewers of a
+ * result get the same function, so it identifies that result. Other copies of Kontiki use this key too.
+ */
+export const nextShared: unique symbol = Symbol.for('kontiki.nextShared');
+
+/**
  * Freezes data, and returns a function that gives one viewer its value. JavaScript cannot freeze a date or bytes, so each viewer
  * gets a copy of those, and of the objects and lists around them. All other parts are shared.
  */

@@ -7,7 +7,7 @@ import { type WatchedResult, watchedCall } from '../../common/watches/protocol.t
 import { ownCopy } from '../../platform/bytes/own-copy.ts';
 import { type OptionTable, unchecked, validateOptions } from '../../raft/option-validation.ts';
 import { type DefinedCall, type Outcome, settle } from '../envelope.ts';
-import { share } from './shared-value.ts';
+import { nextShared, share } from './shared-value.ts';
 
 /** The options of `watch`. */
 export interface WatchOptions {
@@ -68,16 +68,22 @@ export class QueryWatch implements Watch<unknown> {
     this.#call.catch(() => {});
   }
 
-  async next(): Promise<IteratorResult<unknown>> {
+  next(): Promise<IteratorResult<unknown>> {
+    return this.#next(valueIn);
+  }
+
+  [nextShared](): Promise<IteratorResult<unknown>> {
+    return this.#next(sharedIn);
+  }
+
+  async #next(take: (result: WatchedResult) => unknown): Promise<IteratorResult<unknown>> {
     try {
       if (this.#results === null && !this.#isEnded) {
         this.#opening ??= this.#open();
         await this.#opening;
       }
       const next = await this.#results?.next();
-      return next === undefined || next.done === true
-        ? DONE
-        : { done: false, value: valueIn(next.value.event) };
+      return next === undefined || next.done === true ? DONE : { done: false, value: take(next.value.event) };
     } catch (error) {
       await this.return();
       throw error;
@@ -109,8 +115,10 @@ export class QueryWatch implements Watch<unknown> {
 }
 
 /** @throws CommandRefused if the query has refused. */
-function valueIn(result: WatchedResult): unknown {
+function sharedIn(result: WatchedResult): () => unknown {
   const give = values.get(result) ?? share(settle(outcomes.decode(result.outcome)));
   values.set(result, give);
-  return give();
+  return give;
 }
+
+const valueIn = (result: WatchedResult): unknown => sharedIn(result)();

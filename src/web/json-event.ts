@@ -1,0 +1,56 @@
+import { types } from 'node:util';
+import { fieldOf } from '../definition/refusals.ts';
+
+interface Loss {
+  readonly path: (string | number)[];
+  readonly problem: string;
+}
+
+const encoder = new TextEncoder();
+/** The viewers of one result have the same function, so only the first of them serializes the result. */
+const events = new WeakMap<() => unknown, Uint8Array | TypeError>();
+
+/** This is an event and not a comment, which `EventSource` would hide from the page. */
+export const KEEP_ALIVE: Uint8Array = encoder.encode('event: alive\ndata:\n\n');
+
+/**
+ * Returns the server-sent event of a query's result. JSON has no line breaks, so no text in the result can end the event.
+ *
+ * @throws TypeError if JSON would lose or refuse a part of the result.
+ */
+export function eventOf(result: () => unknown): Uint8Array {
+  const event = events.get(result) ?? serialize(result());
+  events.set(result, event);
+  if (event instanceof TypeError) throw event;
+  return event;
+}
+
+function serialize(value: unknown): Uint8Array | TypeError {
+  const loss = lossIn(value);
+  if (loss === null) return encoder.encode(`data: ${JSON.stringify(value)}\n\n`);
+  return new TypeError(
+    `the query's result cannot be sent as JSON: ${fieldOf('result', loss.path)} is ${loss.problem}`,
+  );
+}
+
+/** A result is data (src/definition/data.ts), so it has no functions, classes, cycles or fields that are undefined. */
+function lossIn(value: unknown): Loss | null {
+  const problem = problemOf(value);
+  if (problem !== null) return { path: [], problem };
+  if (typeof value !== 'object' || value === null) return null;
+  for (const [name, part] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+    const loss = lossIn(part);
+    if (loss === null) continue;
+    loss.path.unshift(name);
+    return loss;
+  }
+  return null;
+}
+
+function problemOf(value: unknown): string | null {
+  if (value === undefined) return 'undefined. Return null instead, as in `?? null`';
+  if (typeof value === 'bigint') return 'a bigint. Return a number or a string instead';
+  if (typeof value === 'number' && !Number.isFinite(value))
+    return `${value}. Return null or a string instead`;
+  return types.isUint8Array(value) ? 'bytes. Return text instead, such as base64' : null;
+}

@@ -1,0 +1,48 @@
+import type { Health, Service } from '../service/service.ts';
+import { processState } from './process-state.ts';
+import { ServiceHolder } from './service-holder.ts';
+import type { SharedServiceOptions } from './service-run.ts';
+
+/** The result of `sharedService`. */
+export interface SharedService<Value = unknown, Module = unknown> {
+  /**
+   * Starts the service unless it runs, and resolves once it is ready. Call it for each request, because a hot reload replaces
+   * the service. A failed start is logged, so a start-up hook may ignore the promise.
+   */
+  (): Promise<Service<Value, Module>>;
+  /** Like the service's `readiness`, but answers 503 at once while the service starts, and after a signal. */
+  readiness(): Promise<Health>;
+  /** Like the service's `liveness`, but answers 200 at once while the service starts. */
+  liveness(): Promise<Health>;
+  /** Closes the service, or ends its start. Later calls reject with `Closed`. It is idempotent, and never rejects. */
+  close(): Promise<void>;
+}
+
+/**
+ * Returns a function that resolves with the one service of this process, which starts at its first use. All evaluations of the
+ * calling module share that service. See docs/reference/web.md.
+ *
+ * ```ts
+ * export const getCluster = sharedService({ module: { machine } });
+ * ```
+ *
+ * @typeParam Value - As for `start`.
+ * @typeParam Module - As for `start`.
+ */
+export function sharedService<Value = unknown, Module = unknown>(
+  options: SharedServiceOptions<Value, Module> = {},
+): SharedService<Value, Module> {
+  processState.service?.reload(options);
+  processState.service ??= new ServiceHolder(options as SharedServiceOptions);
+  const holder = processState.service;
+  function get(): Promise<Service<Value, Module>> {
+    const service = holder.get();
+    service.catch(() => {});
+    return service as Promise<Service<Value, Module>>;
+  }
+  return Object.assign(get, {
+    readiness: () => holder.readiness(),
+    liveness: () => holder.liveness(),
+    close: () => holder.close(),
+  });
+}

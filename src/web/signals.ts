@@ -1,0 +1,24 @@
+import { nodeClock } from '../platform/system/node-clock.ts';
+
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+/** npm and tsx pass on a Ctrl-C that the terminal has already sent, and that must not interrupt the close. */
+const REPEATED_WITHIN_MS = 1000;
+
+/**
+ * Aborts `stopping` on SIGINT and SIGTERM. A listener disables the default exit, so if the signal has no other listener, this one
+ * closes the service and ends the process. Otherwise the server finishes its requests, which still need the service.
+ */
+export function stopOnSignals(stopping: AbortController, close: () => Promise<void>): void {
+  // The listener comes first, so that it sees a `once` of the server. It is gone when the others run, because a library such as
+  // signal-exit ends the process only if it is the last listener.
+  for (const signal of SIGNALS)
+    process.prependOnceListener(signal, () => {
+      stopping.abort();
+      if (process.listenerCount(signal) > 0) return;
+      const ignore = (): void => {};
+      process.on(signal, ignore);
+      nodeClock().setTimer(REPEATED_WITHIN_MS, () => process.off(signal, ignore));
+      // Raising the signal again would not end the first process of a container.
+      void close().then(() => process.exit());
+    });
+}

@@ -1,0 +1,172 @@
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Closed } from 'kontiki';
+import { eventStream, sharedService } from 'kontiki/web';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { deletedByBuild } from '../../src/service/inputs/build-output.ts';
+import { processState } from '../../src/web/process-state.ts';
+import { endpointsOf, started } from '../service/support.ts';
+import { temporaryFolder } from '../support/folders.ts';
+import { boxMachine, readerOf, recordingLogger } from './support.ts';
+
+const FAILING = { machine: () => ({ stateMachine: { apply: () => throwBug(), query() {} } }) };
+const throwBug = (): never => {
+  throw new Error('a bug');
+};
+
+// These tests share their process, so they replace its exit and signals. process.long.test.ts has the real ones.
+beforeEach(() => {
+  vi.spyOn(process, 'exit').mockImplementation(() => undefined as never);
+  vi.spyOn(process, 'prependOnceListener').mockReturnValue(process);
+});
+afterEach(async () => {
+  await processState.service?.close();
+  processState.service = null;
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
+
+function shared(nodeEnv: string, options: object = {}) {
+  vi.stubEnv('NODE_ENV', nodeEnv);
+  const { logger, lines } = recordingLogger();
+  const defaults = { logger, allowStandalone: true, module: { machine: boxMachine() } };
+  const directory = 'directory' in options ? undefined : temporaryFolder();
+  return Object.assign(sharedService({ ...defaults, directory, ...options }), { lines });
+}
+
+const boxOf = async (getCluster) => boxMachine().bind((await getCluster()).machine());
+
+it('in production, all evaluations get one service, which starts at its first use', async () => {
+  const [directory, onStarted] = [join(temporaryFolder(), 'data'), vi.fn()];
+  const first = shared('production', { directory, onStarted });
+  await new Promise(setImmediate);
+  expect(existsSync(directory)).toBe(false);
+  const [cluster, again] = await Promise.all([first(), first()]);
+  const second = shared('production', { onStarted });
+  expect([again === cluster, (await second()) === cluster]).toEqual([true, true]);
+  expect(onStarted).toHaveBeenCalledOnce();
+  expect([await second.readiness(), await second.liveness()]).toMatchObject([{ ok: true }, { ok: true }]);
+
+  await first.close();
+  await expect(shared('production')()).rejects.toThrow(Closed);
+  expect(process.exit).not.toHaveBeenCalled();
+});
+
+it('a hot reload keeps the data, ends the streams, and runs the latest handlers', async () => {
+  const [directory, onStarted] = [temporaryFolder(), vi.fn()];
+  const evaluate = (version: number) =>
+    shared('development', { directory, onStarted, module: { machine: boxMachine(version) } });
+  const first = evaluate(1);
+  await (await boxOf(first)).put('kept');
+  const next = readerOf(await eventStream((await boxOf(first)).content));
+  await next();
+  // The second start is replaced before it has finished.
+  const waiting = boxOf(evaluate(2));
+  const third = evaluate(3);
+  void third();
+  const box = await waiting;
+  expect([await box.version(), await box.content(), await next()]).toEqual([3, 'kept', undefined]);
+  expect(await first()).toBe(await third());
+  expect(onStarted).toHaveBeenCalledTimes(2);
+  expect([...first.lines, ...third.lines]).toEqual([]);
+});
+
+it('in development, a failed start and a failed member are started again', async () => {
+  const directory = temporaryFolder();
+  const holder = await started({ directory, thread: 'main' });
+  const getCluster = shared('development', { directory, module: FAILING });
+  await expect(getCluster()).rejects.toMatchObject({ reason: 'in-use' });
+  expect(getCluster.lines).toEqual([expect.stringContaining('the service cannot start: ')]);
+  await holder.close();
+  const cluster = await getCluster();
+  const failed = new Promise((resolve) => cluster.once('error', resolve));
+  await Promise.allSettled([cluster.machine().propose(1), failed]);
+  expect(await getCluster().catch(() => 'its replay fails too')).not.toBe(cluster);
+  expect(process.exit).not.toHaveBeenCalled();
+});
+
+it('a member that waits for the others is live but not ready, and its close is no failure', async () => {
+  const getCluster = shared('production', { id: 'a', endpoints: await endpointsOf('a', 'b', 'c') });
+  const starting = getCluster();
+  expect(await getCluster.readiness()).toEqual({ ok: false, status: 503, reason: 'the member is starting' });
+  expect(await getCluster.liveness()).toMatchObject({ status: 200 });
+  await getCluster.close();
+  await expect(starting).rejects.toThrow(Closed);
+  expect(process.exit).not.toHaveBeenCalled();
+});
+
+it('`onStarted` can use the shared service, and its error is a failure', async () => {
+  const onFailure = vi.fn();
+  const getCluster = shared('production', { onFailure, onStarted: () => getCluster().then(throwBug) });
+  const cluster = await getCluster();
+  await vi.waitUntil(() => onFailure.mock.calls.length > 0, 60_000);
+  await expect(getCluster()).rejects.toThrow('a bug');
+  await expect(cluster.kv.get('key')).rejects.toThrow(Closed);
+});
+
+describe('in production', () => {
+  it.each([
+    [{ handleSignals: true }, 'handles signals itself'],
+    [{ onStart() {} }, 'onStarted'],
+    [{ onFailure: 'exit' }, 'expected a function'],
+  ])('the options %o end the process', async (options, problem) => {
+    const getCluster = shared('production', options);
+    await expect(getCluster()).rejects.toThrow(problem);
+    expect(process.exit).toHaveBeenCalledExactlyOnceWith(1);
+    expect(getCluster.lines).toEqual([expect.stringMatching(`exit code 1: [^]*${problem}`)]);
+  });
+
+  it('`onFailure` replaces the exit, and the failure is final', async () => {
+    const onFailure = vi.fn();
+    const getCluster = shared('production', { module: FAILING, onFailure });
+    await Promise.allSettled([(await getCluster()).machine().propose(1)]);
+    await vi.waitUntil(() => onFailure.mock.calls.length > 0, 60_000);
+    await expect(getCluster()).rejects.toBe(onFailure.mock.calls[0][0]);
+    expect([await getCluster.readiness(), await getCluster.liveness()]).toMatchObject([
+      { status: 503 },
+      { status: 503, reason: expect.stringContaining('a bug') },
+    ]);
+    expect(process.exit).not.toHaveBeenCalled();
+  });
+
+  it('an error of `onFailure` ends the process', async () => {
+    await Promise.allSettled([shared('production', { role: 'none', onFailure: throwBug })()]);
+    await new Promise(setImmediate);
+    expect(process.exit).toHaveBeenCalledExactlyOnceWith(1);
+  });
+
+  it('an isolated group and a direct close are no failures', async () => {
+    const getCluster = shared('production', { module: FAILING, onGroupFailure: 'isolate' });
+    const cluster = await getCluster();
+    await Promise.allSettled([cluster.machine().propose(1)]);
+    await vi.waitUntil(() => getCluster.lines.join().includes('The other groups keep running'), 60_000);
+    await (await getCluster()).kv.put('key', 1);
+    await cluster.close();
+    await new Promise(setImmediate);
+    expect(process.exit).not.toHaveBeenCalled();
+  });
+});
+
+describe('a directory that `next build` deletes', () => {
+  it('is refused by `sharedService`, and makes each `start` warn', async () => {
+    const directory = join(temporaryFolder(), '.next/standalone/data');
+    await expect(shared('development', { directory })()).rejects.toThrow(/directory: .*`next build` deletes/);
+    expect(existsSync(directory)).toBe(false);
+    for (const _ of ['empty', 'with data']) {
+      const cluster = await started({ directory, thread: 'main' });
+      expect(cluster.log).toContainEqual(expect.stringContaining('`next build` deletes'));
+      await cluster.close();
+    }
+  });
+
+  it('is recognized under another `distDir` and through a link, but not by a similar name', () => {
+    const root = temporaryFolder();
+    for (const folder of ['out/standalone', '.next/standalone', 'volume'])
+      mkdirSync(join(root, folder), { recursive: true });
+    for (const name of ['BUILD_ID', 'required-server-files.json']) writeFileSync(join(root, 'out', name), '');
+    symlinkSync(join(root, '.next/standalone'), join(root, 'current'), 'junction');
+    symlinkSync(join(root, 'volume'), join(root, '.next/standalone/linked'), 'junction');
+    const paths = ['out/standalone/data', 'current/data', 'data', '.next-data', '.next/standalone/linked/n1'];
+    expect(paths.filter((path) => deletedByBuild(join(root, path)) !== null)).toEqual(paths.slice(0, 2));
+  });
+});

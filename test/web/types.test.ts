@@ -1,0 +1,53 @@
+import type { ServerResponse } from 'node:http';
+import { cell, defineStateMachine } from 'kontiki';
+import { type LiveState, liveValue, type QueryJson } from 'kontiki/browser';
+import { eventStream, sendEventStream, sharedService } from 'kontiki/web';
+import { expectTypeOf, it } from 'vitest';
+
+interface Row {
+  readonly at: Date;
+  readonly closedAt?: Date;
+  readonly pair: [Date | null, 'a' | 'b'];
+}
+
+const machine = defineStateMachine({
+  replicate: 'writes',
+  tables: { rows: cell<Row[]>([]) },
+  commands: { clear: (db) => void db.rows.set([]) },
+  queries: {
+    rows: (db) => db.rows.get(),
+    date: (db, at: number) => db.rows.get()[at]?.at ?? null,
+    large: () => ({ id: 1n, bytes: new Uint8Array() }),
+  },
+});
+
+it('`QueryJson` is the type of what arrives', () => {
+  type Arrived = QueryJson<typeof machine, 'rows'>[number];
+  expectTypeOf<Arrived['at']>().toEqualTypeOf<string>();
+  expectTypeOf<Arrived['closedAt']>().toEqualTypeOf<string | undefined>();
+  expectTypeOf<Arrived['pair']>().toEqualTypeOf<[string | null, 'a' | 'b']>();
+  expectTypeOf<QueryJson<typeof machine, 'large'>>().toEqualTypeOf<{ id: never; bytes: never }>();
+  expectTypeOf(liveValue<QueryJson<typeof machine, 'date'>>('/').get()).toEqualTypeOf<
+    LiveState<string | null>
+  >();
+  // @ts-expect-error A command has no stream.
+  expectTypeOf<QueryJson<typeof machine, 'clear'>>();
+});
+
+it('a stream takes the input of its query', () => {
+  expectTypeOf(async (response: ServerResponse) => {
+    const getCluster = sharedService<number>({
+      module: { machine },
+      onStarted: ({ kv }) => kv.put('key', 1),
+    });
+    const desk = machine.bind((await getCluster()).machine());
+    await eventStream(desk.rows);
+    await sendEventStream(response, desk.date, 1, { timeoutMs: 1 });
+    // @ts-expect-error
+    await eventStream(desk.date);
+    // @ts-expect-error
+    await eventStream(desk.date, '1');
+    // @ts-expect-error
+    await eventStream(desk.clear);
+  }).toBeFunction();
+});
