@@ -49,11 +49,13 @@ function scriptsOf(page: string): [string, string][] {
 it('the programs of the README and the guide compile under `strict`', () => {
   const files = {
     ...Object.fromEntries(pages.flatMap(scriptsOf)),
-    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs SvelteKit.
+    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs the frameworks.
     'others.d.ts':
-      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '$app/*';",
+      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '$app/*'; declare module 'next/server'; declare module 'react';",
   };
-  expect(typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false })).toBe('');
+  expect(
+    typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false, jsx: 'preserve' }),
+  ).toBe('');
 });
 
 it("the README's service is strict TypeScript as it stands", () => {

@@ -5,15 +5,14 @@ import { extname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
 import { type Health, start } from 'kontiki/service';
+import { sendEventStream } from 'kontiki/web';
 import { hotel } from './hotel.ts';
 import { deliverOutbox, type Mailer } from './outbox.ts';
-import { endEvents, page, sendEvents } from './page.ts';
+import { liveValueScript, page } from './page.ts';
 import { closeOnSignals } from './shutdown.ts';
 
 const { HOST = '127.0.0.1', PORT = '8001' } = process.env;
 const BODY_BYTES_MAX = 10_000;
-/** A server that has been cut off from the cluster for this long ends its streams, and their pages say so. */
-const CUT_OFF_MS = 5000;
 
 // The replica runs in a worker thread, which loads hotel.ts under `npm run dev`, and otherwise the compiled hotel.js. This waits
 // until the cluster can serve calls.
@@ -78,8 +77,11 @@ const server = createServer(async (request, response) => {
     if (request.url === '/ready') return sendHealth(await cluster.readiness());
     if (request.url === '/live') return sendHealth(await cluster.liveness());
     if (request.url === '/') return void response.writeHead(200, { 'content-type': 'text/html' }).end(page);
+    if (request.url === '/live-value.js')
+      return void response.writeHead(200, { 'content-type': 'text/javascript' }).end(liveValueScript);
+    // All browsers share one run of the query. An open stream would keep the server from closing, so the signal ends it.
     if (request.url === '/latest')
-      return await sendEvents(desk.latest.watch(undefined, { timeoutMs: CUT_OFF_MS }), response);
+      return await sendEventStream(response, desk.latest, undefined, { signal: stopping.signal });
     const result = await answer(request);
     send(result === undefined ? 404 : 200, result ?? { error: 'no such route' });
   } catch (error) {
@@ -89,9 +91,6 @@ const server = createServer(async (request, response) => {
 server.listen(Number(PORT), HOST, () => console.log(`http://${HOST}:${PORT}`));
 
 // To shut down, first finish the requests and emails in progress, and then transfer leadership.
-closeOnSignals(server, () => {
-  stopping.abort();
-  endEvents();
-});
+closeOnSignals(server, () => stopping.abort());
 // `close` waits for the emails, because they are sent under a lock. Without a quorum, it soon gives up releasing that lock.
 server.on('close', () => cluster.close());

@@ -1,8 +1,7 @@
 import { once } from 'node:events';
-import { createServer, get, request } from 'node:http';
+import { request } from 'node:http';
 import { connect } from 'node:net';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sendEvents } from '../../examples/typescript/page.ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { itInBrowser, openPage } from '../browser/browser.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
@@ -60,6 +59,18 @@ itInBrowser('the page says that its server is cut off, and recovers after a 503'
   expect(await page.getByRole('status').textContent()).toBe('');
 });
 
+itInBrowser('the page notices a frozen server, and recovers when it runs again', async (open) => {
+  const [server] = (await startServers(1)).servers;
+  const page = await open(server.url);
+  await page.getByText('There are no bookings.').waitFor();
+  server.signal('SIGSTOP');
+  await page.getByText('may be out of date').waitFor();
+  server.signal('SIGCONT');
+  await book(server, '101', 'Ada');
+  await page.getByText('Room 101').waitFor();
+  expect(await page.getByRole('status').textContent()).toBe('');
+});
+
 itInBrowser('hidden tabs hold no connection, and catch up when they are shown', async (open) => {
   const [server] = (await startServers(1)).servers;
   // Every tab of a headless browser counts as visible.
@@ -93,19 +104,6 @@ it('a removed member ends its streams and answers 503, but stays live', async ()
   expect(await Promise.all(statuses)).toEqual([503, 503, 503, 200]);
 });
 
-it('`sendEvents` ends the watch of a viewer who has already left', async () => {
-  const server = createServer().listen(0, '127.0.0.1');
-  onTestFinished(() => void server.close());
-  await once(server, 'listening');
-  const viewer = get(`http://127.0.0.1:${server.address().port}`).on('error', () => {});
-  const [, response] = await once(server, 'request');
-  viewer.destroy();
-  await once(response, 'close');
-  const watch = { next: () => new Promise(() => {}), return: vi.fn(), [Symbol.asyncIterator]: () => watch };
-  await sendEvents(watch, response);
-  expect(watch.return).toHaveBeenCalled();
-});
-
 describe.skipIf(process.platform === 'win32')("the template's server", () => {
   const body = JSON.stringify({ room: '101', guest: 'Ada', from: 1, nights: 1 });
 
@@ -126,7 +124,7 @@ describe.skipIf(process.platform === 'win32')("the template's server", () => {
     const stream = await fetch(`${url}latest`);
     const booking = await beginBooking(url);
     const stopped = stop('SIGINT');
-    await expect(stream.text()).rejects.toThrow();
+    expect(await stream.text()).toContain('data: []');
     expect((await once(booking.end(body), 'response'))[0].statusCode).toBe(200);
     expect(await stopped).toBe(0);
   });
