@@ -8,6 +8,7 @@ import { InvalidOptions } from '../../../src/common/errors.ts';
 import { isDefinition } from '../../../src/node/base/defined-hooks.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
+import { typeScriptHint } from '../../../src/tooling/typescript-hint.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { warnOfIgnored } from '../../ignored-options.ts';
@@ -111,6 +112,7 @@ async function load(file: string): Promise<UnderFaultsOptions<AnyStateMachine> |
     const isOptions = isMachine && typeof options.commands === 'object';
     return isOptions ? options : `--machine ${file}: ${expected}`;
   } catch (error) {
-    return `--machine ${file}: cannot be loaded (${messageOf(error)}); ${expected}`;
+    const [advice = expected] = typeScriptHint(messageOf(error));
+    return `--machine ${file}: cannot be loaded (${messageOf(error)}); ${advice}`;
   }
 }

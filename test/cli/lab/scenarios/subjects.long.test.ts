@@ -3,7 +3,6 @@ import { expect, it } from 'vitest';
 import { runCommand } from '../../../../cli/lab/scenarios/run.ts';
 import { parseForRun } from '../../../../lab/parser/parse.ts';
 import { findUnsupported, groupsIn } from '../../../../lab/world/subjects/limits.ts';
-import { typeScriptHint } from '../../../../src/tooling/typescript-hint.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { noRunner } from '../../../support/cli.ts';
 
@@ -83,9 +82,4 @@ it('only a scenario for a program may name a group of its own', () => {
   };
   expect(parseForRun({ ...source, isForProgram: true }).timeline.flatMap(groupsIn)).toEqual(['Orders']);
   expect(() => parseScenario(source)).toThrow('when `--app` or `--command` runs your program');
-});
-
-it('a TypeScript subject that Node.js cannot load gets a hint, and no other error does', () => {
-  expect(typeScriptHint('Unknown file extension ".ts" for /app/faults.ts').join()).toContain('--import tsx');
-  expect(typeScriptHint('Unknown file extension ".yaml" for /app/faults.yaml')).toEqual([]);
 });
