@@ -8,6 +8,7 @@ import type { Dial } from '../transport/client-channel.ts';
 import type { TlsOptions, Transport } from '../transport/index.ts';
 import type { ALSO_IPV6 } from '../transport/node-hooks.ts';
 import type { DirectoryWaiter } from './directory-wait.ts';
+import type { writeIgnoreFile } from './inputs/ignore-file.ts';
 import type { deleteStandaloneFile, writeStandaloneFile } from './inputs/standalone-file.ts';
 import type { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MemberSettings } from './settings.ts';
@@ -34,6 +35,8 @@ export interface ServicePlatform {
   /** Absent in a simulation, which has no command line. */
   readonly writeStandaloneFile?: typeof writeStandaloneFile;
   readonly deleteStandaloneFile?: typeof deleteStandaloneFile;
+  /** Absent in a simulation, which has no real directory. */
+  readonly writeIgnoreFile?: typeof writeIgnoreFile;
   /** Connects a client instance to the members, in place of TCP. */
   readonly dial?: Dial;
   /** Connects to a query process of the member. */

@@ -24,6 +24,7 @@ import type { AddressOf } from '../sqlite/database/protocol/direct-address.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
+import { writeIgnoreFile } from './inputs/ignore-file.ts';
 import { deleteStandaloneFile, writeStandaloneFile } from './inputs/standalone-file.ts';
 import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
@@ -363,6 +364,8 @@ export class Service<Value = unknown, Module = unknown>
       process.prependListener(signal, this.#onSignal);
     if (settings.sql !== null) this.#sql = this.#calls.countedSql(this.#connectSql());
     if (settings.isTemporary) this.#deleteDirectory = createTemporaryDirectory(settings.directory);
+    // The file precedes the data, because a watcher keeps the files that it has once found.
+    if (settings.isDefaultDirectory) this.#platform.writeIgnoreFile?.(settings.directory);
     this.#opened = await this.#member.open(settings, options);
     const { address, groups, hasCodecs } = this.#opened;
     const { codecs } = hasCodecs ? await loadModule(settings, options) : { codecs: {} };
@@ -523,6 +526,7 @@ const nodePlatform = (clock: Clock): ServicePlatform => ({
   logProcessWarnings,
   writeStandaloneFile,
   deleteStandaloneFile,
+  writeIgnoreFile,
   channel: () => new MessageChannel(),
   dialChild,
 });

@@ -13,7 +13,7 @@ import type { StepList } from '../sqlite/migrations/steps/steps.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../transport/address.ts';
 import { deletedByBuild, REFUSES_BUILD_OUTPUT } from './inputs/build-output.ts';
 import { type CertificateFile, findCertificateFile } from './inputs/certificate-files.ts';
-import { dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
+import { DEFAULT_DIRECTORY, dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints.ts';
 import { existingPath } from './inputs/paths.ts';
 import { cleanValue, type Found, SettingsReader, type Variables } from './inputs/reader.ts';
@@ -37,6 +37,8 @@ export interface MemberSettings {
   readonly directory: string;
   /** Whether the service has chosen the directory, and deletes it. */
   readonly isTemporary?: boolean | undefined;
+  /** Whether no setting names the directory, which then gets a `.gitignore`. */
+  readonly isDefaultDirectory?: boolean | undefined;
   readonly waitForDirectoryMs?: number | undefined;
   readonly zone: string | undefined;
   readonly certs: Readonly<Record<CertificateFile, string>> | null;
@@ -101,6 +103,8 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     ...place,
     role,
     isTemporary: options.temporary,
+    isDefaultDirectory:
+      sources.find('directory') === undefined && place.directory === resolve(DEFAULT_DIRECTORY),
     waitForDirectoryMs: options.waitForDirectoryMs,
     members,
     allowStandalone: members === null && problems.length === 0 && sources.isOn('allowStandalone'),

@@ -4,6 +4,8 @@ import { formatValue } from '../../raft/option-validation.ts';
 import { expandPath } from './paths.ts';
 import type { Found, Variables } from './reader.ts';
 
+export const DEFAULT_DIRECTORY = 'kontiki-data';
+
 /** The directory of a member, and the findings about its setting. */
 export interface DataDirectory {
   readonly path: string;
@@ -15,7 +17,7 @@ export interface DataDirectory {
 /** Release 0.4.0 took the setting literally. A member that left the data of that reading behind would start empty. */
 export function dataDirectory({ value, literal, source }: Found, variables: Variables): DataDirectory {
   const expanded = expandPath(value, variables);
-  const [path, literalPath] = [resolve(expanded || 'kontiki-data'), resolve(literal || 'kontiki-data')];
+  const [path, literalPath] = [resolve(expanded || DEFAULT_DIRECTORY), resolve(literal || DEFAULT_DIRECTORY)];
   const setting = `${source}: ${formatValue(literal)}`;
   if (literalPath !== path && hasData(literalPath)) {
     const warning =

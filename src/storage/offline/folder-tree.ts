@@ -4,6 +4,14 @@ import { retryOnIoError } from '../disk/backends/unreadable.ts';
 
 const COPY_BYTES = 1024 * 1024;
 
+/** A service writes this file into its default directory, where it outlasts `rm -r kontiki-data/*`. */
+export const IGNORE_FILE = '.gitignore';
+
+/** Returns the names that keep a folder from counting as empty. */
+export function contentsAmong(names: readonly string[]): string[] {
+  return names.filter((name) => name !== IGNORE_FILE);
+}
+
 /**
  * Lists the names in a folder, or returns null if it does not exist.
  *

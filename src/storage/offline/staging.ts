@@ -3,7 +3,7 @@ import type { Disk } from '../../platform/disk.ts';
 import { labHooks } from '../../platform/lab-hooks.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { namesIn, removeFolder } from './folder-tree.ts';
+import { contentsAmong, IGNORE_FILE, namesIn, removeFolder } from './folder-tree.ts';
 
 const STAGING_SUFFIX = '.partial';
 
@@ -30,7 +30,8 @@ export interface Built<T> {
 /**
  * Creates a folder atomically. It is built next to the target and renamed into place once all its content is
  * durable. If `build` or any earlier step fails, nothing is left behind. A killed process leaves only a
- * `.partial` folder, on which no replica is started and which the next attempt reports.
+ * `.partial` folder, on which no replica is started and which the next attempt reports. A target that has only a
+ * `.gitignore` counts as empty, and keeps that file.
  *
  * @throws RecoveryRefused (`target-exists`, `wrong-options`), and any error that `build` throws.
  */
@@ -43,7 +44,7 @@ export async function buildStaged<T>(
   const staging = `${out}${STAGING_SUFFIX}`;
   labHooks()?.checkPath('recovery', out);
   await refuseWithoutFolder(disk, dirname(out));
-  await refuseUnlessEmpty(disk, out, 'Choose a folder that does not exist yet.');
+  await refuseUnlessEmpty(disk, out, 'Choose a folder that does not exist yet.', contentsAmong);
   await refuseUnlessEmpty(
     disk,
     staging,
@@ -69,20 +70,41 @@ async function removeDurably(disk: Disk, folder: string): Promise<void> {
 }
 
 async function publish(disk: Disk, result: string, out: string): Promise<void> {
-  await rename(disk, result, out);
+  const hasIgnoreFile = (await namesIn(disk, out))?.includes(IGNORE_FILE) === true;
+  await refuseMountPoint(
+    out,
+    hasIgnoreFile ? replaceAroundIgnoreFile(disk, result, out) : disk.rename(result, out),
+  );
   try {
     await disk.syncDirectory(dirname(out));
   } catch (error) {
-    // The folder sync failed, so the rename may not survive power loss. Remove the output folder rather than
-    // let it be relied on.
-    await removeDurably(disk, out).catch(() => {});
+    // The folder sync failed, so the rename may not survive power loss. Remove the output rather than let it
+    // be relied on.
+    await (hasIgnoreFile ? removeContents(disk, out) : removeDurably(disk, out)).catch(() => {});
     throw error;
   }
 }
 
-async function rename(disk: Disk, from: string, to: string): Promise<void> {
+/** A rename replaces only a folder without any file, so the `.gitignore` moves into the result first. */
+async function replaceAroundIgnoreFile(disk: Disk, result: string, out: string): Promise<void> {
+  const [original, moved] = [`${out}/${IGNORE_FILE}`, `${result}/${IGNORE_FILE}`];
+  await disk.rename(original, moved);
   try {
-    await disk.rename(from, to);
+    await disk.syncDirectory(result);
+    await disk.rename(result, out);
+  } catch (error) {
+    await disk.rename(moved, original).catch(() => {});
+    throw error;
+  }
+}
+
+async function removeContents(disk: Disk, out: string): Promise<void> {
+  for (const name of contentsAmong(await disk.list(out))) await removeDurably(disk, `${out}/${name}`);
+}
+
+async function refuseMountPoint(to: string, renaming: Promise<void>): Promise<void> {
+  try {
+    await renaming;
   } catch (cause) {
     if (codeOf(cause) !== 'EXDEV' && codeOf(cause) !== 'EBUSY') throw cause;
     throw new RecoveryRefused(
@@ -102,7 +124,13 @@ async function refuseWithoutFolder(disk: Disk, folder: string): Promise<void> {
   throw new RecoveryRefused('wrong-options', `out: the folder ${folder} does not exist; create it first`);
 }
 
-async function refuseUnlessEmpty(disk: Disk, folder: string, advice: string): Promise<void> {
+/** @param contentsOf - Selects the names that count. By default all do, as they must in a folder that is deleted later. */
+async function refuseUnlessEmpty(
+  disk: Disk,
+  folder: string,
+  advice: string,
+  contentsOf = (names: string[]): string[] => names,
+): Promise<void> {
   let names: string[] | null;
   try {
     names = await namesIn(disk, folder);
@@ -110,10 +138,11 @@ async function refuseUnlessEmpty(disk: Disk, folder: string, advice: string): Pr
     if (codeOf(cause) !== 'ENOTDIR') throw cause;
     throw new RecoveryRefused('target-exists', `${folder} is a file. ${advice}`, { cause });
   }
-  if (names === null || names.length === 0) return;
+  const contents = contentsOf(names ?? []);
+  if (contents.length === 0) return;
   throw new RecoveryRefused(
     'target-exists',
-    `${folder} already exists and is not empty (${names.slice(0, 3).join(', ')}). ${advice}`,
+    `${folder} already exists and is not empty (${contents.slice(0, 3).join(', ')}). ${advice}`,
   );
 }
 

@@ -24,7 +24,7 @@ import {
 } from '../disk/recovery/scan-shard.ts';
 import type { StoragePlatform } from '../disk/storage-platform.ts';
 import { InspectionRefused } from '../errors.ts';
-import { copyFolder, namesIn, removeFolder } from './folder-tree.ts';
+import { contentsAmong, copyFolder, namesIn, removeFolder } from './folder-tree.ts';
 import { readOnlyDisk } from './read-only-disk.ts';
 
 /** The progress of a long read of a storage directory. */
@@ -267,7 +267,8 @@ async function namesOf(disk: Disk, directory: string): Promise<string[]> {
     throw notAStorage(`${directory} is a file. Pass the directory that was given to fileStorage.`);
   }
   if (names === null) throw notAStorage(`${directory}: there is no such directory`);
-  if (names.length === 0) throw notAStorage(`${directory} is empty: no replica ever ran on it`);
+  if (contentsAmong(names).length === 0)
+    throw notAStorage(`${directory} is empty: no replica ever ran on it`);
   return names;
 }
 

@@ -203,6 +203,40 @@ describe('restoring a backup with invalid options', () => {
   });
 });
 
+describe('an output folder with a .gitignore', () => {
+  const [FILE, TEXT] = ['/data/new/.gitignore', Buffer.from('*.log\n')];
+
+  async function diskWithIgnoreFile(): Promise<MemoryDisk> {
+    const disk = await diskWith(backupOf(STATE));
+    await disk.makeDirectory('/data/new');
+    disk.files.set(FILE, TEXT);
+    return disk;
+  }
+
+  it('counts as empty only without other files, and keeps the .gitignore', async () => {
+    const disk = await diskWithIgnoreFile();
+    await restore(disk);
+    expect(await disk.list('/data/new')).toEqual(['.gitignore', 'm1', 'm2', 'm3']);
+    expect(disk.files.get(FILE)).toEqual(TEXT);
+    await expect(restore(disk)).rejects.toThrow('is not empty (m1, m2, m3)');
+  });
+
+  it('is unchanged after a restore in which any one disk operation fails', async () => {
+    const healthy = await diskWithIgnoreFile();
+    await restore(healthy);
+    for (let change = 1; change <= healthy.changes; change += 1) {
+      const disk = await diskWithIgnoreFile();
+      disk.failAt(change, 'EIO');
+      const made = await restore(disk).then(
+        () => ['m1', 'm2', 'm3'],
+        () => [],
+      );
+      expect(await disk.list('/data/new'), `change ${change}`).toEqual(['.gitignore', ...made]);
+      expect(disk.files.get(FILE)).toEqual(TEXT);
+    }
+  });
+});
+
 describe('an interrupted restore of a backup', () => {
   it.each(['ENOSPC', 'EIO'])(
     'leaves nothing behind when any one disk operation fails with %s',
