@@ -5,6 +5,7 @@ import { types } from 'node:util';
 import { isFakeDatePrototype } from '../common/codec/fake-date.ts';
 import { losesMark } from '../common/codec/value-packer.ts';
 import { fieldOf, invalidValue } from './refusals.ts';
+import { ROW_BYTES_MAX } from './tables/row-writer.ts';
 
 /**
  * This limit also makes a circular value a refusal, and not a stack overflow, which only some replicas might
@@ -22,8 +23,13 @@ const BIGINT_BITS_MAX = 4096;
  * @throws CommandRefused if a part of the value is not data.
  */
 export function copyData<Value>(value: Value, root: string): Value {
+  return visit(value, root, true) as Value;
+}
+
+/** @param keeps - If false, the copy of each part is dropped at once, and the value is only checked. */
+function visit(value: unknown, root: string, keeps: boolean): unknown {
   try {
-    return copy(value, 0) as Value;
+    return copy(value, 0, keeps);
   } catch (error) {
     throw error instanceof NotData ? invalidValue(fieldOf(root, error.path), error.problem) : error;
   }
@@ -35,6 +41,32 @@ export function copyData<Value>(value: Value, root: string): Value {
  */
 export function asData<Value>(value: Value, root: string): Value {
   return isSimple(value, 0) ? value : copyData(value, root);
+}
+
+/**
+ * Like `asData`, for a row. Each value takes at least one byte, so `encodeRow` refuses a row with more values than it may have
+ * bytes. Such a row is checked but not copied, because a large input and its copy may not fit into the heap together.
+ */
+export function asRow<Value>(value: Value, root: string): Value {
+  if (isSimple(value, 0)) return value;
+  if (valuesLeftAfter(value, ROW_BYTES_MAX, 0) >= 0) return copyData(value, root);
+  visit(value, root, false);
+  return value;
+}
+
+/** Counts down for each value that a copy would have, and stops below zero. */
+function valuesLeftAfter(value: unknown, before: number, depth: number): number {
+  let left = before - 1;
+  if (typeof value !== 'object' || value === null || depth === DEPTH_MAX) return left;
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length && left >= 0; at += 1)
+      left = valuesLeftAfter(value[at], left, depth + 1);
+    return left;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return left;
+  for (const field of Object.values(value))
+    if (field !== undefined && left >= 0) left = valuesLeftAfter(field, left, depth + 1);
+  return left;
 }
 
 /** Recognizes the most common data without allocating. It may return false for any value. */
@@ -64,14 +96,14 @@ class NotData {
   }
 }
 
-function copy(value: unknown, depth: number): unknown {
+function copy(value: unknown, depth: number, keeps: boolean): unknown {
   switch (typeof value) {
     case 'string':
       if (isPlainText(value)) return value;
       if (losesMark(value)) throw new NotData('begins with a byte order mark. Remove it, or use bytes');
       return value.toWellFormed();
     case 'object':
-      return value === null ? null : copyObject(value, depth);
+      return value === null ? null : copyObject(value, depth, keeps);
     case 'bigint':
       if (BigInt.asIntN(BIGINT_BITS_MAX, value) === value) return value;
       throw new NotData(`has more than ${BIGINT_BITS_MAX} bits`);
@@ -87,13 +119,13 @@ function copy(value: unknown, depth: number): unknown {
  * Built-in types are recognized by the shape of their prototypes, so that values from another realm work too
  * (`node:vm`).
  */
-function copyObject(value: object, depth: number): unknown {
+function copyObject(value: object, depth: number, keeps: boolean): unknown {
   if (depth === DEPTH_MAX) throw new NotData(`is circular, or has more than ${DEPTH_MAX} levels`);
   const prototype: object | null = Object.getPrototypeOf(value);
   if (Array.isArray(value)) {
-    if (Array.isArray(prototype)) return copyArray(value, depth);
+    if (Array.isArray(prototype)) return copyArray(value, depth, keeps);
   } else if (prototype === Object.prototype || prototype === null || isRoot(prototype))
-    return copyFields(value as Record<string, unknown>, depth);
+    return copyFields(value as Record<string, unknown>, depth, keeps);
   else if (types.isUint8Array(value))
     return Buffer.isBuffer(value) ? Buffer.from(new Uint8Array(value).buffer) : new Uint8Array(value);
   else if (types.isDate(value) && isDatePrototype(prototype)) {
@@ -114,22 +146,24 @@ function isRoot(prototype: object): boolean {
   return Object.getPrototypeOf(prototype) === null;
 }
 
-function copyArray(items: readonly unknown[], depth: number): unknown[] {
+function copyArray(items: readonly unknown[], depth: number, keeps: boolean): unknown[] {
   const copied: unknown[] = [];
+  let at = 0;
   try {
-    for (let at = 0; at < items.length; at += 1) {
+    for (; at < items.length; at += 1) {
       const item = items[at];
       if (item === undefined && !(at in items)) throw new NotData('is a hole in an array');
-      copied.push(copy(item, depth + 1));
+      const part = copy(item, depth + 1, keeps);
+      if (keeps) copied.push(part);
     }
   } catch (error) {
-    if (error instanceof NotData) error.path.unshift(copied.length);
+    if (error instanceof NotData) error.path.unshift(at);
     throw error;
   }
   return copied;
 }
 
-function copyFields(fields: Readonly<Record<string, unknown>>, depth: number): object {
+function copyFields(fields: Readonly<Record<string, unknown>>, depth: number, keeps: boolean): object {
   const copied: Record<string, unknown> = {};
   let name = '';
   try {
@@ -138,7 +172,8 @@ function copyFields(fields: Readonly<Record<string, unknown>>, depth: number): o
       if (field === undefined) continue;
       if (name === '__proto__' || !isPlainText(name))
         throw new NotData('is not allowed as the name of a field');
-      copied[name] = copy(field, depth + 1);
+      const part = copy(field, depth + 1, keeps);
+      if (keeps) copied[name] = part;
     }
   } catch (error) {
     if (error instanceof NotData) error.path.unshift(name);

@@ -1,5 +1,5 @@
 import type { Waits } from '../../node/base/defined-hooks.ts';
-import { asData, copyData } from '../data.ts';
+import { asRow, copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
 import type { Undo } from './indexes.ts';
@@ -268,7 +268,7 @@ export class Database {
         const undo = this.#undoFor(store);
         if (typeof row !== 'object' || row === null)
           throw invalidValue(store.name, 'takes only objects as rows');
-        store.put(asData(row, store.name), undo);
+        store.put(asRow(row, store.name), undo);
         return row;
       },
       delete: (key: unknown) => store.delete(key, this.#undoFor(store)),
@@ -285,7 +285,7 @@ export class Database {
         return row === undefined ? copyData(initial, store.name) : row[0];
       },
       set: (value: unknown) => {
-        store.put([asData(value, store.name)], this.#undoFor(store));
+        store.put([asRow(value, store.name)], this.#undoFor(store));
         return value;
       },
       clear: () => store.clear(this.#undoFor(store)),

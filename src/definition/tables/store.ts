@@ -161,7 +161,7 @@ export class Store {
   /**
    * Stores a row. Nothing has changed if this throws a refusal, so a handler may catch one.
    *
-   * @param row - A result of `asData` or of decoding. Its key is then the one that a restore computes.
+   * @param row - A result of `asRow` or of decoding. Its key is then the one that a restore computes.
    * @throws CommandRefused if the row or its key is too large, its key is invalid, or a unique index has its key.
    */
   put(row: unknown, undo: Undo | null): void {
