@@ -1,4 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
+import { emitWarning } from '../platform/warning.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { TlsLinks } from '../transport/tcp/tls/tls.ts';
 import { validityProblem } from '../transport/tcp/tls/tls-expiry.ts';
@@ -35,5 +36,5 @@ function warnOnce(message: string): void {
   if (warned.has(message)) return;
   if (warned.size === WARNED_MAX) warned.clear();
   warned.add(message);
-  process.emitWarning(`a client has a certificate problem: ${message}`, { type: 'KontikiWarning' });
+  emitWarning(`a client has a certificate problem: ${message}`);
 }
