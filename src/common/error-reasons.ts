@@ -37,7 +37,7 @@ export type ProposalDroppedReason =
   | RequestFailureReason
   /** A conflicting entry was committed. */
   | 'overwritten'
-  /** The request exceeds `commandBytesMax` or the replica's frame size. */
+  /** The request exceeds `commandBytesMax` or the replica's frame size, or its decoded form exceeds a member's heap. */
   | 'too-large'
   /** The command would grow the store of `coordination()`, and a member has no memory for that. */
   | 'short-of-memory'
@@ -61,7 +61,7 @@ export type ReadFailedReason =
   | RequestFailureReason
   /** On the replica that served a client, `query` or a codec threw. */
   | 'query-failed'
-  /** The answer exceeds the replica's frame size. */
+  /** The answer exceeds the replica's frame size, or the decoded query exceeds its heap. */
   | 'too-large'
   /** The replica has not applied everything that this client has already seen, or is replaying its log. */
   | 'behind'

@@ -138,6 +138,8 @@ export type OverloadReason =
   | 'pending-requests'
   /** The total size of the commands proposed in one event-loop turn exceeds `raft.uncommittedBytesMax`. */
   | 'queued-bytes'
+  /** The decoded request does not fit into a member's heap beside what that holds now. */
+  | 'short-of-memory'
   /** The session already has as many unanswered commands as the `sessionWindow` option allows. */
   | 'session-window'
   /** The replica already serves `subscriptionsMax` subscriptions or watches, or its watches keep too many bytes. */

@@ -6,6 +6,15 @@ import { BASE_BYTES, FULL_SHARE, RESERVED_SHARE_MAX, STATE_SHARE } from './memor
 /** The key of the `MemoryHooks` among a state machine's hooks. */
 export const memoryHooks: unique symbol = Symbol.for('kontiki.memory');
 
+/** The key of a `StandIn` among a state machine's hooks. `sqlDatabase` has one too. */
+export const standInHook: unique symbol = Symbol.for('kontiki.standIn');
+
+/**
+ * Returns a command that changes nothing, and that replicas of every release refuse, if possible with this message. A leader
+ * appends it in the place of a command that does not fit into a heap, if an earlier release has forwarded that.
+ */
+export type StandIn = (message: string) => unknown;
+
 export interface MemoryHooks {
   /** Estimates the memory that the state takes, in bytes. It is about the same on all members. */
   size(): number;

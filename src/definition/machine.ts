@@ -1,4 +1,5 @@
 import { InvalidOptions } from '../common/errors.ts';
+import { standInHook } from '../common/memory-hooks.ts';
 import { type DefinedHooks, definedKey, type MemoryPart, withRemedy } from '../node/base/defined-hooks.ts';
 import type { EvaluationHooks } from '../node/base/evaluation.ts';
 import {
@@ -14,7 +15,7 @@ import type { Index } from '../raft/log/entry.ts';
 import { readRows } from './admin/read-rows.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
-import type { DefinedCall, Outcome } from './envelope.ts';
+import { type DefinedCall, type Outcome, standInCall } from './envelope.ts';
 import { Handlers } from './handlers.ts';
 import { EXPIRY_TIMER } from './idempotency.ts';
 import type { Plan } from './plan.ts';
@@ -83,6 +84,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       digest: () => digestOf(database),
       migrate: (migration) => this.#migrate(migration),
       tryMigrate: (migration) => this.#migrate({ ...migration, isTrial: true }),
+      ...{ [standInHook]: standInCall },
       [definedKey]: {
         plan,
         database,

@@ -1,8 +1,10 @@
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { logCodec, userCodec } from '../common/codec/command-codec.ts';
+import { type StandIn, standInHook } from '../common/memory-hooks.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { Slices } from '../platform/slices.ts';
+import { heapOf } from '../platform/system/node-heap.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import { selfIsSoleVoter } from '../raft/membership/membership.ts';
 import { platformKey } from '../raft/option-validation.ts';
@@ -17,6 +19,7 @@ import { customPlatformOf, hostingOf } from './hosting.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
 import { Consistency } from './peers/consistency/consistency.ts';
 import { ReplicaMemory } from './peers/memory/replica-memory.ts';
+import { type RequestHeap, requestHeapOf } from './peers/memory/request-heap.ts';
 import { LeadershipRequests } from './requests/leadership-requests.ts';
 import { MembershipRequests } from './requests/membership-requests.ts';
 import { ProposalQueue } from './requests/proposals/proposal-queue.ts';
@@ -76,6 +79,11 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly codec: CommandCodec<Command>;
   readonly plugin: NodePlugin | undefined;
   readonly memory: ReplicaMemory | null;
+  /** Null in a simulation that has no heap. */
+  readonly requestHeap: RequestHeap | null;
+  /** The same, but also null with a custom codec, whose commands cannot be measured. */
+  readonly commandHeap: RequestHeap | null;
+  readonly standIn: StandIn | undefined;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
@@ -107,6 +115,9 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.clock = clock;
     this.codec = codec;
     this.plugin = pluginOf(stateMachine[hooks]);
+    this.requestHeap = requestHeapOf(heapOf(customPlatformOf(options)));
+    this.commandHeap = options.codec === undefined ? this.requestHeap : null;
+    this.standIn = Reflect.get(stateMachine[hooks] ?? {}, standInHook);
     this.instruments = new Instruments({ id, group }, clock);
     this.storage = new ObservedStorage(options.storage, this.instruments);
     this.settings = {

@@ -52,6 +52,15 @@ export interface ReadRecipient {
   onAnswer(answer: unknown): void;
 }
 
+/** Takes the place of a client's query that is decoded only when it runs. */
+export class EncodedQuery {
+  readonly decode: () => unknown;
+
+  constructor(decode: () => unknown) {
+    this.decode = decode;
+  }
+}
+
 interface ReadArguments<Query, Answer> {
   readonly query: Query;
   readonly maxStalenessMs: number | null;

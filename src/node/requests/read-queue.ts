@@ -22,7 +22,7 @@ import type { hooks, StateMachine } from '../base/state-machine.ts';
 import type { Applier } from '../state/applier.ts';
 import type { ProposalLimits } from './proposals/proposal-queue.ts';
 import { LazyQueryContext, takesQueryContext } from './query-context.ts';
-import { type Batch, QueuedRead, type ReadOwner, type ReadRecipient } from './queued-read.ts';
+import { type Batch, EncodedQuery, QueuedRead, type ReadOwner, type ReadRecipient } from './queued-read.ts';
 import { whyReadsWait } from './why-no-leader.ts';
 
 /** The components that the read queue uses. */
@@ -505,9 +505,10 @@ export class ReadQueue<Query, Answer> {
 
   #query(read: QueuedRead<Query, Answer>): Answer | Promise<Answer> {
     if (read.query instanceof Inspection) return read.query.work() as Answer;
-    if (!this.#passesContext) return this.#stateMachine.query(read.query);
+    const query = read.query instanceof EncodedQuery ? (read.query.decode() as Query) : read.query;
+    if (!this.#passesContext) return this.#stateMachine.query(query);
     read.queryContext = new LazyQueryContext();
-    return this.#stateMachine.query(read.query, read.queryContext);
+    return this.#stateMachine.query(query, read.queryContext);
   }
 }
 

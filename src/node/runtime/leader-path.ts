@@ -31,8 +31,8 @@ export interface LeaderPath {
 }
 
 /**
- * Builds the path that a batch of commands takes through a leader, from the `ProposalGate` to the Raft core. Each step calls the
- * next, all in one turn:
+ * Builds the path that a batch of commands takes through a leader, from the `ProposalGate` and the `HeapCheck` to the Raft core.
+ * Each step calls the next, all in one turn:
  *
  * 1. `LeaderStages` pauses the batch during an activation, and lets the *admission stage* make it wait. That stage is
  *    `MemberTurns` for a definition, and otherwise the plugin's, such as the trial of SQL writes.

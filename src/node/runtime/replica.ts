@@ -387,7 +387,8 @@ export class Replica implements ReplicaHandle {
         this.#parts.queue.queued.length > 0 &&
         mayBeProposed(core.state) &&
         !running.forwarding.holdsProposals &&
-        !running.stages.areBusy
+        !running.stages.areBusy &&
+        !running.heapCheck?.isWaiting
       )
         this.wake();
     } catch (error) {
@@ -452,6 +453,7 @@ export class Replica implements ReplicaHandle {
     }
     if (forwarding.holdsProposals) return;
     running.gate.beforeAppend();
+    if (!this.#fitHeaps(running)) return;
     if (stages.offer(core.state.self.id, this.#parts.queue.queued.all, this.#ownBatch(running)) !== 'passed')
       return;
     this.#parts.queue.flush(
@@ -461,11 +463,18 @@ export class Replica implements ReplicaHandle {
     if (role !== 'leader') services.schedule(forwarding);
   }
 
-  #ownBatch({ boot: { core }, stages }: RunningBoot): WaitingBatch {
+  /** See `HeapCheck.clears`. */
+  #fitHeaps({ state, heapCheck }: RunningBoot): boolean {
+    return state.role !== 'leader' || heapCheck === null || heapCheck.clears(this.#parts.queue.queued);
+  }
+
+  #ownBatch(running: RunningBoot): WaitingBatch {
+    const { stages } = running;
+    const { core } = running.boot;
     const { queue } = this.#parts;
     return {
       isDivisible: () => true,
-      take: () => queue.takeBatch(),
+      take: () => queue.takeBatch(() => this.#fitHeaps(running)),
       putBack: () => queue.putBack(),
       release: (proposals) => {
         // Otherwise the next drain forwards or refuses them.

@@ -7,8 +7,10 @@ import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-
 import { CommitAnnouncer } from '../peers/commit-announcer.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import { FitnessReports } from '../peers/fitness/fitness-reports.ts';
+import { MemberHeaps } from '../peers/memory/member-heaps.ts';
 import { MemoryGuard } from '../peers/memory/memory-guard.ts';
 import type { ReplicaMemory } from '../peers/memory/replica-memory.ts';
+import type { RequestHeap } from '../peers/memory/request-heap.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { ReadWindow } from '../peers/read-window.ts';
 import { SharedBoots } from '../peers/shared-boots.ts';
@@ -16,6 +18,7 @@ import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
 import { DefinitionWarnings } from '../requests/evaluation/definition-warnings.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
+import { HeapCheck, type HeapCheckParts } from '../requests/proposals/heap-check.ts';
 import type { LeaderStages } from '../requests/proposals/leader-stages.ts';
 import { ProposalGate } from '../requests/proposals/proposal-gate.ts';
 import type { ProposalQueue } from '../requests/proposals/proposal-queue.ts';
@@ -49,6 +52,9 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly timed: TimedState;
   readonly sessions: { readonly stamps: SessionStamps; readonly applied: AppliedSessions };
   readonly memory: ReplicaMemory | null;
+  readonly commandHeap: RequestHeap | null;
+  readonly codec: HeapCheckParts['codec'];
+  readonly standIn: HeapCheckParts['standIn'];
 }
 
 /** The features that run beside the Raft core for one boot (one opening of the storage). */
@@ -59,6 +65,8 @@ export class RunningBoot {
   readonly admission: VersionAdmission;
   readonly plugin: RunningPlugin | undefined;
   readonly memory: MemoryGuard | null;
+  /** Null if the commands cannot be measured, or there is no heap. */
+  readonly heapCheck: HeapCheck | null;
   readonly stages: LeaderStages;
   readonly gate: ProposalGate;
   readonly boots: SharedBoots;
@@ -73,7 +81,7 @@ export class RunningBoot {
   readonly #clock: BootClock;
 
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions, damage: RecurringDamage) {
-    const { instruments, timed, memory } = parts;
+    const { instruments, timed, memory, commandHeap } = parts;
     const { stamps } = parts.sessions;
     const { persistent } = parts.applier;
     const { state } = boot.core;
@@ -107,6 +115,13 @@ export class RunningBoot {
       stamps: stampKeeper,
     });
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
+    this.heapCheck =
+      commandHeap &&
+      new HeapCheck(
+        commandHeap,
+        new MemberHeaps(state, clock, negotiation, commandHeap.limit, actions.wake),
+        parts,
+      );
     const { defined } = parts.versions;
     const path = buildLeaderPath(parts, {
       core: boot.core,
@@ -119,7 +134,7 @@ export class RunningBoot {
       pluginAdmission: this.plugin?.admission,
     });
     this.stages = path.stages;
-    const forwardingParts = { negotiation, gate: this.gate, stages: this.stages };
+    const forwardingParts = { negotiation, gate: this.gate, stages: this.stages, heapCheck: this.heapCheck };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
     const announces = defined !== undefined && defined.announcesCommits !== false;

@@ -2,16 +2,26 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
 import { type Heap, type HeapUsage, simulatedHeap } from '../heap.ts';
 import { cgroupMemoryLimit } from './node-cgroup.ts';
+import { collectGarbage } from './node-collector.ts';
 
 const MIB = 2 ** 20;
 /** A container can be resized while it runs, but the kernel can be slow to produce a cgroup's statistics. */
 const CONTAINER_READ_EVERY_MS = 30_000;
 const LIMIT_READ_EVERY_MS = 1000;
+/** A collection counts as recent for this multiple of its duration. */
+const COLLECTION_LASTS = 10;
 
 let container = { limit: 0, readAt: Number.NEGATIVE_INFINITY };
 let recent = container;
+let collectedUntil = Number.NEGATIVE_INFINITY;
 
-const nodeHeap: Heap = { usage: oldGeneration, recentLimit };
+const nodeHeap: Heap = {
+  usage: oldGeneration,
+  recentLimit,
+  allocated,
+  collect,
+  wasJustCollected: () => performance.now() < collectedUntil,
+};
 
 /**
  * Returns the heap that belongs to a `platform` option. A simulation must not depend on the real heap, so a platform with a
@@ -41,6 +51,18 @@ function recentLimit(): number {
   if (performance.now() - recent.readAt >= LIMIT_READ_EVERY_MS)
     recent = { limit: oldGeneration().limit, readAt: performance.now() };
   return recent.limit;
+}
+
+function allocated(): number {
+  return getHeapStatistics().used_heap_size;
+}
+
+function collect(): number | null {
+  const beganAt = performance.now();
+  const isCollected = collectGarbage();
+  const now = performance.now();
+  collectedUntil = now + COLLECTION_LASTS * (now - beganAt);
+  return isCollected ? allocated() : null;
 }
 
 function containerLimit(): number {

@@ -1,3 +1,4 @@
+import { standInHook } from '../../common/memory-hooks.ts';
 import { assertOptions } from '../../common/option-checks.ts';
 import type { MigrationHooks } from '../../node/base/migrations.ts';
 import {
@@ -18,6 +19,7 @@ import { databaseOptions, type SqlDatabaseOptions } from './commands/options.ts'
 import { warnOfLimitations } from './limitations.ts';
 import { addressHook } from './protocol/direct-address.ts';
 import type { SqlCommand, SqlQuery } from './protocol/protocol.ts';
+import { refusal } from './protocol/refusals.ts';
 import { Queries } from './queries.ts';
 import { type DatabasePlatform, ReplicaState } from './replica-state.ts';
 import { stopAtLostFunction } from './writer/lost-functions.ts';
@@ -48,6 +50,9 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
       ...hooksOf(state),
       ...{ [pluginHook]: new DatabasePlugin(migrationHooksOf(state), writerHooksOf(state, options)) },
       ...{ [addressHook]: state.addressOf },
+      ...{
+        [standInHook]: (message: string) => state.format.refusal(refusal('TOOBIG', message), null, false),
+      },
     },
     get sqliteVersion() {
       return state.status.sqliteVersion;

@@ -1,4 +1,4 @@
-import { encodeSessionRecord } from '../../common/sessions/session-record.ts';
+import { encodeSessionRecord, parseSessionRecord } from '../../common/sessions/session-record.ts';
 import type { BootActions } from '../../node/base/boot.ts';
 import type { BootService } from '../../node/base/service.ts';
 import type { VersionAgreement } from '../../node/peers/versions/version-agreement.ts';
@@ -171,9 +171,10 @@ export class CommandTrials implements BootService, AdmissionStage {
   #replace({ offer, position }: OfferedCandidate, substitute: unknown): void {
     const { taken, place } = offer as Turn;
     const proposal = taken[position] as Proposed;
-    const record = commandIn(proposal, this.#parts.codec)?.record;
+    const record = proposal.kind === 'session' ? parseSessionRecord(proposal.payload) : null;
     const command = this.#parts.codec.encode(substitute);
-    const payload = record ? encodeSessionRecord({ ...record, command }, record.stampMs) : command;
+    const payload =
+      record?.kind === 'command' ? encodeSessionRecord({ ...record, command }, record.stampMs) : command;
     this.#substitutes.set(proposal, { ...proposal, payload });
     // A batch can need another trial for each refused statement, and the other members must not wait for them all.
     this.#waiting.delete(place.source);

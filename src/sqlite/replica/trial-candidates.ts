@@ -6,6 +6,7 @@ import type { AppliedVersions } from '../../node/state/applied-versions.ts';
 import { stampOfCall } from '../../node/state/time/stamp-table.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Stamp } from '../../storage/library-format.ts';
+import { DecodingBudget } from './decoding-budget.ts';
 import { commandIn, type DecodedCommand } from './upcoming-commands.ts';
 import type { Candidate } from './writer-hooks.ts';
 
@@ -42,11 +43,14 @@ export function candidatesOf(
   const [term, version] = [state.hardState.term, versions.active.stateMachine];
   let index = state.log.lastIndex;
   let mayEndSession = false;
+  const endsBefore = trialLimit();
   for (const offer of offers) {
     const followsEnd = mayEndSession;
     index += 1;
     for (const [position, proposal] of offer.proposals.entries()) {
       index += 1;
+      if (endsBefore(offer, position, candidates.length))
+        return [...candidates, postponed(offer, position, { index, term, version })];
       const decoded = commandIn(proposal, codec);
       const mustWait = offer.isDivisible ? mayEndSession : followsEnd;
       mayEndSession ||= endsSessions(decoded, sessions.applied);
@@ -65,6 +69,31 @@ export function candidatesOf(
     }
   }
   return candidates;
+}
+
+/**
+ * Returns a function that is given each proposal in order, and says whether the heap makes the trial end before it. A trial needs
+ * one candidate to make progress, and cannot divide every offer.
+ */
+function trialLimit(): (offer: Offer, position: number, candidates: number) => boolean {
+  const budget = new DecodingBudget();
+  return ({ proposals, isDivisible }, position, candidates) =>
+    !budget.takes(proposals[position] as Proposed) && candidates > 0 && (isDivisible || position === 0);
+}
+
+/** Returns a candidate that only marks where the trial ends, because no further command may be decoded. */
+function postponed(offer: Offer, position: number, meta: Candidate['meta']): OfferedCandidate {
+  return {
+    offer,
+    position,
+    meta,
+    mustWait: true,
+    command: null,
+    bytes: 0,
+    timeoutMs: undefined,
+    waitedMs: 0,
+    isTied: false,
+  };
 }
 
 /** Returns a function that is given the next session commands in order, and says which of them will be executed. */

@@ -5,6 +5,7 @@ import type { UpcomingEntries } from '../../node/state/applier.ts';
 import { stampOfCall } from '../../node/state/time/stamp-table.ts';
 import type { CommandProposal } from '../../raft/log/proposal.ts';
 import { parseStampRecord } from '../../storage/library-format.ts';
+import { DecodingBudget } from './decoding-budget.ts';
 import type { PlacedCommand } from './writer-hooks.ts';
 
 export interface DecodedCommand {
@@ -33,10 +34,12 @@ export function* upcomingCommands(
   versions: AppliedVersions,
   codec: CommandCodec<unknown>,
 ): Generator<PlacedCommand> {
+  const budget = new DecodingBudget();
   let stamp = versions.stamps.latest;
   for (let position = from; position < entries.length && stamp !== null; position += 1) {
     const entry = entries[position];
     if (entry?.kind !== 'command' && entry?.kind !== 'session') return;
+    if (!budget.takes(entry)) return;
     const { index, term, payload } = entry;
     const recorded = entry.kind === 'session' ? parseStampRecord(payload) : null;
     const decoded = recorded === null ? commandIn(entry, codec) : null;

@@ -7,11 +7,13 @@ import type { ProposalsRefused, ProposeAnswer, ProposeRequest } from '../../../r
 import type { RaftState } from '../../../raft/state.ts';
 import { keyOf, type MemberKey } from '../../peers/consistency/disputes.ts';
 import { type Appended, OFFER_AGAIN } from '../proposals/appender.ts';
+import type { HeapCheck } from '../proposals/heap-check.ts';
 import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
+import type { FirstRefused } from './first-refused.ts';
 import type { PartialAnswer } from './partial-answer.ts';
 
-type Answer = ProposeAnswer | PartialAnswer;
+type Answer = ProposeAnswer | PartialAnswer | FirstRefused;
 
 /** A request that has passed the gate or the admission stage may have lost the proposals at its end. */
 type Request = ProposeRequest & { readonly isReleased?: boolean; readonly isCut?: boolean };
@@ -28,6 +30,8 @@ export interface ForwardedProposalsActions {
   ): Appended | null;
   send(to: ReplicaId, answer: Answer): void;
   takesPartialAnswers(sender: ReplicaId): boolean;
+  takesFirstRefused(sender: ReplicaId): boolean;
+  readonly heapCheck: Pick<HeapCheck, 'verdictOnForwarded' | 'standInFor'> | null;
   readonly gate: Pick<ProposalGate, 'admit'>;
   readonly stages: Pick<LeaderStages, 'offer' | 'extend'>;
 }
@@ -99,10 +103,12 @@ export class ForwardedProposals {
     if (offered.length === 0) return { ...refused, reason: 'not-received' };
     const deferred = { ...refused, ...OFFER_AGAIN };
     const isDivisible = (): boolean => this.#actions.takesPartialAnswers(from);
-    const count =
+    const admitted =
       isHighPriority || request.isReleased ? offered.length : this.#admit(from, request, isDivisible);
-    if (count === 0) return deferred;
-    const proposals = offered.slice(0, count);
+    if (admitted === 0) return deferred;
+    const proposals = this.#fitting(from, request, admitted);
+    if ('requestId' in proposals) return proposals;
+    const count = proposals.length;
     const stage = this.#actions.stages.offer(from.id, proposals, {
       isDivisible,
       take: () => proposals,
@@ -124,6 +130,30 @@ export class ForwardedProposals {
     if (!result.left) return isCut ? { ...answer, count } : answer;
     this.#extend(from, { ...answer, count: count - result.left }, proposals, isHighPriority);
     return null;
+  }
+
+  /**
+   * Returns those of the admitted proposals that may go on, or else the answer. One that does not fit into a heap fails alone: the batch ends before
+   * it, and once it comes first it is refused. An earlier release can refuse only a whole batch, so it gets a stand-in appended.
+   * Without one, it is told of an overload, for this proposal and those behind it.
+   */
+  #fitting(from: ReplicaId, request: Request, admitted: number): readonly CommandProposal[] | Answer {
+    const { heapCheck } = this.#actions;
+    const { requestId } = request;
+    const proposals = request.proposals.slice(0, admitted);
+    if (heapCheck === null || request.isReleased) return proposals;
+    const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
+    for (const [position, proposal] of proposals.entries()) {
+      const refusal = heapCheck.verdictOnForwarded(proposal);
+      if (refusal === null) continue;
+      if (position > 0 && this.#actions.takesPartialAnswers(from)) return proposals.slice(0, position);
+      if (refusal === 'unknown') return { ...refused, ...OFFER_AGAIN };
+      if (this.#actions.takesFirstRefused(from)) return { requestId, refusal };
+      const standIn = heapCheck.standInFor(proposal, refusal);
+      if (standIn === null) return { ...refused, reason: 'uncommitted-bytes' };
+      proposals[position] = standIn;
+    }
+    return proposals;
   }
 
   /** Only a leader with `replicate: 'writes'` does this, and every release with that mode takes partial answers. */
@@ -164,8 +194,8 @@ export class ForwardedProposals {
  * Returns true for a `not-received` answer, which tells a follower that its forwarded proposals have not
  * arrived. The leader must not cache that answer, because they may still arrive.
  */
-function isProvisional(answer: ProposeAnswer): boolean {
-  return !answer.accepted && answer.reason === 'not-received';
+function isProvisional(answer: Answer): boolean {
+  return 'accepted' in answer && !answer.accepted && answer.reason === 'not-received';
 }
 
 function reasonOf(refused: Extract<Appended, { readonly accepted: false }>): ProposalsRefused['reason'] {

@@ -13,6 +13,7 @@ import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
 import { overloadedAt } from '../proposals/proposal-refusal.ts';
 import type { QueuedProposal } from '../proposals/queued-proposal.ts';
 import { forwardingProbe, parseProbeAnswer } from './capability-probe.ts';
+import type { FirstRefused } from './first-refused.ts';
 import { inTransitMs } from './hand-over.ts';
 import { encodePriorityRequest, PRIORITY_TOPIC } from './priority-request.ts';
 
@@ -149,21 +150,40 @@ export class Forwarder {
 
   /** @param count - How many of the proposals the leader has accepted, if not all. */
   onAnswer(from: ReplicaId, answer: ProposeAnswer, count?: number): void {
-    const inFlight = this.#inFlight;
-    if (
-      inFlight === null ||
-      !sameRequest(inFlight.requestId, answer.requestId) ||
-      !sameMember(inFlight.to, from)
-    )
-      return;
+    const inFlight = this.#answeredBy(from, answer.requestId);
+    if (inFlight === null) return;
     if (!answer.accepted && answer.reason === 'not-received') {
       inFlight.isLost = true;
       return;
     }
+    this.#settle(() => {
+      if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first, count);
+      else this.#onRefused(inFlight, answer);
+    });
+  }
+
+  onFirstRefused(from: ReplicaId, { requestId, refusal }: FirstRefused): void {
+    const inFlight = this.#answeredBy(from, requestId);
+    if (inFlight === null) return;
+    this.#settle(() => {
+      this.#outgoing.waiting.addFirst(inFlight.proposals.slice(1));
+      inFlight.proposals[0]?.request.fail(refusal);
+    });
+  }
+
+  /** Returns the request in flight, unless the answer is for another. */
+  #answeredBy(from: ReplicaId, requestId: RequestId): InFlightRequest | null {
+    const inFlight = this.#inFlight;
+    return inFlight && sameRequest(inFlight.requestId, requestId) && sameMember(inFlight.to, from)
+      ? inFlight
+      : null;
+  }
+
+  /** Ends the request in flight. `passOn` decides what becomes of its proposals. */
+  #settle(passOn: () => void): void {
     this.#inFlight = null;
     this.#timer.stop();
-    if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first, count);
-    else this.#onRefused(inFlight, answer);
+    passOn();
     this.#outgoing.settled();
     this.#actions.wake();
   }

@@ -7,10 +7,12 @@ import type { RaftState } from '../../../raft/state.ts';
 import type { Boot, BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
+import type { HeapCheck } from '../proposals/heap-check.ts';
 import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
+import { encodeFirstRefused, FIRST_REFUSED_TOPIC, parseFirstRefused } from './first-refused.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
 import { inTransitMs } from './hand-over.ts';
@@ -21,6 +23,7 @@ interface ForwardingParts {
   readonly negotiation: Negotiation;
   readonly gate: ProposalGate;
   readonly stages: LeaderStages;
+  readonly heapCheck: HeapCheck | null;
 }
 
 /**
@@ -42,7 +45,7 @@ export class Forwarding implements BootService {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { negotiation, gate, stages }: ForwardingParts,
+    { negotiation, gate, stages, heapCheck }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -52,10 +55,15 @@ export class Forwarding implements BootService {
     this.#actions = actions;
     this.#forwarder = new Forwarder(state, clock, outgoing, negotiation, { send, wake: actions.wake });
     this.#forwarded = new ForwardedProposals(state, {
-      send: (to, answer) =>
-        'count' in answer
-          ? negotiation.send(to, PARTIAL_TOPIC, encodePartialAnswer(answer))
-          : send(to, answer),
+      send: (to, answer) => {
+        if ('refusal' in answer) negotiation.send(to, FIRST_REFUSED_TOPIC, encodeFirstRefused(answer));
+        else if ('count' in answer) negotiation.send(to, PARTIAL_TOPIC, encodePartialAnswer(answer));
+        else send(to, answer);
+      },
+      takesFirstRefused: (sender) =>
+        negotiation.reportOf(sender)?.from.boot === sender.boot &&
+        negotiation.supports(sender, FIRST_REFUSED_TOPIC),
+      heapCheck,
       takesPartialAnswers: (sender) => {
         const isKnown = negotiation.reportOf(sender)?.from.boot === sender.boot;
         if (!isKnown) negotiation.ask(sender);
@@ -80,6 +88,11 @@ export class Forwarding implements BootService {
       const answer = parsePartialAnswer(body);
       if (answer !== null) this.#forwarder.onAnswer(from, answer, answer.count);
     });
+    if (heapCheck !== null)
+      negotiation.handle(FIRST_REFUSED_TOPIC, (from, body) => {
+        const answer = parseFirstRefused(body);
+        if (answer !== null) this.#forwarder.onFirstRefused(from, answer);
+      });
   }
 
   /**

@@ -258,9 +258,13 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     if (left.length > 0) this.queued.addFirst(left);
   }
 
-  /** Sets the first batch aside for the admission stage, unless one is aside already, and returns it. */
-  takeBatch(): readonly QueuedProposal[] {
-    if (this.#taken.length > 0) return this.#taken;
+  /**
+   * Sets the first batch aside for the admission stage, unless one is aside already, and returns it.
+   *
+   * @param mayProceed - Checks the proposals that have arrived since the stage was offered the queue.
+   */
+  takeBatch(mayProceed: () => boolean = () => true): readonly QueuedProposal[] {
+    if (this.#taken.length > 0 || !mayProceed()) return this.#taken;
     this.batcher.dropLate(this.queued.all);
     const queued = this.queued.takeAll();
     this.#taken = this.batcher.take(queued);

@@ -1,5 +1,12 @@
 import { RenewedMap } from '../../../common/collections/renewed-map.ts';
-import { KontikiError, messageOf, Overloaded, SessionExpired } from '../../../common/errors.ts';
+import {
+  KontikiError,
+  messageOf,
+  OutcomeUnknown,
+  Overloaded,
+  ProposalDropped,
+  SessionExpired,
+} from '../../../common/errors.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
 import { refusalError, type SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { SessionId, Unstamped } from '../../../common/sessions/session-record.ts';
@@ -206,7 +213,7 @@ export class ClientSession<Command, Result> {
         (outcome) => this.#answer(sequence, outcome),
         (error) => {
           if (error instanceof KontikiError && error.outcomeKnown) this.#adjustAttempts(sequence, -1);
-          throw error;
+          throw (this.#unanswered.get(sequence) ?? 0) > 0 ? refusalOfRetry(error) : error;
         },
       );
   }
@@ -244,6 +251,13 @@ export class ClientSession<Command, Result> {
     const attempts = this.#unanswered.get(sequence);
     if (attempts !== undefined) this.#unanswered.set(sequence, attempts + by);
   }
+}
+
+/** A leader refuses a retry that no longer fits into a heap, but that says nothing about the earlier attempts. */
+function refusalOfRetry(error: unknown): unknown {
+  if (!(error instanceof ProposalDropped) || error.reason !== 'too-large') return error;
+  const why = `an earlier attempt may have been applied; the retry was not: ${error.message}`;
+  return new OutcomeUnknown(why, { reason: 'retry-failed', cause: error });
 }
 
 /** Returns the token of a newly opened session that has sent no commands. */

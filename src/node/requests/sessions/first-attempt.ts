@@ -5,6 +5,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { cachedEntry } from '../../../raft/log/log.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
+import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 
 /**
  * The timeout for reading a session command's first attempt from the log, to compare it with a retry. The
@@ -22,29 +23,33 @@ export class FirstAttempts {
   readonly #clock: Clock;
   readonly #codec: CommandCodec<unknown>;
   readonly #replica: ReplicaHandle;
+  readonly #heap: RequestHeap | null;
   readonly #isSubstitute: (logged: unknown, command: unknown) => boolean;
 
   /** @param isSubstitute - Whether a leader has appended `logged` in the place of `command`. */
   constructor(
     clock: Clock,
     codec: CommandCodec<unknown>,
-    replica: ReplicaHandle,
+    { replica, heap }: { readonly replica: ReplicaHandle; readonly heap: RequestHeap | null },
     isSubstitute = (_logged: unknown, _command: unknown) => false,
   ) {
     this.#isSubstitute = isSubstitute;
     this.#clock = clock;
     this.#codec = codec;
     this.#replica = replica;
+    this.#heap = heap;
   }
 
   /**
-   * Whether the entry at `index` executed a command other than `command`. False if the entry cannot be read.
+   * Whether the entry at `index` executed a command other than `command`. False if the entry cannot be read, or
+   * the heap has no room for both.
    */
   async isDifferentCommand(index: Index, command: Uint8Array): Promise<boolean> {
     const entry = await this.#entry(index);
     const record = entry?.kind === 'session' ? parseSessionRecord(entry.payload) : null;
     if (record?.kind !== 'command' || Buffer.compare(record.command, command) === 0) return false;
     try {
+      if (!this.#fitTogether(record.command, command)) return false;
       // Compare the decoded values, because another release of the program may encode the same command
       // differently.
       const first = this.#codec.decode(record.command);
@@ -53,6 +58,12 @@ export class FirstAttempts {
     } catch {
       return true;
     }
+  }
+
+  #fitTogether(first: Uint8Array, retry: Uint8Array): boolean {
+    const heap = this.#heap;
+    if (heap === null || heap.surelyFits(first.length + retry.length)) return true;
+    return heap.refusalOf('command', heap.measure(first).bytes + heap.measure(retry).bytes) === null;
   }
 
   async #entry(index: Index): Promise<Entry | undefined> {

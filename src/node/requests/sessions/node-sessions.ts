@@ -21,6 +21,7 @@ import type { Allocate } from '../../../transport/wire/byte-writer.ts';
 import type { DefinedHooks } from '../../base/defined-hooks.ts';
 import type { Emit } from '../../base/events.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
+import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 import { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { resolveSessionLimits, type SessionSettings } from '../../sessions/session-limits.ts';
 import { SessionStamps } from '../../sessions/session-stamps.ts';
@@ -52,6 +53,7 @@ interface NodeSessionsParts<Command, Result> {
       readonly plugin: { readonly admission?: AdmissionStage | null } | undefined;
     } | null;
   };
+  readonly commandHeap?: RequestHeap | null | undefined;
   readonly plugin?: { readonly isSubstitute?: (command: unknown) => boolean } | undefined;
   readonly versions?: { readonly defined: DefinedHooks | undefined };
   readonly emit: Emit;
@@ -75,7 +77,16 @@ export class NodeSessions<Command, Result> {
   readonly #port: SessionPort<Command, Result>;
 
   constructor(
-    { clock, settings, queue, replica, emit, plugin, versions }: NodeSessionsParts<Command, Result>,
+    {
+      clock,
+      settings,
+      queue,
+      replica,
+      emit,
+      plugin,
+      versions,
+      commandHeap,
+    }: NodeSessionsParts<Command, Result>,
     options: NodeSessionsOptions<Result>,
     codec: CommandCodec<Command>,
   ) {
@@ -93,7 +104,7 @@ export class NodeSessions<Command, Result> {
     this.#firstAttempts = new FirstAttempts(
       clock,
       codec,
-      replica,
+      { replica, heap: commandHeap ?? null },
       plugin?.isSubstitute ?? versions?.defined?.evaluation?.isEntryOf,
     );
     this.applied = new AppliedSessions(

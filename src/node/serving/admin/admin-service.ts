@@ -24,6 +24,7 @@ import type { Transport } from '../../../transport/contract.ts';
 import { MalformedFrame } from '../../../transport/errors.ts';
 import type { AdminCallEvent, AdminCaller } from '../../base/admin-events.ts';
 import type { Emit } from '../../base/events.ts';
+import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 import { AdminCall, type AdminOperation, type AdminOperations } from './admin-call.ts';
 import type { ServeAdmin } from './admin-option.ts';
 import type { AdminTarget } from './admin-target.ts';
@@ -190,7 +191,10 @@ export class AdminService {
   async #run({ channel, calls }: AdminClient, request: CallRequest, caller: AdminCaller): Promise<unknown> {
     this.counts.calls += 1;
     const operation = this.#admit(request.operation);
-    const call = new AdminCall(request, argumentsOf(request, operation), channel, this.#clock);
+    // All groups of a server share one heap.
+    const [target] = this.#targets.values();
+    const heap = target?.parts.requestHeap ?? null;
+    const call = new AdminCall(request, argumentsOf(request, operation, heap), channel, this.#clock);
     const event = { call: this.counts.calls, operation: request.operation, group: request.group, caller };
     // The application's data does not belong in a log.
     const { data: _, ...logged } = call.arguments;
@@ -241,13 +245,18 @@ const UNIDENTIFIED: ClientIdentity = { address: 'unknown', certificate: null };
 const ENDED = new AdminFailed('the call has ended', { reason: 'aborted' });
 
 /** @throws InvalidOptions */
-function argumentsOf({ payload }: CallRequest, { parameters }: AdminOperation): Record<string, unknown> {
+function argumentsOf(
+  { payload }: CallRequest,
+  { parameters }: AdminOperation,
+  heap: RequestHeap | null,
+): Record<string, unknown> {
   if (payload.length > ARGUMENT_BYTES_MAX)
     throw new InvalidOptions([
       `the arguments have ${payload.length} bytes; the limit is ${ARGUMENT_BYTES_MAX}`,
     ]);
   let values: unknown;
   try {
+    heap?.check('query', payload);
     values = adminValues.decode(payload);
   } catch (error) {
     throw new InvalidOptions([`the arguments cannot be decoded: ${messageOf(error)}`]);

@@ -1,6 +1,7 @@
 import { failed, type RequestOutcome } from '../../../common/client-protocol/client-answer.ts';
 import { InvalidOptions, Overloaded, ReadFailed, TooStale } from '../../../common/errors.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
+import { isRefusalOfSize } from '../../peers/memory/request-heap.ts';
 
 /**
  * Converts what `query` or a codec threw. That can be the error of another node or client, which the client
@@ -8,7 +9,10 @@ import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
  */
 export const queryFailure = (error: unknown): RequestOutcome =>
   failed(
-    isInstance(error, Overloaded) || isInstance(error, TooStale) || isInstance(error, InvalidOptions)
+    isInstance(error, Overloaded) ||
+      isInstance(error, TooStale) ||
+      isInstance(error, InvalidOptions) ||
+      isRefusalOfSize(error)
       ? error
       : new ReadFailed(`the query failed: ${messageOf(error)}`, { reason: 'query-failed' }),
   );

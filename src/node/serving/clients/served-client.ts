@@ -3,15 +3,13 @@ import {
   isExtendedVersion,
   type RequestOutcome,
 } from '../../../common/client-protocol/client-answer.ts';
-import { isSerializableError } from '../../../common/client-protocol/client-failure.ts';
 import {
   type ClientRequest,
   decodeClientRequest,
   type StreamRequest,
 } from '../../../common/client-protocol/client-request.ts';
 import { RenewedMap } from '../../../common/collections/renewed-map.ts';
-import { NotLeader, Overloaded, ProposalDropped, ReadFailed } from '../../../common/errors.ts';
-import type { SignalWatcher } from '../../../common/requests/abort-signal.ts';
+import { Overloaded, ProposalDropped, ReadFailed } from '../../../common/errors.ts';
 import { AwaitingCaller } from '../../../common/requests/caller.ts';
 import { PRIORITY_RESERVE } from '../../../common/requests/priority.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
@@ -20,13 +18,14 @@ import type { SessionId } from '../../../common/sessions/session-record.ts';
 import { onAbort } from '../../../platform/on-abort.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import type { ChannelOwner, ClientChannel } from '../../../transport/client-channel.ts';
-import type { ReadRecipient } from '../../requests/queued-read.ts';
+import { isRefusalOfSize } from '../../peers/memory/request-heap.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
 import { parseSessionToken } from '../../requests/sessions/session-token.ts';
 import { AnswerQueue } from './answer-queue.ts';
 import { queryFailure } from './query-failure.ts';
 import { QueryPacer } from './query-pacer.ts';
 import { type AcceptedRequest, ServedCommand } from './served-command.ts';
+import { ServedRead } from './served-read.ts';
 import { ServedSubscriptions } from './served-subscriptions.ts';
 import { ServedWatches } from './served-watches.ts';
 import type { ServingNode } from './serving-node.ts';
@@ -273,7 +272,7 @@ export class ServedClient implements ChannelOwner {
     accepted: AcceptedRequest,
   ): void {
     const { consistency, maxStalenessMs, query } = request;
-    const recipient = new ServedRead(this, accepted, this.#node.longQueries !== 'none');
+    const recipient = new ServedRead(this, this.#node, accepted);
     const options = {
       timeoutMs,
       signal,
@@ -283,13 +282,12 @@ export class ServedClient implements ChannelOwner {
       recipient,
     };
     try {
-      const { api, queries } = this.#node;
-      const decoded = queries.decode(query);
-      if (request.kind === 'short-read' && this.#node.isLong(decoded))
-        this.finish(accepted, { kind: 'long' });
-      else api.read(decoded, options).catch((error: unknown) => recipient.onFailed(error));
+      const opened = recipient.open(query);
+      if (request.kind === 'short-read' && recipient.isLong(opened)) recipient.finish({ kind: 'long' });
+      else this.#node.api.read(opened, options).catch((error: unknown) => recipient.onFailed(error));
     } catch (error) {
-      this.finish(accepted, queryFailure(error));
+      if (isRefusalOfSize(error) || isInstance(error, Overloaded)) this.#node.countRefusal('read', error);
+      recipient.finish(queryFailure(error));
     }
   }
 
@@ -300,11 +298,7 @@ export class ServedClient implements ChannelOwner {
     try {
       command = node.admit(request.command);
     } catch (error) {
-      const reason = isInstance(error, ProposalDropped) ? error.reason : 'undecodable';
-      this.finish(
-        accepted,
-        failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`, { reason })),
-      );
+      this.finish(accepted, failed(notProposed(error)));
       return;
     }
     const payload = node.sessions.encode({ kind: 'command', id, sequence, lowestUnanswered, command });
@@ -324,62 +318,19 @@ const tooLarge = ({ kind }: RequestOutcome, why: string): RequestOutcome =>
     ? { kind: 'refused', reason: 'result-dropped', why }
     : failed(new ReadFailed(why, { reason: 'too-large' }));
 
+/** Converts an error of `ServingNode.admit`. A custom codec can throw anything, and a client must not retry after that. */
+function notProposed(error: unknown): Error {
+  const why = `the command was not proposed: ${messageOf(error)}`;
+  if (isInstance(error, Overloaded) && error.reason === 'short-of-memory')
+    return new Overloaded(error.reason, why);
+  return new ProposalDropped(why, {
+    reason: isInstance(error, ProposalDropped) ? error.reason : 'undecodable',
+  });
+}
+
 interface DeferredCommand {
   readonly request: RequestOf<'command'>;
   readonly accepted: AcceptedRequest;
   /** The time at which the client stops waiting for the command. */
   readonly deadline: number;
-}
-
-/** Sends the answer of a query at once, so that its size is known before the client's next query runs. */
-class ServedRead implements ReadRecipient {
-  readonly mayWithdraw: boolean;
-  readonly #client: ServedClient;
-  readonly #accepted: AcceptedRequest;
-  #request: SignalWatcher | null = null;
-  #state: 'waiting' | 'withdrawn' | 'running' | 'thrown' = 'waiting';
-
-  constructor(client: ServedClient, accepted: AcceptedRequest, mayWithdraw: boolean) {
-    this.#client = client;
-    this.#accepted = accepted;
-    this.mayWithdraw = mayWithdraw;
-  }
-
-  get isBusy(): boolean {
-    return this.#client.holdsQueries;
-  }
-
-  cancel(): void {
-    this.#request?.onAborted('cancelled by the client');
-  }
-
-  withdraw(): void {
-    if (this.#state !== 'waiting') return;
-    this.#state = 'withdrawn';
-    this.cancel();
-  }
-
-  onAbortable(request: SignalWatcher): void {
-    this.#request = request;
-    this.#client.abortableReads.set(this.#accepted.id, this);
-  }
-
-  onPending(): void {
-    this.#state = 'running';
-    this.#client.pacer.onStarted();
-  }
-
-  onQueryThrew(): void {
-    this.#state = 'thrown';
-  }
-
-  onFailed(error: unknown): void {
-    const cause = this.#state === 'withdrawn' ? new NotLeader(null) : error;
-    const isReplicaError = this.#state !== 'thrown' && isSerializableError(cause);
-    this.#client.finish(this.#accepted, isReplicaError ? failed(cause) : queryFailure(cause));
-  }
-
-  onAnswer(answer: unknown): void {
-    this.#client.finish(this.#accepted, this.#client.answered(answer));
-  }
 }

@@ -43,11 +43,12 @@ export class ServedCommand implements Caller<SessionOutcome> {
 
   /**
    * Reports a failed proposal to the client. A client gives up on a command after `ProposalDropped`, but
-   * retries after `NotLeader`. So `ProposalDropped` is reserved for commands that this node cannot accept at
+   * retries after `NotLeader`. So `ProposalDropped` is reserved for commands that the cluster cannot accept at
    * all, and a proposal that was merely lost is reported as `NotLeader`.
    */
   reject(error: unknown): void {
-    this.#finish(failed(error instanceof ProposalDropped ? new NotLeader(null) : error));
+    const isLost = error instanceof ProposalDropped && error.reason !== 'too-large';
+    this.#finish(failed(isLost ? new NotLeader(null) : error));
   }
 
   #finishAfter(checked: Promise<SessionOutcome>): void {

@@ -4,6 +4,7 @@ import { isPackedBytes } from '../../../common/codec/value-packer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
 import { hooks, type StateMachineHooks } from '../../base/state-machine.ts';
+import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
 import type { AnyNodeParts } from '../served-parts.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
@@ -30,6 +31,8 @@ export class ServingNode {
   readonly subscriptions: AnyNodeParts['subscriptions'];
   readonly queries: CommandCodec<unknown>;
   readonly answers: CommandCodec<unknown>;
+  /** Null if the queries cannot be measured, or there is no heap. */
+  readonly queryHeap: RequestHeap | null;
   readonly longQueries: LongQueries;
   readonly takesBarriers: boolean;
   readonly isLong: (query: unknown) => boolean;
@@ -48,6 +51,7 @@ export class ServingNode {
     this.subscriptions = parts.subscriptions;
     this.queries = remoteCodec('queryCodec', options.queryCodec);
     this.answers = remoteCodec('answerCodec', options.answerCodec);
+    this.queryHeap = options.queryCodec === undefined ? parts.requestHeap : null;
     const given = options.stateMachine[hooks];
     const declared = given?.longQueries ?? false;
     this.longQueries = typeof declared === 'function' ? 'some' : declared ? 'all' : 'none';
@@ -81,11 +85,26 @@ export class ServingNode {
    * Validates a client's encoded command, and returns the bytes to append to the log. Every replica must be
    * able to decode every log entry, so only bytes that this node's codec would produce are appended.
    *
-   * @throws if the codec cannot decode or re-encode the command, or the command is too large.
+   * @throws if the codec cannot decode or re-encode the command, or the command is too large for the log or for the heap.
    */
   admit(command: Uint8Array): Uint8Array {
-    return this.#usesDefaultCodec && isPackedBytes(command)
-      ? this.#parts.queue.checkSize(command)
-      : this.#parts.queue.encode(this.#commands.decode(command));
+    const { queue, commandHeap } = this.#parts;
+    // A custom codec may shorten a command, so only the default one knows the size in advance.
+    if (this.#usesDefaultCodec) {
+      queue.checkSize(command);
+      if (isPackedBytes(command)) return command;
+    }
+    try {
+      commandHeap?.check('command', command, true);
+    } catch (error) {
+      this.countRefusal('proposal', error);
+      throw error;
+    }
+    return queue.encode(this.#commands.decode(command));
+  }
+
+  /** Counts a request that has failed before it reached the node's queues. */
+  countRefusal(kind: 'proposal' | 'read', error: unknown): void {
+    this.#parts.instruments.requestRefused(kind, error);
   }
 }

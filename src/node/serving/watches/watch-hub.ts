@@ -11,6 +11,7 @@ import {
 import { Pacer, Slices } from '../../../platform/slices.ts';
 import type { DefinedHooks } from '../../base/defined-hooks.ts';
 import type { ReplicaMemory } from '../../peers/memory/replica-memory.ts';
+import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 import type { ReadQueue } from '../../requests/read-queue.ts';
 import { type HubParts, SUBSCRIPTIONS_MAX, type SubscriptionHub } from '../subscriptions/subscription-hub.ts';
 import { RerunSchedule } from './rerun-schedule.ts';
@@ -22,6 +23,7 @@ export interface WatchHubParts extends Pick<HubParts, 'clock' | 'replica' | 'con
   readonly versions: { readonly defined: DefinedHooks | undefined };
   readonly subscriptions: Pick<SubscriptionHub, 'listen' | 'isServing'>;
   readonly memory: ReplicaMemory | null;
+  readonly requestHeap: RequestHeap | null;
 }
 
 /** The most that the watches of one replica keep. A small heap lowers it (`ReplicaMemory.holdForWatches`). */
@@ -258,7 +260,9 @@ export class WatchHub {
   #evaluate(query: WatchedQuery): void {
     let result = ACCEPTED;
     const run = (): void => {
-      const call = calls.decode(Buffer.from(query.key, 'latin1'));
+      const encoded = Buffer.from(query.key, 'latin1');
+      this.#parts.requestHeap?.check('query', encoded);
+      const call = calls.decode(encoded);
       result = encodeResult(outcomes.encode(this.#query(call)));
     };
     const reads = (this.#parts.versions.defined as DefinedHooks).track(run, () => {

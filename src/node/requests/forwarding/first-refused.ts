@@ -1,0 +1,40 @@
+import { Overloaded, ProposalDropped } from '../../../common/errors.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
+import type { RequestId } from '../../../raft/identity.ts';
+
+/**
+ * The topic of an extension message that refuses the first proposal of a request, because it does not fit into a heap. The leader
+ * has appended none of the request, and the follower sends the other proposals again.
+ */
+export const FIRST_REFUSED_TOPIC = 'first-refused';
+
+export interface FirstRefused {
+  readonly requestId: RequestId;
+  /** Either `ProposalDropped` or `Overloaded`. */
+  readonly refusal: Error;
+}
+
+/** The body has the request's boot and sequence as little-endian doubles, a byte that is 1 for a shortage, and the message. */
+const KIND_AT = 16;
+
+export function encodeFirstRefused({ requestId, refusal }: FirstRefused): Uint8Array {
+  const head = Buffer.alloc(KIND_AT + 1);
+  head.writeDoubleLE(requestId.boot, 0);
+  head.writeDoubleLE(requestId.sequence, 8);
+  head[KIND_AT] = Number(refusal instanceof Overloaded);
+  return Buffer.concat([head, Buffer.from(refusal.message)]);
+}
+
+/** Returns null if the body is malformed. */
+export function parseFirstRefused(body: Uint8Array): FirstRefused | null {
+  if (body.length <= KIND_AT) return null;
+  const bytes = bufferOf(body);
+  const message = bytes.toString('utf8', KIND_AT + 1);
+  return {
+    requestId: { boot: bytes.readDoubleLE(0), sequence: bytes.readDoubleLE(8) },
+    refusal:
+      bytes[KIND_AT] === 1
+        ? new Overloaded('short-of-memory', message)
+        : new ProposalDropped(message, { reason: 'too-large' }),
+  };
+}

@@ -1,0 +1,101 @@
+import type { CommandCodec } from '../../../common/codec/command-codec.ts';
+import { ASK_MEMBERS_FROM_BYTES, SMALL_REQUEST_BYTES } from '../../../common/memory-factors.ts';
+import type { StandIn } from '../../../common/memory-hooks.ts';
+import { encodeSessionRecord, parseSessionRecord } from '../../../common/sessions/session-record.ts';
+import type { CommandProposal } from '../../../raft/log/proposal.ts';
+import type { MemberHeaps } from '../../peers/memory/member-heaps.ts';
+import type { ReplicaMemory } from '../../peers/memory/replica-memory.ts';
+import { noRoom, type RequestHeap, roomIn, tooLarge } from '../../peers/memory/request-heap.ts';
+import type { AppliedVersions } from '../../state/applied-versions.ts';
+import type { ProposalList } from './proposal-list.ts';
+import { decodedBytesOf } from './proposal-size.ts';
+
+export interface HeapCheckParts {
+  readonly codec: CommandCodec<unknown>;
+  readonly versions: Pick<AppliedVersions, 'defined'>;
+  readonly memory: ReplicaMemory | null;
+  /** Only Kontiki's own state machines have one. */
+  readonly standIn: StandIn | undefined;
+}
+
+/** The refusal of a command, null if it may be appended, or `unknown` until the members have reported their heaps. */
+export type HeapVerdict = Error | null | 'unknown';
+
+/**
+ * Lets a leader refuse a command whose decoded form does not fit into the heap of a member that would decode it. This is the last
+ * place to do so: a committed entry is never refused, and would end that member again at every start.
+ *
+ * The member that received the call has checked only its own heap, and a member of release 0.10.0 has checked nothing.
+ */
+export class HeapCheck {
+  readonly #heap: RequestHeap;
+  readonly #members: MemberHeaps;
+  readonly #parts: HeapCheckParts;
+  /** The leader's own proposals can wait for many turns after they have passed. */
+  readonly #passed = new WeakSet<CommandProposal>();
+
+  constructor(heap: RequestHeap, members: MemberHeaps, parts: HeapCheckParts) {
+    this.#heap = heap;
+    this.#members = members;
+    this.#parts = parts;
+  }
+
+  /** Whether a verdict waits for a report. The replica is woken afterwards. */
+  get isWaiting(): boolean {
+    return this.#members.isWaiting;
+  }
+
+  /** Fails the leader's own proposals that do not fit. Returns false if the others must wait, so that they keep their order. */
+  clears(queued: ProposalList): boolean {
+    if (queued.bytes <= SMALL_REQUEST_BYTES) return true;
+    for (const proposal of queued.all) {
+      if (isSmall(proposal) || proposal.request.settled || this.#passed.has(proposal)) continue;
+      const verdict = this.isWaiting ? 'unknown' : this.#verdictOn(proposal);
+      if (verdict === 'unknown') return false;
+      if (verdict === null) this.#passed.add(proposal);
+      else proposal.request.fail(verdict);
+    }
+    // The admission stage decodes what is in the list, even if its caller has left.
+    if (queued.all.some((one) => !isSmall(one) && !this.#passed.has(one))) queued.forgetAllSettled();
+    return true;
+  }
+
+  /** The form of a refusal depends on the sender's release, so it too waits for the reports. */
+  verdictOnForwarded(proposal: CommandProposal): HeapVerdict {
+    const verdict = isSmall(proposal) ? null : this.#verdictOn(proposal);
+    return verdict === null || this.#members.areKnown() ? verdict : 'unknown';
+  }
+
+  /**
+   * Returns a harmless proposal that fails in the place of this one, or null if the state machine has none. It keeps the session
+   * and the sequence number, so an earlier attempt that has committed still decides the result (dissertation 6.3).
+   */
+  standInFor({ kind, payload }: CommandProposal, refusal: Error): CommandProposal | null {
+    const { standIn, codec } = this.#parts;
+    if (standIn === undefined) return null;
+    const command = codec.encode(standIn(refusal.message));
+    const record = kind === 'session' ? parseSessionRecord(payload) : null;
+    if (record?.kind !== 'command') return { kind, payload: command };
+    return { kind, payload: encodeSessionRecord({ ...record, command }, record.stampMs) };
+  }
+
+  #verdictOn(proposal: CommandProposal): HeapVerdict {
+    const { versions, memory } = this.#parts;
+    const isReplayed = versions.defined?.evaluation?.isActive() !== true;
+    if (!isReplayed && this.#heap.surelyFits(proposal.payload.length)) return null;
+    const bytes = decodedBytesOf(proposal, this.#heap.limit);
+    const own = this.#heap.refusalOf('command', bytes, 'the leader');
+    if (own !== null || !isReplayed || bytes < ASK_MEMBERS_FROM_BYTES) return own;
+    if (!this.#members.areKnown()) return 'unknown';
+    const smallest = this.#members.smallest();
+    if (smallest === null) return null;
+    const { id, limit } = smallest;
+    if (bytes > roomIn(limit)) return tooLarge('command', id, limit);
+    const stateBytes = memory?.measure() ?? 0;
+    return bytes + stateBytes > roomIn(limit) ? noRoom('command', bytes, id, limit - stateBytes) : null;
+  }
+}
+
+function isSmall({ payload }: CommandProposal): boolean {
+  return payload.length <= SMALL_REQUEST_BYTES;
+}

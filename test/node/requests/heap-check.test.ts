@@ -1,0 +1,172 @@
+import { cell, defineStateMachine } from 'kontiki';
+import { connect } from 'kontiki/client';
+import { describe, expect, it } from 'vitest';
+import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
+import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { simulatedHeap } from '../../../src/platform/heap.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
+
+const MIB = 2 ** 20;
+/** Takes about this many MiB once decoded, and 9 bytes for each 12 KiB before. Its items are one object. */
+const inputOf = (mib: number) => Array(Math.ceil(mib * 84)).fill({ 1023: 1 });
+const outcomeOf = (call: Promise<unknown>) =>
+  call.catch(({ name, reason, details }) => `${name} ${reason ?? details.reason}`);
+
+const counting = (replicate: 'commands' | 'writes') => () =>
+  defineStateMachine({
+    replicate,
+    tables: { calls: cell(0) },
+    commands: { count: (db, _input: unknown) => db.calls.set(db.calls.get() + 1) },
+    queries: {},
+  }).create();
+const handWritten = () => {
+  let calls = 0;
+  return { apply: () => ++calls, query: () => calls };
+};
+const count = (node, input: unknown = null) =>
+  outcomeOf(node.propose([1, 'count', input], { forward: true }));
+
+/** Runs a cluster that n1 leads. A member without a heap checks and reports nothing, as one of release 0.10.0. */
+function play(create, heapsMiB: readonly (number | null)[], script) {
+  const cluster = new VirtualCluster(create);
+  const usedBytes = { n1: 0, n2: 0, n3: 0 };
+  const { clock, random } = cluster.clientPlatform;
+  const optionsOf = (id: string, mib: number | null) => {
+    const heap = mib && {
+      ...heapWithLimit(mib * MIB),
+      allocated: () => usedBytes[id],
+      collect: () => usedBytes[id],
+    };
+    return { serveClients: true, platform: { clock, random: random.stream(id), [simulatedHeap]: heap } };
+  };
+  return cluster.play(async () => {
+    await cluster.startAll((id) => optionsOf(id, heapsMiB[cluster.ids.indexOf(id)]));
+    if (cluster.leader.id !== 'n1') await cluster.leader.transferLeadership('n1');
+    await cluster.settle();
+    const restart = (id: string, mib: number) =>
+      cluster.start(id, optionsOf(id, mib)).then(() => cluster.settle());
+    await script({ cluster, usedBytes, restart, leader: cluster.node('n1'), follower: cluster.node('n2') });
+    await cluster.close();
+  });
+}
+
+describe('a command that a follower could not decode', () => {
+  it.each([
+    ['a definition with replayed commands', counting('commands')],
+    ['a hand-written state machine', handWritten],
+  ])('fails alone with %s, and the others keep their order', (_, create) =>
+    play(create, [512, 512, 40], async ({ leader, follower }) => {
+      const inputs = [null, inputOf(30), inputOf(18), null];
+      expect(await Promise.all(inputs.map((input) => count(leader, input)))).toEqual([
+        1,
+        'ProposalDropped too-large',
+        2,
+        3,
+      ]);
+      expect(await Promise.all(inputs.map((input) => count(follower, input)))).toEqual([
+        4,
+        'ProposalDropped too-large',
+        5,
+        6,
+      ]);
+    }),
+  );
+
+  it('passes if only the leader runs handlers', () =>
+    play(counting('writes'), [512, 40, 40], async ({ leader }) => {
+      expect(await count(leader, inputOf(30))).toBe(1);
+    }));
+
+  it('is judged by the heap with which the follower has last started', () =>
+    play(handWritten, [512, 512, 512], async ({ leader, restart }) => {
+      expect(await count(leader, inputOf(30))).toBe(1);
+      await restart('n3', 40);
+      expect(await count(leader, inputOf(30))).toBe('ProposalDropped too-large');
+      await restart('n3', 512);
+      expect(await count(leader, inputOf(30))).toBe(2);
+    }));
+
+  it('is refused even if the first query for the heaps is lost', () =>
+    play(handWritten, [512, 512, 40], async ({ cluster, leader }) => {
+      let losses = 4;
+      cluster.fate = (message) => (extensionIn(message) !== null && losses-- > 0 ? 0 : undefined);
+      expect(await count(leader, inputOf(30))).toBe('ProposalDropped too-large');
+    }));
+
+  it('reaches a client as too large, after one attempt', () =>
+    play(handWritten, [512, 512, 40], async ({ cluster, leader }) => {
+      const client = connect({ members: cluster.members, platform: cluster.clientPlatform });
+      expect(await count(client)).toBe(1);
+      const before = leader.metrics().raft_proposals_total;
+      expect(await count(client, inputOf(30))).toBe('ProposalDropped too-large');
+      expect(leader.metrics().raft_proposals_total - before).toBe(1);
+      await client.close();
+    }));
+
+  it('has an unknown outcome as a retry, because the first attempt may have committed', () =>
+    play(handWritten, [512, 512, 512], async ({ leader, restart }) => {
+      const session = await leader.session();
+      const command = inputOf(30);
+      await session.propose(command);
+      const aborted = new AbortController();
+      const first = outcomeOf(session.propose(command, { signal: aborted.signal }));
+      const { lastIndex } = leader.status();
+      while (leader.status().lastIndex === lastIndex) await leader.read(null, { consistency: 'local' });
+      aborted.abort();
+      expect(await first).toBe('OutcomeUnknown aborted');
+      await restart('n3', 40);
+      expect(await outcomeOf(session.retry(command, { sequence: session.unanswered.at(-1) }))).toBe(
+        'OutcomeUnknown retry-failed',
+      );
+    }));
+});
+
+it('a member that is down delays only the first large command, and a small one asks nothing', () =>
+  play(handWritten, [512, 512, 512], async ({ cluster, leader, restart }) => {
+    await restart('n3', 512);
+    await cluster.stop('n3');
+    const delayOf = async (input: unknown) => {
+      const beganAt = cluster.clock.now();
+      expect(await count(leader, input)).toBeTypeOf('number');
+      return cluster.clock.now() - beganAt;
+    };
+    expect(await delayOf(inputOf(10))).toBeLessThan(10);
+    expect(await delayOf(inputOf(20))).toBeLessThan(1000);
+    expect(await delayOf(inputOf(20))).toBeLessThan(10);
+  }));
+
+describe('a leader whose heap is nearly full', () => {
+  it('refuses a large command as an overload until there is room, and takes smaller ones meanwhile', () =>
+    play(counting('writes'), [100, 512, 512], async ({ follower, usedBytes }) => {
+      usedBytes.n1 = 96 * MIB;
+      const inputs = [inputOf(20), 'x'.repeat(1e6), null];
+      expect(await Promise.all(inputs.map((input) => count(follower, input)))).toEqual([
+        'Overloaded short-of-memory',
+        1,
+        2,
+      ]);
+      usedBytes.n1 = 70 * MIB;
+      expect(await count(follower, inputOf(20))).toBe(3);
+    }));
+});
+
+describe('beside a follower that knows no refusal of a single command', () => {
+  const inputs = [null, inputOf(30), null];
+
+  it.each([
+    ['writes', 'CommandRefused short-of-memory'],
+    ['commands', 'CommandRefused malformed'],
+  ] as const)("a definition's leader with '%s' appends a stand-in", (mode, refusal) =>
+    play(counting(mode), [40, null, null], async ({ follower }) => {
+      expect(await Promise.all(inputs.map((input) => count(follower, input)))).toEqual([1, refusal, 2]);
+    }),
+  );
+
+  it('the leader of a hand-written state machine reports an overload', () =>
+    play(handWritten, [40, null, null], async ({ follower }) => {
+      expect(await Promise.all(inputs.slice(0, 2).map((input) => count(follower, input)))).toEqual([
+        1,
+        'Overloaded uncommitted-bytes',
+      ]);
+    }));
+});
