@@ -18,6 +18,10 @@ export class ServiceHolder implements ProcessService {
 
   constructor(options: SharedServiceOptions) {
     this.#options = options;
+    // A server that stops waits for its requests, and those would wait for a start that may never finish.
+    this.stopping.addEventListener('abort', () => {
+      if (this.#run?.service === null) void this.close();
+    });
   }
 
   get stopping(): AbortSignal {
