@@ -1,6 +1,7 @@
 // A sample user program that CI type-checks against the packed package. It imports the package's entry points
 // and defines its own state machine.
 import { RaftNode, type RaftNodeOptions, type StateMachine, snapshotPolicy } from 'kontiki';
+import { liveValue } from 'kontiki/browser';
 import { fc, underFaults } from 'kontiki/lab';
 import { metricProducer } from 'kontiki/opentelemetry';
 import { collectMetrics } from 'kontiki/prom-client';
@@ -9,7 +10,9 @@ import { fileStorage } from 'kontiki/storage';
 import { storageConformance } from 'kontiki/storage/conformance';
 import { Toxiproxy } from 'kontiki/toxiproxy';
 import { tcpTransport } from 'kontiki/transport';
+import { sharedService } from 'kontiki/web';
 
+export const web = [sharedService, liveValue];
 export const effectsOf = (core: RaftCore): CoreEffect[] => core.takeEffects();
 
 class Counter implements StateMachine<number, number, null, number> {

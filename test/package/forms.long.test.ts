@@ -120,8 +120,16 @@ describe('`import` and `require`', () => {
     expect(surfaceOf('createRequire(import.meta.url)(name)')).toEqual(separate);
   });
 
+  it('resolve `kontiki/browser` to a module that a page can load alone', () => {
+    const program = `import { readFileSync } from 'node:fs';
+      const text = readFileSync(new URL(import.meta.resolve('kontiki/browser')), 'base64');
+      console.log(JSON.stringify(Object.keys(await import('data:text/javascript;base64,' + text))));`;
+    expect(resultOf(write('page.mjs', program))).toEqual(['liveValue']);
+  });
+
   it.each([
     ['kontiki/client', 'src/client/client.js'],
+    ['kontiki/web', 'src/web/shared-service.js'],
     ['kontiki/service', 'src/service/service.js'],
   ])('of %s load no replica', (entry, module) => {
     const { files } = runRecordingLoads([write('entry.mjs', `import '${entry}';`)], cwd, dist);
