@@ -109,15 +109,15 @@ export async function realCluster(specs: readonly MemberSpec[], replicate = 'wri
     endpoints,
     rawClient,
     expectAllToRun,
-    callFrom: (at: number, call: string, count: number) => whileRunning(callFrom(children[at], call, count)),
+    callFrom: (at: number, count: number) => whileRunning(callFrom(children[at], count)),
   };
 }
 
 let lastId = 0;
 
-function callFrom(child: ChildProcess, call: string, count: number): Promise<unknown> {
+function callFrom(child: ChildProcess, count: number): Promise<unknown> {
   const id = ++lastId;
-  child.send({ id, call, count });
+  child.send({ id, count });
   return new Promise((resolve) =>
     child.on(
       'message',

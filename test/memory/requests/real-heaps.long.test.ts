@@ -154,7 +154,8 @@ it(
 );
 
 describe('with unequal heaps', TIMEOUT, () => {
-  const large = call('count', ordinary.pairs(4e6));
+  // This shape is quick to decode, so that no member misses a heartbeat.
+  const large = call('count', extreme['objects with one high index'](25_000));
 
   it('a large leader refuses a command that its small followers would have to decode', async () => {
     const cluster = await realCluster([{ heapMiB: 2048 }, { heapMiB: 256 }, { heapMiB: 256 }], 'commands');
@@ -163,7 +164,7 @@ describe('with unequal heaps', TIMEOUT, () => {
         reason: 'too-large',
         message: expect.stringMatching(/heap of n[23], which has 256 MiB/),
       });
-    expect(await cluster.callFrom(1, 'machine', 1.8e6)).toBe(1.8e6);
+    expect(await cluster.callFrom(1, 12_000)).toBe(12_000);
     cluster.expectAllToRun();
   });
 
@@ -179,7 +180,7 @@ describe('with unequal heaps', TIMEOUT, () => {
         { heapMiB: 2048, project },
         { heapMiB: 256, project },
       ]);
-      const outcomes = await Promise.all([1, 4e6, 2].map((count) => cluster.callFrom(1, 'machine', count)));
+      const outcomes = await Promise.all([1, 25_000, 2].map((count) => cluster.callFrom(1, count)));
       expect(outcomes).toMatchObject([
         1,
         { ...error, message: expect.stringContaining('heap of the leader, which has 256 MiB') },
