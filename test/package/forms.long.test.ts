@@ -120,6 +120,11 @@ describe('`import` and `require`', () => {
     expect(surfaceOf('createRequire(import.meta.url)(name)')).toEqual(separate);
   });
 
+  it('resolve `kontiki/browser` to CommonJS under the conditions of Jest with jsdom', () => {
+    const program = write('jsdom.cjs', "console.log(JSON.stringify(require.resolve('kontiki/browser')));");
+    expect(resultOf('--no-addons', '--conditions=browser', program)).toMatch(/browser\.cjs$/);
+  });
+
   it('resolve `kontiki/browser` to a module that a page can load alone', () => {
     const program = `import { readFileSync } from 'node:fs';
       const text = readFileSync(new URL(import.meta.resolve('kontiki/browser')), 'base64');

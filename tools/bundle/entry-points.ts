@@ -19,9 +19,12 @@ interface Conditions {
   readonly default: string;
 }
 
-/** The conditions of `kontiki/browser`. It has no classes, and `import` must resolve to the file that a page can load. */
+/**
+ * The conditions of `kontiki/browser`. It has no classes, and `import` must resolve to the file that a page can load. `require` is
+ * nested in the conditions of Jest's two environments, because TypeScript would pair its file with the types of an ES module.
+ */
 interface PlainConditions {
-  readonly require: string;
+  readonly browser: { readonly require: string };
   readonly default: string;
 }
 
@@ -44,8 +47,11 @@ export const wrappedEntryPoints: readonly WrappedEntryPoint[] = exported
 export const entryPoints: readonly EntryPoint[] = [
   ...wrappedEntryPoints,
   ...exported
-    .filter((conditions) => 'require' in conditions)
-    .map((conditions) => ({ separate: inDist(conditions.default), bundle: inDist(conditions.require) })),
+    .filter((conditions) => 'browser' in conditions)
+    .map((conditions) => ({
+      separate: inDist(conditions.default),
+      bundle: inDist(conditions.browser.require),
+    })),
 ];
 
 /** Returns the specifier with which one file of `dist` imports another. */
