@@ -28,6 +28,7 @@ import { benchSimulator } from './simulator.ts';
 import { benchSql } from './sql.ts';
 import { benchStart } from './start.ts';
 import { benchStorage } from './storage.ts';
+import { benchStreams } from './streams.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
 import { reportingStealTime } from './support/steal-time.ts';
 import { benchSustained } from './sustained.ts';
@@ -58,6 +59,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other),
   'tables-main': () => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, undefined, true),
   watches: (rounds = 7) => benchWatches(flags.other, rounds),
+  streams: (minutes = 10) => benchStreams(minutes),
   pages: async (rounds = 9) => benchPages(rounds),
   limits: () => benchLimits(scratch, cases),
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
