@@ -1,14 +1,13 @@
 // Builds the template `typescript` as its Dockerfile says, and runs three servers behind nginx, with the page open in Chromium.
-import { execSync, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { execSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { describe, expect } from 'vitest';
 import { itInBrowser, openPage } from '../browser/browser.ts';
 import { startServers } from '../examples/template-servers.ts';
 import { temporaryFolder } from '../support/folders.ts';
+import { hasNginx, startNginx } from './nginx.ts';
 import { packedTemplate } from './packed-template.ts';
 
 const PATIENTLY = { timeout: 60_000, interval: 100 };
@@ -26,32 +25,6 @@ function buildImage(project: string): string {
       shell(`cp -a ${sources} '${join(stages.at(-1), target)}'`, fromBuild ? stages[0] : project);
   }
   return stages.at(-1);
-}
-
-/** Starts nginx with its default settings for a proxy, and returns its URL. */
-async function startNginx(ports: readonly number[]): Promise<string> {
-  const [[port], folder] = [await freePorts(1), temporaryFolder()];
-  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    (kind) => `${kind}_temp_path ${kind};`,
-  );
-  writeFileSync(
-    join(folder, 'nginx.conf'),
-    `daemon off; master_process off; pid nginx.pid; events {}
-    http {
-      access_log off; ${paths.join(' ')}
-      upstream hotel { ${ports.map((one) => `server 127.0.0.1:${one};`).join(' ')} }
-      server { listen 127.0.0.1:${port}; location / { proxy_pass http://hotel; } }
-    }`,
-  );
-  const nginx = spawn('nginx', ['-p', folder, '-c', 'nginx.conf', '-e', 'error.log'], { stdio: 'ignore' });
-  const exited = once(nginx, 'exit');
-  onTestFinished(async () => {
-    nginx.kill('SIGKILL');
-    await exited;
-  });
-  const url = `http://127.0.0.1:${port}/`;
-  await expect.poll(async () => (await fetch(`${url}live`)).status, PATIENTLY).toBe(200);
-  return url;
 }
 
 /** Books one room after another, and repeats a request with its key until it is acknowledged. */
@@ -84,7 +57,7 @@ function keepBooking(url: string) {
   };
 }
 
-describe.skipIf(spawnSync('nginx', ['-v']).status !== 0)('behind nginx', () => {
+describe.skipIf(!hasNginx)('behind nginx', () => {
   const template = packedTemplate('typescript');
 
   itInBrowser(

@@ -2,55 +2,19 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import { blocksOf } from '../support/doc-programs.ts';
 import { temporaryFolder } from '../support/folders.ts';
+import { frameworkProject, NEXT, next, VITE } from './frameworks/project.ts';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const NEXT = 'node_modules/next/dist/bin/next';
-const VITE = 'node_modules/vite/bin/vite.js';
-const SVELTEKIT = [
-  'vite@7',
-  'svelte@5',
-  '@sveltejs/kit@2',
-  '@sveltejs/adapter-node@5',
-  '@sveltejs/vite-plugin-svelte@6',
-];
 const PATIENTLY = { timeout: 120_000, interval: 250 };
 const STOP_WITHIN_MS = 5_000;
-const cwd = mkdtempSync(join(tmpdir(), 'kontiki-tools-'));
-// The development server of Next.js asks the npm registry for its latest version, which the test does not need.
-const NO_REMOTE_FETCH = `const { fetch } = globalThis;
-  globalThis.fetch = async (target, ...rest) => {
-    if (String(target.url ?? target).startsWith('https:')) throw new Error('this test is offline');
-    return fetch(target, ...rest);
-  };`;
-const NODE_OPTIONS = `--require ${JSON.stringify(join(cwd, 'offline.cjs'))}`;
-const env = { PATH: process.env.PATH, NEXT_TELEMETRY_DISABLED: '1', NODE_OPTIONS };
+const { cwd, env, node, write, edit } = frameworkProject(['tsx@4', '@vercel/nft@1', 'nodemon@3']);
 const run = promisify(execFile);
-const node = async (...args: string[]) => (await run(process.execPath, args, { cwd, env })).stdout;
-
-function write(name: string, text: string): void {
-  mkdirSync(dirname(join(cwd, name)), { recursive: true });
-  writeFileSync(join(cwd, name), text);
-}
-
-/** Changes a file until the end of the test. */
-function edit(name: string, from: string, to: string): void {
-  const text = readFileSync(join(cwd, name), 'utf8');
-  expect(text).toContain(from);
-  onTestFinished(() => write(name, text));
-  write(name, text.replace(from, to));
-}
-
-const next = (...args: string[]) => [NEXT, ...args, '--hostname', '127.0.0.1'];
 
 async function serveWith(args: readonly string[], variables: object) {
   const [port] = await freePorts(1);
@@ -74,10 +38,15 @@ async function serveWith(args: readonly string[], variables: object) {
   return {
     post,
     add: async (amount: number) => (await post(amount)).json(),
-    /** Returns the function that reads the next event, which is undefined at the end of the stream. */
+    /** Returns the function that reads the next event other than a keep-alive. That is undefined at the end of the stream. */
     async watch() {
       const reader = (await fetch(url)).body.pipeThrough(new TextDecoderStream()).getReader();
-      return async () => (await reader.read()).value;
+      return async () => {
+        for (;;) {
+          const event = (await reader.read()).value?.replaceAll('event: alive\ndata:\n\n', '');
+          if (event !== '') return event;
+        }
+      };
     },
     stop: () => child.kill() && exited,
   };
@@ -102,30 +71,6 @@ async function memberVariables() {
     KONTIKI_DIRECTORY: temporaryFolder(),
   };
 }
-
-beforeAll(async () => {
-  write('package.json', '{"type": "module"}');
-  write('src/app.html', '%sveltekit.head%<div>%sveltekit.body%</div>');
-  write(
-    'svelte.config.js',
-    "import adapter from '@sveltejs/adapter-node'; export default { kit: { adapter: adapter() } };",
-  );
-  write(
-    'vite.config.js',
-    `import { sveltekit } from '@sveltejs/kit/vite';
-    export default { plugins: [sveltekit()], server: { host: '127.0.0.1', port: Number(process.env.PORT) } };`,
-  );
-  write('offline.cjs', NO_REMOTE_FETCH);
-  const { stdout } = await run('npm', ['pack', '--silent', '--ignore-scripts', ROOT], { cwd });
-  const packages = [`./${stdout.trim()}`, 'tsx@4', 'next@16', 'react@19', 'react-dom@19', '@vercel/nft@1'];
-  await run('npm', ['install', '--ignore-scripts', '--no-audit', ...packages, 'zod@4'], { cwd });
-  await run('npm', ['install', '--ignore-scripts', '--no-audit', '--save-dev', 'nodemon@3', ...SVELTEKIT], {
-    cwd,
-  });
-  for (const { name, code } of blocksOf(readFileSync(join(ROOT, 'docs/guide/frameworks.md'), 'utf8')))
-    if (name !== undefined) write(name, code);
-}, 600_000);
-afterAll(() => rmSync(cwd, { recursive: true, force: true }), 600_000);
 
 it.each(['module', 'commonjs'])(
   'a TypeScript module works under tsx, in a package of type %s',
@@ -162,7 +107,7 @@ it.each([
 ])('`%s build` starts no member, and its output runs as a member and as a client', async (_, tool, args) => {
   await node(tool, 'build');
   expect(existsSync(join(cwd, 'kontiki-data'))).toBe(false);
-  const variables = { ...(await memberVariables()), NODE_ENV: 'production', HOST: '127.0.0.1' };
+  const variables = { ...(await memberVariables()), NODE_ENV: 'production' };
   const member = await serveWith(args, variables);
   const client = await serveWith(args, { ...variables, KONTIKI_ROLE: 'client' });
   const nextEvent = await expectCounter(client, member);
@@ -170,8 +115,11 @@ it.each([
   expect(await nextEvent()).toBeUndefined();
 });
 
-it('the recipe also works if `next build` bundles and minifies Kontiki', async () => {
-  edit('next.config.mjs', "'kontiki'", '');
+it.each([
+  ['bundles and minifies Kontiki', "'kontiki'", ''],
+  ['has Cache Components', '{', '{ cacheComponents: true,'],
+])('the recipe also works if `next build` %s', async (_, from, to) => {
+  edit('next.config.mjs', from, to);
   await node(NEXT, 'build');
   await expectCounter(await serveWith(next('start'), await memberVariables()));
 });
@@ -192,6 +140,15 @@ it.each(['--turbopack', '--webpack'])(
     cpSync(join(cwd, '.next/standalone'), deployed, { recursive: true, verbatimSymlinks: true });
     const variables = { ...(await memberVariables()), HOSTNAME: '127.0.0.1' };
     await expectCounter(await serveWith([join(deployed, 'server.js')], variables));
+
+    // In the project, the next build would delete a relative directory.
+    const relative = { ...env, ...variables, KONTIKI_DIRECTORY: 'data', PORT: String(await freePorts(1)) };
+    const refused = run(process.execPath, ['.next/standalone/server.js'], {
+      cwd,
+      env: relative,
+      timeout: 60_000,
+    });
+    await expect(refused).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('next build') });
   },
 );
 
