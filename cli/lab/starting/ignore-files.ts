@@ -1,5 +1,5 @@
 // Keeps the keys, backups and data that the guides create in a project out of version control and container images.
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Keys and backups are matched in every folder. A name that source code could have too is matched only at the project's root. */
@@ -20,9 +20,17 @@ const IGNORED: readonly string[] = [
   '/data/',
   '/*-data/',
   'kontiki-data/',
-  'backups/',
-  'restored/',
-  'recovered/',
+  // The files of a member's directory, wherever it was restored to.
+  '**/raft/identity',
+  '**/raft/hard-state-*',
+  '**/raft/mark',
+  '**/raft/floor-*',
+  '**/raft/shard-*/',
+  '**/raft/snapshots-*/',
+  '**/raft/lock/',
+  '/backups/',
+  '/restored/',
+  '/recovered/',
   '/left/',
   '/copy/',
   '/scratch/',
@@ -35,17 +43,19 @@ export function writeGitIgnore(folder: string, isCompiled: boolean): string[] {
 
 /** Unlike git, Docker matches a pattern only at the root, unless it begins with `**`. */
 export function writeDockerIgnore(folder: string): string[] {
-  const patterns = IGNORED.map((pattern) => (pattern.startsWith('/') ? pattern.slice(1) : `**/${pattern}`));
+  const patterns = IGNORED.map((pattern) =>
+    pattern.startsWith('/') ? pattern.slice(1) : `**/${pattern.replace('**/', '')}`,
+  );
   return addPatterns(folder, '.dockerignore', patterns);
 }
 
-/** An existing file keeps its lines, and gets the patterns that it lacks. */
+/** An existing file keeps its lines, and gets the patterns that it lacks before them, so that its exceptions still win. */
 function addPatterns(folder: string, file: string, patterns: readonly string[]): string[] {
   const path = join(folder, file);
   const before = existsSync(path) ? readFileSync(path, 'utf8') : '';
   const lines = before.split('\n').map((line) => line.trim());
   const missing = patterns.filter((pattern) => !lines.includes(pattern));
   if (missing.length === 0) return [];
-  appendFileSync(path, `${lines.at(-1) === '' ? '' : '\n'}${missing.join('\n')}\n`);
+  writeFileSync(path, `${missing.join('\n')}\n${before.replace(/^\uFEFF/, '')}`);
   return [before === '' ? file : `${file} (added lines)`];
 }

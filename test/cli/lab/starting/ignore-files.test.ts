@@ -54,3 +54,13 @@ it('existing ignore files keep their lines, and get the missing ones', () => {
     expect.arrayContaining(['.env', '**/*.key', '**/*.backup', 'data/']),
   );
 });
+
+it("an existing file's exceptions still win, and a member's files are ignored wherever they lie, but no source code is", () => {
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, '.gitignore'), '!test/fixture.db\n');
+  expect(initCommand({ folder, template: 'service' }, testMachine())).toBe(0);
+  const data = ['ops/data/n1/raft/identity', 'ops/data/n1/raft/shard-0/000000000001.blocks'];
+  expect(ignoredOf(folder, ['test/fixture.db', 'src/backups/job.ts', 'src/raft/log.ts', ...data])).toEqual(
+    data,
+  );
+});
