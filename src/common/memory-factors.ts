@@ -60,5 +60,7 @@ export const MINOR_REQUEST_SHARE = 0.02;
 export const EMPTY_MEMBER_BYTES = 12 * 2 ** 20;
 /** A request of at most this encoded size is not checked. Ordinary data then decodes to 250 KiB at most, and any to 16 MiB. */
 export const SMALL_REQUEST_BYTES = 4096;
-/** Every heap has room for a smaller decoded command, so a leader appends that without knowing the heaps of its followers. */
+/** A leader asks for its followers' heaps only for a decoded command or row of at least this size. Every heap has room for less. */
 export const ASK_MEMBERS_FROM_BYTES = 16 * 2 ** 20;
+/** While a leader stores a row, it holds the input, its copy, and the new and the old row for the indexes. */
+export const ROW_COPIES = 4;

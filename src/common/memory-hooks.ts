@@ -1,19 +1,27 @@
 // The contract between the node and a state machine that keeps its state in memory. It is not public: only
 // `coordination()` and definitions have it.
 import type { HeapUsage } from '../platform/heap.ts';
+import type { DecodedSize } from './codec/decoded-size.ts';
 import { BASE_BYTES, FULL_SHARE, RESERVED_SHARE_MAX, STATE_SHARE } from './memory-factors.ts';
 
 /** The key of the `MemoryHooks` among a state machine's hooks. */
 export const memoryHooks: unique symbol = Symbol.for('kontiki.memory');
 
-/** The key of a `StandIn` among a state machine's hooks. `sqlDatabase` has one too. */
-export const standInHook: unique symbol = Symbol.for('kontiki.standIn');
+/** The key of the `RequestHooks` among a state machine's hooks. `sqlDatabase` has them too. */
+export const requestHooks: unique symbol = Symbol.for('kontiki.requests');
 
-/**
- * Returns a command that changes nothing, and that replicas of every release refuse, if possible with this message. A leader
- * appends it in the place of a command that does not fit into a heap, if an earlier release has forwarded that.
- */
-export type StandIn = (message: string) => unknown;
+/** Helps a node to refuse the requests that do not fit into a heap. */
+export interface RequestHooks {
+  /**
+   * Returns a command that changes nothing, and that replicas of every release refuse, if possible with this message. A leader
+   * appends it in the place of a command that does not fit, if a member of an earlier release has forwarded that command.
+   */
+  standIn(message: string): unknown;
+  /** Returns the heap that a replica needs beside a decoded command while it applies it. Default: none. */
+  appliedBytes?(size: DecodedSize): number;
+  /** Like `appliedBytes`, for a query. */
+  answeredBytes?(size: DecodedSize): number;
+}
 
 export interface MemoryHooks {
   /** Estimates the memory that the state takes, in bytes. It is about the same on all members. */

@@ -5,7 +5,6 @@ import { types } from 'node:util';
 import { isFakeDatePrototype } from '../common/codec/fake-date.ts';
 import { losesMark } from '../common/codec/value-packer.ts';
 import { fieldOf, invalidValue } from './refusals.ts';
-import { ROW_BYTES_MAX } from './tables/row-writer.ts';
 
 /**
  * This limit also makes a circular value a refusal, and not a stack overflow, which only some replicas might
@@ -43,30 +42,9 @@ export function asData<Value>(value: Value, root: string): Value {
   return isSimple(value, 0) ? value : copyData(value, root);
 }
 
-/**
- * Like `asData`, for a row. Each value takes at least one byte, so `encodeRow` refuses a row with more values than it may have
- * bytes. Such a row is checked but not copied, because a large input and its copy may not fit into the heap together.
- */
-export function asRow<Value>(value: Value, root: string): Value {
-  if (isSimple(value, 0)) return value;
-  if (valuesLeftAfter(value, ROW_BYTES_MAX, 0) >= 0) return copyData(value, root);
+/** Throws what `copyData` would throw, without keeping a copy. */
+export function checkData(value: unknown, root: string): void {
   visit(value, root, false);
-  return value;
-}
-
-/** Counts down for each value that a copy would have, and stops below zero. */
-function valuesLeftAfter(value: unknown, before: number, depth: number): number {
-  let left = before - 1;
-  if (typeof value !== 'object' || value === null || depth === DEPTH_MAX) return left;
-  if (Array.isArray(value)) {
-    for (let at = 0; at < value.length && left >= 0; at += 1)
-      left = valuesLeftAfter(value[at], left, depth + 1);
-    return left;
-  }
-  if (Object.getPrototypeOf(value) !== Object.prototype) return left;
-  for (const field of Object.values(value))
-    if (field !== undefined && left >= 0) left = valuesLeftAfter(field, left, depth + 1);
-  return left;
 }
 
 /** Recognizes the most common data without allocating. It may return false for any value. */
@@ -147,14 +125,15 @@ function isRoot(prototype: object): boolean {
 }
 
 function copyArray(items: readonly unknown[], depth: number, keeps: boolean): unknown[] {
-  const copied: unknown[] = [];
+  // An array that grows from nothing gets room for 17 items.
+  const copied = new Array<unknown>(Math.min(items.length, 16));
   let at = 0;
   try {
     for (; at < items.length; at += 1) {
       const item = items[at];
       if (item === undefined && !(at in items)) throw new NotData('is a hole in an array');
       const part = copy(item, depth + 1, keeps);
-      if (keeps) copied.push(part);
+      if (keeps) copied[at] = part;
     }
   } catch (error) {
     if (error instanceof NotData) error.path.unshift(at);

@@ -52,7 +52,7 @@ export function openEnvelope(call: unknown): Envelope {
   return call as unknown as Envelope;
 }
 
-/** The name of a `StandIn`, which no command can have. With `replicate: 'commands'`, it is refused as malformed. */
+/** The name of the call of `RequestHooks.standIn`, which no command can have. With `replicate: 'commands'`, it is refused as malformed. */
 export const STAND_IN = '#stand-in';
 
 export function standInCall(message: string): Envelope {

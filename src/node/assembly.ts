@@ -1,6 +1,6 @@
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { logCodec, userCodec } from '../common/codec/command-codec.ts';
-import { type StandIn, standInHook } from '../common/memory-hooks.ts';
+import { type RequestHooks, requestHooks } from '../common/memory-hooks.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { Slices } from '../platform/slices.ts';
@@ -83,7 +83,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly requestHeap: RequestHeap | null;
   /** The same, but also null with a custom codec, whose commands cannot be measured. */
   readonly commandHeap: RequestHeap | null;
-  readonly standIn: StandIn | undefined;
+  readonly requestHooks: RequestHooks | undefined;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
@@ -117,7 +117,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.plugin = pluginOf(stateMachine[hooks]);
     this.requestHeap = requestHeapOf(heapOf(customPlatformOf(options)));
     this.commandHeap = options.codec === undefined ? this.requestHeap : null;
-    this.standIn = Reflect.get(stateMachine[hooks] ?? {}, standInHook);
+    this.requestHooks = Reflect.get(stateMachine[hooks] ?? {}, requestHooks);
     this.instruments = new Instruments({ id, group }, clock);
     this.storage = new ObservedStorage(options.storage, this.instruments);
     this.settings = {

@@ -11,8 +11,9 @@ export const EXPANSION_MAX = 4096;
 export interface DecodedSize {
   /** The heap that the decoded value takes, in bytes. The contents of buffers lie outside the heap, and do not count. */
   readonly bytes: number;
-  /** The further heap that `ValuePacker` needs while it encodes that value again. */
-  readonly encodingBytes: number;
+  /** The part of `bytes` that is the empty room in objects whose keys are numbers. Only that can make a small value very large. */
+  readonly sparseBytes: number;
+  readonly longestArray: number;
 }
 
 /**
@@ -53,8 +54,6 @@ const Size = {
   regExp: 160,
   /** An error has a stack trace. */
   error: 1024,
-  /** `Object.keys` makes a string for each index of an array. */
-  arrayKey: 40,
 } as const;
 const SLICE_LENGTH_MIN = 13;
 /** Below this length, a loop is faster than a call into Node.js. */
@@ -81,9 +80,6 @@ class Estimate extends PackedReader {
   /** V8 copies an array of integers when it gets its first fraction. */
   #longestArray = 0;
   #hasFractions = false;
-  /** The lengths of the arrays around the current value, added up, and the highest such sum so far. */
-  #pathLength = 0;
-  #pathLengthMax = 0;
   /** The length of the array, or the start of the text, that was read last. */
   #lastLength = 0;
   #textStart = 0;
@@ -96,16 +92,17 @@ class Estimate extends PackedReader {
 
   get size(): DecodedSize {
     const copy = this.#hasFractions ? Size.slot * this.#longestArray : 0;
-    return { bytes: this.#total + copy, encodingBytes: Size.arrayKey * this.#pathLengthMax };
+    return {
+      bytes: this.#total + copy,
+      sparseBytes: this.#layouts.sparseBytes,
+      longestArray: this.#longestArray,
+    };
   }
 
   protected override array(length: number, depth: number): void {
     this.#add(Size.array + (length === 0 ? 0 : Size.items + Size.slot * length));
     this.#longestArray = Math.max(this.#longestArray, length);
-    this.#pathLength += length;
-    this.#pathLengthMax = Math.max(this.#pathLengthMax, this.#pathLength);
     super.array(length, depth);
-    this.#pathLength -= length;
     this.#lastLength = length;
   }
 

@@ -29,6 +29,9 @@ const TABLE_FROM_SPREAD = 4;
 const ARRAY_UP_TO_SPREAD = 27;
 /** An array grows by half, and both arrays exist for a moment. */
 const GROWING_SLOT = 20;
+const INDEX_KEY = 32;
+/** Up to this size for each index, an object is no larger than other data of its encoded size can be. */
+const ORDINARY_INDEX = 200;
 /** The estimate takes little memory itself, because it treats further classes and names as new each time. */
 const REMEMBERED_MAX = 20_000;
 
@@ -44,6 +47,8 @@ type HiddenClass = Map<Name, HiddenClass>;
 /** Remembers the names and classes of one value, which its objects share. */
 export class ObjectLayouts {
   readonly empty: HiddenClass = new Map();
+  /** See `DecodedSize.sparseBytes`. */
+  sparseBytes = 0;
   /** The names by their hashes. */
   readonly #names = new Map<number, Name>();
   /** Only one object of each depth is open at a time. */
@@ -108,7 +113,7 @@ class ObjectLayout {
     this.#highest = Math.max(this.#highest, index);
     if (this.#highest <= ARRAY_UP_TO_SPREAD * this.#indexes) this.#highestInArray = this.#highest;
     if (index - this.#slots >= GAP_MAX) this.#hasDistantIndex = true;
-    else if (index >= this.#slots) this.#slots = Math.floor(1.5 * (index + 1)) + 16;
+    else this.#slots = slotsWith(index, this.#slots);
     return 0;
   }
 
@@ -123,6 +128,8 @@ class ObjectLayout {
   /** Ends the object, and makes the layout ready for another. */
   end(): number {
     const bytes = OBJECT + this.#namedBytes + this.#indexedBytes;
+    const sparse = SLOT * Math.min(this.#slots, SPARSE_SLOTS_MAX);
+    this.#shared.sparseBytes += Math.max(0, sparse - ORDINARY_INDEX * this.#indexes);
     this.#class = this.#shared.empty;
     this.#names = this.#indexes = this.#slots = this.#highest = this.#highestInArray = 0;
     this.#hasDistantIndex = false;
@@ -149,8 +156,26 @@ class ObjectLayout {
     const sparse = SLOT * (2 + Math.min(this.#slots, SPARSE_SLOTS_MAX));
     if (!this.#hasDistantIndex && this.#slots <= SPARSE_SLOTS_MAX) return sparse;
     const table = this.#highest > TABLE_FROM_SPREAD * this.#indexes ? tableBytes(this.#indexes) : 0;
-    return Math.max(sparse, GROWING_SLOT * this.#highestInArray, table);
+    // Encoding or hashing such an object makes a string for each index, which matters if there are many.
+    const keys = this.#indexes > SPARSE_SLOTS_MAX ? INDEX_KEY * this.#indexes : 0;
+    return keys + Math.max(sparse, GROWING_SLOT * this.#highestInArray, table);
   }
+}
+
+/** Returns the heap of the array that a decoded object has for its small indexes. An object lists those keys first, in order. */
+export function sparseBytesOf(object: object): number {
+  let slots = 0;
+  for (const key in object) {
+    const index = key.charCodeAt(0) <= 0x39 ? Number(key) : Number.NaN;
+    if (!(index - slots < GAP_MAX && slots < SPARSE_SLOTS_MAX)) break;
+    slots = slotsWith(index, slots);
+  }
+  return SLOT * slots;
+}
+
+/** Returns the length of an object's array once that has room for this index. */
+function slotsWith(index: number, slots: number): number {
+  return index < slots ? slots : Math.floor(1.5 * (index + 1)) + 16;
 }
 
 /** A hash table has a power of two of entries, of which a third are free. A large one also needs its predecessor while it grows. */

@@ -21,6 +21,8 @@ export class ValuePacker {
   lostClass = false;
   /** Called with the prototype of each such instance, once the value has been encoded. */
   onLostClass: ((prototype: object) => void) | null = null;
+  /** Whether all values come straight from the decoder. Their arrays then need no check, which takes 40 bytes for each item. */
+  packsDecoded = false;
   readonly #lostPrototypes = new Set<object>();
   readonly #writer: ByteWriter;
   readonly #regExpRule: RegExpRule;
@@ -163,12 +165,8 @@ export class ValuePacker {
 
   #array(values: readonly unknown[], depth: number): void {
     const { length } = values;
-    const keys = Object.keys(values);
-    // Detect sparse arrays and extra properties. `Object.keys` lists array indexes first and in order, so
-    // checking the count and the last key is enough.
-    if (keys.length !== length || (length > 0 && keys[length - 1] !== String(length - 1))) {
+    if (!this.packsDecoded && !hasOnlyItems(values))
       this.#refuse(depth, 'is an array with holes or extra properties', 'Convert it with Array.from()');
-    }
     this.#writer.array(length);
     for (let at = 0; at < length; at += 1) {
       this.#keys[depth] = at;
@@ -320,6 +318,13 @@ export class ValuePacker {
       advice,
     );
   }
+}
+
+/** `Object.keys` lists array indexes first and in order, so checking the count and the last key is enough. */
+function hasOnlyItems(values: readonly unknown[]): boolean {
+  const { length } = values;
+  const keys = Object.keys(values);
+  return keys.length === length && (length === 0 || keys[length - 1] === String(length - 1));
 }
 
 const refusalsOfText = new WeakSet<object>();

@@ -6,10 +6,13 @@ import { BINARY_TYPES, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
  */
 export class ItemReader {
   readonly #bytes: Buffer;
+  readonly #onObject: ((object: object) => void) | undefined;
   #at = 0;
 
-  constructor(frame: Buffer) {
+  /** @param onObject - Sees each decoded object, and may end the reading with an error. */
+  constructor(frame: Buffer, onObject?: (object: object) => void) {
     this.#bytes = frame;
+    this.#onObject = onObject;
   }
 
   get isAtEnd(): boolean {
@@ -96,6 +99,7 @@ export class ItemReader {
         Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
       else object[key] = value;
     }
+    this.#onObject?.(object);
     return object;
   }
 

@@ -1,4 +1,4 @@
-import { memoryHooks, standInHook } from '../../common/memory-hooks.ts';
+import { memoryHooks, requestHooks } from '../../common/memory-hooks.ts';
 import {
   hooks,
   InvalidOptions,
@@ -116,7 +116,7 @@ export class CoordinationMachine
       },
       clusterChanged: (meta) => runSteps(this.#clock, this.#onClusterChanged(meta)),
       // No command carries a message. The limits of a `Coordinator` keep its own commands far below any heap.
-      ...{ [standInHook]: () => null },
+      ...{ [requestHooks]: { standIn: () => null } },
     };
     const heap = heapOf(options.platform);
     if (heap !== null)

@@ -2,14 +2,13 @@
 // of the row before and after it. The leader's draft then repeats the write, and keeps it only if the fingerprint is the same.
 // So a correction replaces nothing but what the operator has seen, and a member keeps nothing between the steps.
 import { CommandRefused, InvalidOptions } from '../../common/errors.ts';
-import { ItemReader } from '../../common/items/item-reader.ts';
 import type { OperatorCall } from '../../node/base/evaluation.ts';
-import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { copyData } from '../data.ts';
 import { Database, type Declaration } from '../tables/database.ts';
 import type { Cell, Table } from '../tables/declarations.ts';
+import { operatorRows } from '../tables/row-heap.ts';
 import { decodeRow } from '../tables/row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from '../tables/row-writer.ts';
 import type { Store } from '../tables/store.ts';
@@ -84,7 +83,7 @@ function write(tables: Tables, { request, data }: OperatorCall): Preview {
 /** Writes as a handler does, so that the same limits and indexes apply. Returns the sort key. */
 function put(tables: Tables, store: Store, data: Uint8Array): string {
   const declaration = declarationOf(tables, store);
-  const value = copyData(new ItemReader(bufferOf(data)).read(), store.name);
+  const value = copyData(operatorRows(data, tables.database.rowHeapMax).read(), store.name);
   const handle: Cell<unknown> & Table<unknown, unknown, never> = Reflect.get(
     tables.database.tables,
     store.name,

@@ -1,8 +1,7 @@
 // Tries the rows of an import on the functions of a table's key and indexes, which only a member has. It writes nothing.
-import { ItemReader } from '../../common/items/item-reader.ts';
 import type { OperatorCall } from '../../node/base/evaluation.ts';
-import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
+import { operatorRows } from '../tables/row-heap.ts';
 import { sortKey } from '../tables/sort-key.ts';
 import type { Keys } from '../tables/store.ts';
 import { refusalOfCorrection } from './corrections.ts';
@@ -15,17 +14,20 @@ type KeyOf = (row: object) => unknown;
 /** @throws CommandRefused if nothing can be imported into the table. */
 export function checkImport(tables: Tables, { request, data }: OperatorCall): CheckedBatch {
   try {
-    return checkRows(importTarget(tables, (request as Import).table), data ?? new Uint8Array());
+    const items = operatorRows(data ?? new Uint8Array(), tables.database.rowHeapMax);
+    return checkRows(importTarget(tables, (request as Import).table), items);
   } catch (error) {
     throw refusalOfCorrection(error, 'import');
   }
 }
 
-function checkRows({ store, keys }: ReturnType<typeof importTarget>, data: Uint8Array): CheckedBatch {
+function checkRows(
+  { store, keys }: ReturnType<typeof importTarget>,
+  items: ReturnType<typeof operatorRows>,
+): CheckedBatch {
   const indexes = Object.keys(keys.indexes).map((name) => ({ name, leftOut: 0, invalid: [] as number[] }));
   let refused = 0;
   let firstRefusal: CheckedBatch['firstRefusal'] = null;
-  const items = new ItemReader(bufferOf(data));
   for (let position = 0; !items.isAtEnd && position < IMPORT_ROWS_MAX; position += 1) {
     const item = items.read();
     try {

@@ -2,12 +2,11 @@
 // import after an interruption. A member keeps nothing between two batches.
 import { isDeepStrictEqual } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
-import { ItemReader } from '../../common/items/item-reader.ts';
 import type { OperatorCall, Shortage } from '../../node/base/evaluation.ts';
-import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Undo } from '../tables/indexes.ts';
+import { operatorRows } from '../tables/row-heap.ts';
 import { decodeRow } from '../tables/row-reader.ts';
 import type { Keys, Store } from '../tables/store.ts';
 import { EXAMPLES_MAX, IMPORT_ROWS_MAX, type Import, type ImportedBatch, type KeyParts } from './protocol.ts';
@@ -35,7 +34,7 @@ export function importRows(tables: Tables, { request, data }: OperatorCall, limi
   const { database } = tables;
   const { store, keys } = importTarget(tables, (request as Import).table);
   const batch = new Batch(store, keys, limits);
-  const items = new ItemReader(bufferOf(data ?? new Uint8Array()));
+  const items = operatorRows(data ?? new Uint8Array(), database.rowHeapMax);
   while (!items.isAtEnd && batch.taken < IMPORT_ROWS_MAX) {
     try {
       database.atomically(() => batch.take(items.read(), database.undo));

@@ -1,10 +1,11 @@
 import type { Waits } from '../../node/base/defined-hooks.ts';
-import { asRow, copyData } from '../data.ts';
+import { copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
 import type { Undo } from './indexes.ts';
 import { type AnyRange, count, list, page } from './ranges.ts';
 import { Readers, ReadLog, ReadSet } from './readers.ts';
+import { asRow, type RowHeapMax } from './row-heap.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
 import { type Keys, type Shared, Store } from './store.ts';
@@ -37,6 +38,7 @@ export class Database {
   /** Called when a loop over a table begins after its migration has ended. */
   onLateLoop = (_table: string): void => {};
   readonly shared: Shared;
+  rowHeapMax: RowHeapMax = () => Number.POSITIVE_INFINITY;
   readonly #stores = new Map<string, Store>();
   /** All watched queries. A restore or an activation can change any result. */
   readonly allReaders = new Readers();
@@ -86,6 +88,12 @@ export class Database {
     for (const [name, store] of other.#stores) this.storeOrUndeclared(name).content = store.freeze();
     this.shared.isTorn = false;
     this.shared.writeFailure = null;
+    this.rowHeapMax = other.rowHeapMax;
+  }
+
+  /** Only the leader has a journal. Any other replica must store what it is given. */
+  get #rowHeapMax(): RowHeapMax | null {
+    return this.shared.journal === null ? null : this.rowHeapMax;
   }
 
   /** Returns a promise if the caller must let the event loop run before its next step. */
@@ -268,7 +276,7 @@ export class Database {
         const undo = this.#undoFor(store);
         if (typeof row !== 'object' || row === null)
           throw invalidValue(store.name, 'takes only objects as rows');
-        store.put(asRow(row, store.name), undo);
+        store.put(asRow(row, store.name, this.#rowHeapMax), undo);
         return row;
       },
       delete: (key: unknown) => store.delete(key, this.#undoFor(store)),
@@ -285,7 +293,7 @@ export class Database {
         return row === undefined ? copyData(initial, store.name) : row[0];
       },
       set: (value: unknown) => {
-        store.put([asRow(value, store.name)], this.#undoFor(store));
+        store.put([asRow(value, store.name, this.#rowHeapMax)], this.#undoFor(store));
         return value;
       },
       clear: () => store.clear(this.#undoFor(store)),

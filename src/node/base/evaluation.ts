@@ -32,6 +32,8 @@ export interface EvaluationHooks {
   cleanupTimer(): string | undefined;
   /** @param bytesMax - Returns the memory that the writes of a trial may take. */
   limitMigrations(bytesMax: () => number): void;
+  /** @param heapMax - Returns the heap that one decoded row may take. */
+  limitRows(heapMax: () => number): void;
   /** @param hasDelay - Whether a timer of the applied state is pending with a delay. A migration cannot replace that. */
   watchDelays(hasDelay: (timer: string) => boolean): void;
   failingTimers(): FailingTimers | null;

@@ -54,7 +54,7 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly memory: ReplicaMemory | null;
   readonly commandHeap: RequestHeap | null;
   readonly codec: HeapCheckParts['codec'];
-  readonly standIn: HeapCheckParts['standIn'];
+  readonly requestHooks: HeapCheckParts['requestHooks'];
 }
 
 /** The features that run beside the Raft core for one boot (one opening of the storage). */
@@ -123,6 +123,8 @@ export class RunningBoot {
         parts,
       );
     const { defined } = parts.versions;
+    const { heapCheck } = this;
+    if (heapCheck !== null) defined?.evaluation?.limitRows(() => heapCheck.rowHeapMax());
     const path = buildLeaderPath(parts, {
       core: boot.core,
       clock,

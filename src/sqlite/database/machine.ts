@@ -1,4 +1,4 @@
-import { standInHook } from '../../common/memory-hooks.ts';
+import { type RequestHooks, requestHooks } from '../../common/memory-hooks.ts';
 import { assertOptions } from '../../common/option-checks.ts';
 import type { MigrationHooks } from '../../node/base/migrations.ts';
 import {
@@ -50,9 +50,7 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
       ...hooksOf(state),
       ...{ [pluginHook]: new DatabasePlugin(migrationHooksOf(state), writerHooksOf(state, options)) },
       ...{ [addressHook]: state.addressOf },
-      ...{
-        [standInHook]: (message: string) => state.format.refusal(refusal('TOOBIG', message), null, false),
-      },
+      ...{ [requestHooks]: requestHooksOf(state) },
     },
     get sqliteVersion() {
       return state.status.sqliteVersion;
@@ -106,6 +104,19 @@ function hooksOf(state: ReplicaState): StateMachineHooks {
       quarantined: () => state.quarantined(),
       close: () => state.close(),
     },
+  };
+}
+
+/** Each statement has a result, which takes this much of the heap even without rows. */
+const RESULT_BYTES = 250;
+
+function requestHooksOf(state: ReplicaState): RequestHooks {
+  // The longest array of a large request is its list of statements.
+  const resultBytes: RequestHooks['appliedBytes'] = ({ longestArray }) => RESULT_BYTES * longestArray;
+  return {
+    standIn: (message) => state.format.refusal(refusal('TOOBIG', message), null, false),
+    appliedBytes: resultBytes,
+    answeredBytes: resultBytes,
   };
 }
 

@@ -1,5 +1,5 @@
 import { SMALL_REQUEST_BYTES } from '../../common/memory-factors.ts';
-import { decodedBytesOf } from '../../node/requests/proposals/proposal-size.ts';
+import { decodedSizeOf } from '../../node/requests/proposals/proposal-size.ts';
 import type { CommandProposal } from '../../raft/log/proposal.ts';
 
 const DECODED_BYTES_MAX = 16 * 2 ** 20;
@@ -16,7 +16,7 @@ export class DecodingBudget {
   takes(proposal: CommandProposal): boolean {
     this.#encodedBytes += proposal.payload.length;
     if (this.#encodedBytes > SMALL_REQUEST_BYTES)
-      this.#decodedBytes += decodedBytesOf(proposal, DECODED_BYTES_MAX);
+      this.#decodedBytes += decodedSizeOf(proposal, DECODED_BYTES_MAX)?.bytes ?? 0;
     return this.#decodedBytes <= DECODED_BYTES_MAX;
   }
 }

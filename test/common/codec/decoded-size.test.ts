@@ -43,8 +43,12 @@ it.each([
   expect(sizeOf(value).bytes - bytes).toBeLessThan(300);
 });
 
-it('encoding again needs the keys of the arrays on the way to one value, and not those of all arrays', () => {
-  expect(sizeOf([[1, 2, 3], [1], []]).encodingBytes).toBe(sizeOf([1, 2, 3, 4, 5, 6]).encodingBytes);
+it('only the empty room of objects with numeric keys counts as sparse', () => {
+  const months = Object.fromEntries(Array.from({ length: 12 }, (_, at) => [at + 1, 0]));
+  expect([months, { 2024: 1, 2025: 1 }, { a: [1, 2] }].map((value) => sizeOf(value).sparseBytes)).toEqual([
+    0, 0, 0,
+  ]);
+  expect(sizeOf({ 200: 1, 404: 1 }).sparseBytes).toBeGreaterThan(4000);
 });
 
 it('stops at the bound, before it has read the rest', () => {

@@ -28,7 +28,7 @@ const definitionOf = (project: string, replicate: string) => `
   const sizeOf = (input) => input.length ?? input.size ?? 0;
   exports.machine = defineStateMachine({
     replicate: '${replicate}',
-    tables: { calls: cell(0), rows: table((row) => row.id) },
+    tables: { calls: cell(0), rows: table((row) => row.id, { byId: (row) => row.id }) },
     commands: {
       count: (db, input) => (db.calls.set(db.calls.get() + 1), sizeOf(input)),
       store: (db, input) => void db.rows.put({ id: 1, input }),

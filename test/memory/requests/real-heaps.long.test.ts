@@ -45,10 +45,6 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
     await expect(machine.propose(call('count', ordinary.pairs(6e6)))).rejects.toThrow(
       'more than commandBytesMax',
     );
-    // Encoding it again would take five times as much as the array itself.
-    expect(await failureOf(machine.propose(call('count', ordinary['small numbers'](8e6))))).toBe(
-      'ProposalDropped too-large',
-    );
     // The array would be built before its end is missed.
     expect(await failureOf(machine.read(ordinary.pairs(4e6).subarray(0, -1)))).toBe('ReadFailed too-large');
     expect(await machine.read(call('calls', encode(null)))).toEqual([1, 0]);
@@ -62,8 +58,9 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
       expect(await machine.propose(call('count', encode(input)))).toBe(input.length);
       expect(await machine.read(call('size', encode(input)))).toEqual([1, input.length]);
     }
+    expect(await machine.propose(call('count', ordinary['small numbers'](15e6)))).toBe(15e6);
     for (let round = 0; round < 2; round += 1) {
-      expect(await machine.propose(call('count', ordinary.pairs(1.8e6)))).toBe(1.8e6);
+      expect(await machine.propose(call('count', ordinary.pairs(2.8e6)))).toBe(2.8e6);
       expect(await machine.read(call('size', ordinary.pairs(2.8e6)))).toEqual([1, 2.8e6]);
     }
     expect(await failureOf(machine.watch(call('size', ordinary.pairs(2.8e6))))).toBe('succeeds');
@@ -80,6 +77,59 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
     const cluster = await realCluster([{ heapMiB: 256 }]);
     const stored = cluster.rawClient('machine').propose(call('store', ordinary.pairs(1.8e6)));
     await expect(stored).rejects.toThrow('cannot store more than 1048576 bytes in one row');
+    cluster.expectAllToRun();
+  });
+
+  it.for(['writes', 'commands'])(
+    "survives an input that fits once, but not as a stored row, with '%s'",
+    async (replicate) => {
+      const cluster = await realCluster([{ heapMiB: 256 }], replicate);
+      const machine = cluster.rawClient('machine');
+      const store = (count: number) =>
+        failureOf(machine.propose(call('store', ordinary['counts by status code'](count))));
+      expect([await store(10_000), await store(10_001)]).toEqual(['succeeds', 'succeeds']);
+      expect(await store(30_000)).toBe(
+        replicate === 'writes' ? 'CommandRefused handler-failed' : 'ProposalDropped too-large',
+      );
+      cluster.expectAllToRun();
+    },
+  );
+
+  it('refuses a short line of an import that decodes to more than its heap', async () => {
+    const cluster = await realCluster([{ heapMiB: 256 }]);
+    const file = join(temporaryFolder(), 'rows.jsonl');
+    writeFileSync(
+      file,
+      `{"id":0}\n${JSON.stringify({ id: 1, input: Array(10_000).fill({ 1023: 1, 2500: 1 }) })}\n`,
+    );
+    for (const options of [[], ['--dry-run']]) {
+      const { code, err } = await runCli([
+        'rows',
+        'import',
+        'rows',
+        file,
+        '--endpoints',
+        cluster.endpoints.join(),
+        ...options,
+      ]);
+      expect([code, err]).toEqual([1, expect.stringContaining("of a member's heap")]);
+    }
+    cluster.expectAllToRun();
+  });
+
+  it('refuses SQL statements whose results would not fit beside them', async () => {
+    const cluster = await realCluster([{ heapMiB: 256 }]);
+    const sql = cluster.rawClient('sql');
+    const statements = Array(1.2e6).fill(['', null]);
+    expect(await failureOf(sql.read(encode(['read', null, statements, 'each'])))).toBe(
+      'ReadFailed too-large',
+    );
+    expect(await failureOf(sql.propose(encode(['write', null, statements])))).toBe(
+      'ProposalDropped too-large',
+    );
+    expect(
+      await sql.propose(encode(['write', null, Array(50_000).fill(['SELECT 1 WHERE 0', []])])),
+    ).toHaveLength(50_000);
     cluster.expectAllToRun();
   });
 
@@ -121,7 +171,7 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
     for (let id = 0; id < 70; id += 1) await keys.propose(encode(['put', `k${id}`, text, 0]));
     const query = call('size', ordinary.pairs(2.4e6));
     expect(await failureOf(machine.read(query))).toBe('Overloaded short-of-memory');
-    expect(await failureOf(machine.propose(call('count', ordinary.pairs(1.8e6))))).toBe(
+    expect(await failureOf(machine.propose(call('count', ordinary.pairs(2.4e6))))).toBe(
       'Overloaded short-of-memory',
     );
     for (let id = 0; id < 70; id += 1) await keys.propose(encode(['put', `k${id}`, '', 0]));

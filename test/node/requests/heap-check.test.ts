@@ -1,4 +1,4 @@
-import { cell, defineStateMachine } from 'kontiki';
+import { cell, defineStateMachine, table } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { describe, expect, it } from 'vitest';
 import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
@@ -15,8 +15,11 @@ const outcomeOf = (call: Promise<unknown>) =>
 const counting = (replicate: 'commands' | 'writes') => () =>
   defineStateMachine({
     replicate,
-    tables: { calls: cell(0) },
-    commands: { count: (db, _input: unknown) => db.calls.set(db.calls.get() + 1) },
+    tables: { calls: cell(0), rows: table((row) => row.id) },
+    commands: {
+      count: (db, _input: unknown) => db.calls.set(db.calls.get() + 1),
+      store: (db, input: unknown) => db.rows.put({ id: 1, input }).id,
+    },
     queries: {},
   }).create();
 const handWritten = () => {
@@ -56,7 +59,7 @@ describe('a command that a follower could not decode', () => {
     ['a hand-written state machine', handWritten],
   ])('fails alone with %s, and the others keep their order', (_, create) =>
     play(create, [512, 512, 40], async ({ leader, follower }) => {
-      const inputs = [null, inputOf(30), inputOf(18), null];
+      const inputs = [null, inputOf(30), inputOf(5), null];
       expect(await Promise.all(inputs.map((input) => count(leader, input)))).toEqual([
         1,
         'ProposalDropped too-large',
@@ -134,6 +137,25 @@ it('a member that is down delays only the first large command, and a small one a
     expect(await delayOf(inputOf(20))).toBeLessThan(1000);
     expect(await delayOf(inputOf(20))).toBeLessThan(10);
   }));
+
+describe('a row that a member could not decode', () => {
+  const store = (node, input: unknown) => outcomeOf(node.propose([1, 'store', input]));
+
+  it('fails on a leader that runs handlers alone, while a smaller or an ordinary row is stored', () =>
+    play(counting('writes'), [2048, 2048, 128], async ({ leader }) => {
+      expect(await store(leader, inputOf(20))).toBe(1);
+      await expect(leader.propose([1, 'store', inputOf(30)])).rejects.toThrow(
+        "more than 27 MiB of a member's heap",
+      );
+      expect(await store(leader, Array(100_000).fill([1, 2]))).toBe(1);
+    }));
+
+  it('is kept out of the log if every member runs the handler', () =>
+    play(counting('commands'), [2048, 2048, 128], async ({ leader }) => {
+      expect(await store(leader, inputOf(20))).toBe(1);
+      expect(await store(leader, inputOf(30))).toBe('ProposalDropped too-large');
+    }));
+});
 
 describe('a leader whose heap is nearly full', () => {
   it('refuses a large command as an overload until there is room, and takes smaller ones meanwhile', () =>

@@ -65,28 +65,26 @@ export class RequestHeap {
   /**
    * Checks a request that is decoded and dropped in one go.
    *
-   * @param isEncodedAgain - Whether the caller also encodes the decoded value.
    * @throws The error of `refusalOf`, or RangeError if the bytes are malformed.
    */
-  check(kind: RequestKind, bytes: Uint8Array, isEncodedAgain = false): void {
+  check(kind: RequestKind, bytes: Uint8Array): void {
     if (this.surelyFits(bytes.length)) return;
-    const size = this.measure(bytes);
-    const refusal = this.refusalOf(kind, size.bytes + (isEncodedAgain ? size.encodingBytes : 0));
+    const refusal = this.refusalOf(kind, this.measure(bytes).bytes);
     if (refusal !== null) throw refusal;
   }
 
   /**
-   * Returns the decoded size of a query that will be kept, or 0 if that does not matter. Thousands of small queries can wait at
+   * Returns the decoded size of a query that will be kept, or null if that does not matter. Thousands of small queries can wait at
    * once, so they share step 1.
    *
    * @throws RangeError if the bytes are malformed.
    */
-  measureKept(query: Uint8Array): number {
+  measureKept(query: Uint8Array): DecodedSize | null {
     this.#unseenBytes += query.length;
-    if (this.#unseenBytes <= SMALL_REQUEST_BYTES) return 0;
-    if (!this.surelyFits(query.length + SMALL_REQUEST_BYTES)) return this.measure(query).bytes;
+    if (this.#unseenBytes <= SMALL_REQUEST_BYTES) return null;
+    if (!this.surelyFits(query.length + SMALL_REQUEST_BYTES)) return this.measure(query);
     this.#unseenBytes = 0;
-    return 0;
+    return null;
   }
 
   /**

@@ -133,9 +133,11 @@ export class ForwardedProposals {
   }
 
   /**
-   * Returns those of the admitted proposals that may go on, or else the answer. One that does not fit into a heap fails alone: the batch ends before
-   * it, and once it comes first it is refused. An earlier release can refuse only a whole batch, so it gets a stand-in appended.
-   * Without one, it is told of an overload, for this proposal and those behind it.
+   * Returns the admitted proposals that fit into the heaps, or the answer to a request that cannot proceed.
+   *
+   * A proposal that does not fit fails alone. The batch ends before that proposal, which is refused once it is the first of a
+   * request. A follower of an earlier release knows no such refusal, so the leader appends a stand-in instead. If the state
+   * machine has no stand-in, the leader refuses the request as an overload, which also fails the proposals behind that one.
    */
   #fitting(from: ReplicaId, request: Request, admitted: number): readonly CommandProposal[] | Answer {
     const { heapCheck } = this.#actions;

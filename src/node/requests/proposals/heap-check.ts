@@ -1,6 +1,6 @@
 import type { CommandCodec } from '../../../common/codec/command-codec.ts';
-import { ASK_MEMBERS_FROM_BYTES, SMALL_REQUEST_BYTES } from '../../../common/memory-factors.ts';
-import type { StandIn } from '../../../common/memory-hooks.ts';
+import { ASK_MEMBERS_FROM_BYTES, ROW_COPIES, SMALL_REQUEST_BYTES } from '../../../common/memory-factors.ts';
+import type { RequestHooks } from '../../../common/memory-hooks.ts';
 import { encodeSessionRecord, parseSessionRecord } from '../../../common/sessions/session-record.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { MemberHeaps } from '../../peers/memory/member-heaps.ts';
@@ -8,14 +8,14 @@ import type { ReplicaMemory } from '../../peers/memory/replica-memory.ts';
 import { noRoom, type RequestHeap, roomIn, tooLarge } from '../../peers/memory/request-heap.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
 import type { ProposalList } from './proposal-list.ts';
-import { decodedBytesOf } from './proposal-size.ts';
+import { decodedSizeOf } from './proposal-size.ts';
 
 export interface HeapCheckParts {
   readonly codec: CommandCodec<unknown>;
   readonly versions: Pick<AppliedVersions, 'defined'>;
   readonly memory: ReplicaMemory | null;
-  /** Only Kontiki's own state machines have one. */
-  readonly standIn: StandIn | undefined;
+  /** Only Kontiki's own state machines have them. */
+  readonly requestHooks: RequestHooks | undefined;
 }
 
 /** The refusal of a command, null if it may be appended, or `unknown` until the members have reported their heaps. */
@@ -71,27 +71,42 @@ export class HeapCheck {
    * and the sequence number, so an earlier attempt that has committed still decides the result (dissertation 6.3).
    */
   standInFor({ kind, payload }: CommandProposal, refusal: Error): CommandProposal | null {
-    const { standIn, codec } = this.#parts;
-    if (standIn === undefined) return null;
-    const command = codec.encode(standIn(refusal.message));
+    const { requestHooks, codec } = this.#parts;
+    if (requestHooks === undefined) return null;
+    const command = codec.encode(requestHooks.standIn(refusal.message));
     const record = kind === 'session' ? parseSessionRecord(payload) : null;
     if (record?.kind !== 'command') return { kind, payload: command };
     return { kind, payload: encodeSessionRecord({ ...record, command }, record.stampMs) };
   }
 
+  /** Returns the heap that one decoded row of a definition may take. It asks for the members' heaps, and is cautious until it has them. */
+  rowHeapMax(): number {
+    const smallest = this.#members.areKnown()
+      ? (this.#members.smallest()?.limit ?? Number.POSITIVE_INFINITY)
+      : 0;
+    const room = roomIn(Math.min(this.#heap.limit, smallest)) - (this.#parts.memory?.measure() ?? 0);
+    return Math.max(ASK_MEMBERS_FROM_BYTES, room / ROW_COPIES);
+  }
+
   #verdictOn(proposal: CommandProposal): HeapVerdict {
-    const { versions, memory } = this.#parts;
+    const { versions, requestHooks } = this.#parts;
+    const size = decodedSizeOf(proposal, this.#heap.limit);
+    if (size === null) return null;
     const isReplayed = versions.defined?.evaluation?.isActive() !== true;
-    if (!isReplayed && this.#heap.surelyFits(proposal.payload.length)) return null;
-    const bytes = decodedBytesOf(proposal, this.#heap.limit);
+    const bytes = size.bytes + (isReplayed ? (requestHooks?.appliedBytes?.(size) ?? 0) : 0);
     const own = this.#heap.refusalOf('command', bytes, 'the leader');
-    if (own !== null || !isReplayed || bytes < ASK_MEMBERS_FROM_BYTES) return own;
+    if (own !== null || bytes < ASK_MEMBERS_FROM_BYTES) return own;
+    // If only the leader decodes the command, its handler may still need `rowHeapMax`.
     if (!this.#members.areKnown()) return 'unknown';
+    return isReplayed ? this.#refusalOfSmallest(bytes) : null;
+  }
+
+  #refusalOfSmallest(bytes: number): Error | null {
     const smallest = this.#members.smallest();
     if (smallest === null) return null;
     const { id, limit } = smallest;
     if (bytes > roomIn(limit)) return tooLarge('command', id, limit);
-    const stateBytes = memory?.measure() ?? 0;
+    const stateBytes = this.#parts.memory?.measure() ?? 0;
     return bytes + stateBytes > roomIn(limit) ? noRoom('command', bytes, id, limit - stateBytes) : null;
   }
 }

@@ -146,12 +146,12 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
    * @param isRetry - An earlier attempt may have been applied, so a shortage of memory must not report the opposite.
    * @throws ProposalDropped if it is too large or a member is short of memory, ValueRefused, or any error from a custom codec.
    */
-  encode(command: Command, isRetry = false): Uint8Array {
+  encode(command: Command, isRetry = false, codec: CommandCodec<Command> = this.#codec): Uint8Array {
     let payload: Uint8Array;
     try {
       const shortage = isRetry ? null : this.parts.replica.running?.memory?.refusalOf(command);
       if (shortage) throw shortage;
-      payload = this.#codec.encode(command);
+      payload = codec.encode(command);
     } catch (error) {
       this.parts.instruments.requestRefused('proposal', error);
       throw error;

@@ -48,7 +48,8 @@ export class ServedRead implements ReadRecipient {
    */
   open(query: Uint8Array): unknown {
     const heap = this.#node.queryHeap;
-    const bytes = heap?.measureKept(query) ?? 0;
+    const size = heap?.measureKept(query);
+    const bytes = size ? size.bytes + (this.#node.requestHooks?.answeredBytes?.(size) ?? 0) : 0;
     if (heap === null || bytes <= heap.minorBytes) return this.#decode(query, bytes);
     const kept = ownCopy(query);
     return new EncodedQuery(() => this.#decode(kept, bytes));

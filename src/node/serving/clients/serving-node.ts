@@ -1,6 +1,8 @@
 import type { LongQueries } from '../../../common/client-protocol/notice.ts';
-import { type CommandCodec, remoteCodec } from '../../../common/codec/command-codec.ts';
+import { type CommandCodec, reencodingCodec, remoteCodec } from '../../../common/codec/command-codec.ts';
 import { isPackedBytes } from '../../../common/codec/value-packer.ts';
+import { SMALL_REQUEST_BYTES } from '../../../common/memory-factors.ts';
+import type { RequestHooks } from '../../../common/memory-hooks.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
 import { hooks, type StateMachineHooks } from '../../base/state-machine.ts';
@@ -22,6 +24,8 @@ interface ServingOptions {
   readonly answerCodec?: CommandCodec<unknown> | undefined;
 }
 
+const LARGE_COMMANDS = reencodingCodec<unknown>();
+
 /** The components, codecs and counters that all client connections of one node share. */
 export class ServingNode {
   readonly api: NodeApi;
@@ -33,6 +37,7 @@ export class ServingNode {
   readonly answers: CommandCodec<unknown>;
   /** Null if the queries cannot be measured, or there is no heap. */
   readonly queryHeap: RequestHeap | null;
+  readonly requestHooks: RequestHooks | undefined;
   readonly longQueries: LongQueries;
   readonly takesBarriers: boolean;
   readonly isLong: (query: unknown) => boolean;
@@ -52,6 +57,7 @@ export class ServingNode {
     this.queries = remoteCodec('queryCodec', options.queryCodec);
     this.answers = remoteCodec('answerCodec', options.answerCodec);
     this.queryHeap = options.queryCodec === undefined ? parts.requestHeap : null;
+    this.requestHooks = parts.requestHooks;
     const given = options.stateMachine[hooks];
     const declared = given?.longQueries ?? false;
     this.longQueries = typeof declared === 'function' ? 'some' : declared ? 'all' : 'none';
@@ -95,12 +101,13 @@ export class ServingNode {
       if (isPackedBytes(command)) return command;
     }
     try {
-      commandHeap?.check('command', command, true);
+      commandHeap?.check('command', command);
     } catch (error) {
       this.countRefusal('proposal', error);
       throw error;
     }
-    return queue.encode(this.#commands.decode(command));
+    const isLarge = this.#usesDefaultCodec && command.length > SMALL_REQUEST_BYTES;
+    return queue.encode(this.#commands.decode(command), false, isLarge ? LARGE_COMMANDS : undefined);
   }
 
   /** Counts a request that has failed before it reached the node's queues. */

@@ -13,6 +13,9 @@ export interface Piece extends Refused {
   readonly unit: number;
 }
 
+/** No client groups this many statements. A larger group is tried as a whole, because its pieces could fill the heap. */
+const PIECES_MAX = 4096;
+
 /** The SQL that a trial has to run, after the refusals that it has made so far. */
 export class TrialPlan {
   readonly substitutes = new Map<number, unknown>();
@@ -91,7 +94,7 @@ export class TrialPlan {
 }
 
 function split(work: Work): Work[] {
-  if (work.sql.kind !== 'each') return [work];
+  if (work.sql.kind !== 'each' || work.sql.statements.length > PIECES_MAX) return [work];
   return work.sql.statements.map((statement, first) => ({
     ...work,
     sql: { kind: 'each', statements: [statement], first },
