@@ -125,6 +125,13 @@ describe('`import` and `require`', () => {
     expect(resultOf('--no-addons', '--conditions=browser', program)).toMatch(/browser\.cjs$/);
   });
 
+  it('end every set of conditions with `default`, because Vite 7 does not leave a set that it has entered', () => {
+    const setsIn = (target: unknown): object[] =>
+      typeof target === 'string' ? [] : [target, ...Object.values(target).flatMap(setsIn)];
+    const sets = Object.values(manifest.exports).flatMap(setsIn);
+    expect(sets.filter((conditions) => Object.keys(conditions).at(-1) !== 'default')).toEqual([]);
+  });
+
   it('resolve `kontiki/browser` to a module that a page can load alone', () => {
     const program = `import { readFileSync } from 'node:fs';
       const text = readFileSync(new URL(import.meta.resolve('kontiki/browser')), 'base64');

@@ -22,9 +22,10 @@ interface Conditions {
 /**
  * The conditions of `kontiki/browser`. It has no classes, and `import` must resolve to the file that a page can load. `require` is
  * nested in the conditions of Jest's two environments, because TypeScript would pair its file with the types of an ES module.
+ * Each of those has its own `default`, because Vite 7 does not go on to the next condition after a nested one without a match.
  */
 interface PlainConditions {
-  readonly browser: { readonly require: string };
+  readonly browser: { readonly require: string; readonly default: string };
   readonly default: string;
 }
 
