@@ -14,6 +14,9 @@ const TOXIC_FIELDS = {
   attributes: 'any',
 } as const;
 
+/** `GET /proxies/NAME` of the original also returns these. */
+const LISTED_FIELDS = ['toxics', 'logger'];
+
 type NewProxy = Partial<ProxySettings> & { readonly name: string; readonly upstream: string };
 
 /**
@@ -66,24 +69,41 @@ export class Registry {
 
   /**
    * Creates the proxies of a configuration file. Unlike `populate`, it also adds the `toxics` of each proxy, before
-   * that proxy accepts its first connection. An invalid toxic is reported and skipped.
+   * that proxy accepts its first connection. An invalid toxic is reported and skipped. An unknown field is
+   * reported too, because a toxic without its attributes does nothing.
    */
   async configure(file: unknown): Promise<void> {
     for (const { fields, body } of readProxies(file)) {
       const { name } = await this.#provide(fields);
       const skip = (what: string, why: string): void =>
         this.#report(`${what} of the proxy ${JSON.stringify(name)} is ignored: ${why}`);
+      for (const key of unknownKeysOf(body, [...Object.keys(PROXY_FIELDS), ...LISTED_FIELDS]))
+        skip(
+          `the field ${JSON.stringify(key)}`,
+          `a proxy has ${Object.keys(PROXY_FIELDS).join(', ')} and toxics`,
+        );
       const { toxics = [] } = read(body, { toxics: 'any' });
       if (!Array.isArray(toxics)) {
         skip('the field `toxics`', 'it is not a list');
         continue;
       }
-      for (const [at, toxic] of toxics.entries()) {
-        await this.addToxic(name, toxic).catch((error: unknown) => {
-          if (!(error instanceof Refusal)) throw error;
-          skip(`toxic ${at + 1}`, error.message.replace('bad request body: ', ''));
-        });
-      }
+      for (const [at, toxic] of toxics.entries())
+        await this.#configureToxic(name, toxic, `toxic ${at + 1}`, skip);
+    }
+  }
+
+  async #configureToxic(
+    proxy: string,
+    body: unknown,
+    label: string,
+    skip: (what: string, why: string) => void,
+  ): Promise<void> {
+    try {
+      const added = await this.addToxic(proxy, body);
+      for (const [field, why] of unknownFieldsOf(body, added)) skip(`${field} in ${label}`, why);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      skip(label, error.message.replace('bad request body: ', ''));
     }
   }
 
@@ -217,6 +237,24 @@ function settingsOf({ listen = '', upstream, enabled = true }: NewProxy): ProxyS
 function attributesOf(names: readonly string[], given: unknown, before: Attributes): Attributes {
   const parsed = read(given, Object.fromEntries(names.map((name) => [name, 'int' as const])));
   return Object.fromEntries(names.map((name) => [name, parsed[name] ?? before[name] ?? 0]));
+}
+
+/** Describes each field of a toxic's definition that has had no effect, and says why. */
+function unknownFieldsOf(body: unknown, { type, kind }: ConfiguredToxic): [field: string, why: string][] {
+  const takes =
+    kind.attributes.length === 0 ? 'no attributes' : `${kind.attributes.join(' and ')} inside "attributes"`;
+  const why = `a toxic of the type ${type} takes ${takes}`;
+  const describe =
+    (noun: string) =>
+    (key: string): [string, string] => [`the ${noun} ${JSON.stringify(key)}`, why];
+  return [
+    ...unknownKeysOf(body, Object.keys(TOXIC_FIELDS)).map(describe('field')),
+    ...unknownKeysOf(read(body, TOXIC_FIELDS).attributes, kind.attributes).map(describe('attribute')),
+  ];
+}
+
+function unknownKeysOf(body: unknown, known: readonly string[]): string[] {
+  return Object.keys(body ?? {}).filter((key) => !known.includes(key.toLowerCase()));
 }
 
 function validateAttributes({ kind, attributes }: ConfiguredToxic): void {

@@ -80,6 +80,23 @@ it('an invalid toxic in the file of --config causes a warning, and the others st
   expect(served).toMatchObject({ a: { toxics: [noop] }, b: { toxics: [] }, c: { toxics: [] } });
 });
 
+it('an unknown field in the file of --config causes a warning, and its toxic still applies', async () => {
+  const proxy = { listen: '127.0.0.1:0', upstream: (await upstream(echo)).address };
+  const { errors, served } = await serve([
+    { ...proxy, name: 'a', toxics: [{ type: 'latency', latency: 5, attributes: { delay: 5, JITTER: 2 } }] },
+    { ...proxy, name: 'b', toxic: [], Logger: {} },
+  ]);
+  const why = 'a toxic of the type latency takes latency and jitter inside "attributes"';
+  expect(errors).toEqual(
+    [
+      `the field "latency" in toxic 1 of the proxy "a" is ignored: ${why}`,
+      `the attribute "delay" in toxic 1 of the proxy "a" is ignored: ${why}`,
+      'the field "toxic" of the proxy "b" is ignored: a proxy has name, listen, upstream, enabled and toxics',
+    ].map((warning) => `kontiki toxiproxy: ${warning}.\n`),
+  );
+  expect(served.a.toxics).toMatchObject([{ attributes: { latency: 0, jitter: 2 } }]);
+});
+
 it('`POST /populate` ignores toxics, as the original does', async () => {
   const { ask } = await startToxiproxy();
   const proxy = { name: 'p', listen: '127.0.0.1:0', upstream: (await upstream(echo)).address };
