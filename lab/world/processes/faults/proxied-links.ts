@@ -234,6 +234,7 @@ export class ProxiedLinks implements Links {
       for (const link of all) {
         make(link, sign);
         this.#settle(link);
+        this.#settle(this.#opposite(link));
       }
     };
     by(1);
@@ -254,6 +255,10 @@ export class ProxiedLinks implements Links {
     return link;
   }
 
+  #opposite({ from, to }: Link): ProxiedLink {
+    return this.#link({ from: to, to: from });
+  }
+
   /** For each of the latency, the bandwidth and the loss, the latest fault that sets it wins. */
   #qualityOf({ from, to, cuts, degradations }: ProxiedLink): LinkQuality {
     let { latency, lossPerMille, bytesPerSecond = null } = baselineOf(this.#options.network, { from, to });
@@ -266,20 +271,12 @@ export class ProxiedLinks implements Links {
   }
 
   #toxicsOf(link: ProxiedLink): Map<string, WantedToxic> {
-    const { latency, bytesPerSecond, isCut } = this.#qualityOf(link);
-    const { fromMs, toMs } = latency;
-    const toxics = new Map<string, WantedToxic>();
-    if (toMs >= 1) {
-      const attributes = {
-        latency: Math.round((fromMs + toMs) / 2),
-        jitter: Math.round((toMs - fromMs) / 2),
-      };
-      toxics.set('latency', { type: 'latency', stream: 'upstream', attributes });
-    }
-    if (bytesPerSecond !== null) {
-      const attributes = { rate: Math.max(1, Math.round(bytesPerSecond / 1000)) };
-      toxics.set('bandwidth', { type: 'bandwidth', stream: 'upstream', attributes });
-    }
+    const quality = this.#qualityOf(link);
+    // A client gets its answers over the connection that it has dialled, and they cross the opposite link.
+    const toxics = new Map([
+      ...delaysOf(quality, 'upstream'),
+      ...delaysOf(this.#qualityOf(this.#opposite(link)), 'downstream'),
+    ]);
     for (const [machine, stream] of [
       [link.from, 'upstream'],
       [link.to, 'downstream'],
@@ -287,7 +284,7 @@ export class ProxiedLinks implements Links {
       if (!this.#hidden.has(machine)) continue;
       toxics.set(`silence-${stream}`, { type: 'slow_close', stream, attributes: { delay: FOREVER_MS } });
     }
-    if (isCut) {
+    if (quality.isCut) {
       for (const stream of ['upstream', 'downstream'] as const) {
         toxics.set(`cut-${stream}`, { type: 'timeout', stream, attributes: { timeout: 0 } });
       }
@@ -325,4 +322,23 @@ export class ProxiedLinks implements Links {
       }
     }
   }
+}
+
+/** Returns the toxics that give one direction of a connection the latency and the bandwidth of its link, by their names. */
+function delaysOf(
+  { latency: { fromMs, toMs }, bytesPerSecond }: LinkQuality,
+  stream: 'upstream' | 'downstream',
+): [string, WantedToxic][] {
+  const toxics: WantedToxic[] = [];
+  if (toMs >= 1) {
+    const attributes = { latency: Math.round((fromMs + toMs) / 2), jitter: Math.round((toMs - fromMs) / 2) };
+    toxics.push({ type: 'latency', stream, attributes });
+  }
+  if (bytesPerSecond !== null)
+    toxics.push({
+      type: 'bandwidth',
+      stream,
+      attributes: { rate: Math.max(1, Math.round(bytesPerSecond / 1000)) },
+    });
+  return toxics.map((toxic) => [`${toxic.type}-${stream}`, toxic]);
 }

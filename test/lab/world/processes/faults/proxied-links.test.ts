@@ -49,6 +49,29 @@ it('a peer sees its proxied connection close when a process dies without a power
   expect((await caller.ended).how).toBe('end');
 });
 
+it('each direction of a connection has the latency and the bandwidth of the link that it crosses', async () => {
+  const { links, ask } = await connected();
+  const degrade = (from: string, to: string, ms: number) =>
+    links.degrade([{ from, to }], {
+      latency: { fromMs: ms, toMs: ms },
+      lossPerMille: null,
+      duplicatePerMille: null,
+      bytesPerSecond: 1000 * ms,
+    });
+  const delays = async () => {
+    await links.settled();
+    const toxics = JSON.parse((await ask('GET', '/proxies/n1-n2-0/toxics')).text);
+    return toxics
+      .map(({ stream, attributes }) => `${stream} ${attributes.latency ?? attributes.rate}`)
+      .sort();
+  };
+  degrade('n1', 'n2', 10);
+  const heal = degrade('n2', 'n1', 30);
+  expect(await delays()).toEqual(['downstream 30', 'downstream 30', 'upstream 10', 'upstream 10']);
+  heal();
+  expect(await delays()).toEqual(['upstream 10', 'upstream 10']);
+});
+
 it('a loss of 100% cuts a link until it heals or a later fault sets another loss', async () => {
   const { links, caller, ask } = await connected();
   const link = { from: 'n1', to: 'n2' };
