@@ -1,5 +1,6 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
+import { formatDuration } from '../../src/tooling/durations.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 import type { ActiveFault, InjectableFault } from '../faults/active-fault.ts';
 import { injectFault, resolveTargets } from '../faults/fault.ts';
@@ -9,7 +10,14 @@ import { resolveChange } from '../faults/selectors.ts';
 import { bindTriggerReplica, triggerOf } from '../faults/trigger.ts';
 import type { ResolvedChange, World } from '../faults/world.ts';
 import { failuresOf, needsProcess, RESTART_WITHIN_MS, whyEndsByItself } from '../scenario/fault-traits.ts';
-import type { BegunStep, Fault, FiredStep, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
+import type {
+  BegunStep,
+  Fault,
+  FiredStep,
+  MembershipWish,
+  TimelineStep,
+  TriggerName,
+} from '../scenario/scenario.ts';
 import type { Injection } from './results/run-result.ts';
 
 /**
@@ -76,6 +84,9 @@ export class Timeline {
    * time, so only the first is in progress.
    */
   readonly #changes: (() => void)[] = [];
+  /** When each trigger event last happened, since the first step with `when` was scheduled. */
+  readonly #happenedAtMs = new Map<TriggerName, number>();
+  #hasTriggers = false;
   #lastHealedAtMs: number | null = null;
   #startedAtMs = 0;
   /** The number of disk operations and commands that the steps make fail on one replica, at most. */
@@ -137,8 +148,7 @@ export class Timeline {
   start(steps: readonly TimelineStep[]): void {
     this.#startedAtMs = this.#options.nowMs();
     for (const [position, step] of steps.entries()) {
-      this.#waiting += 1;
-      this.#failures += failuresOf(step.fault);
+      this.#count(step);
       this.#options.schedule(step.atMs, `fault ${position + 1}`, () => this.#onDue(step));
     }
   }
@@ -150,14 +160,19 @@ export class Timeline {
    * @returns A function that heals the fault, or withdraws the step if it has not begun.
    */
   add(step: TimelineStep): () => void {
-    this.#waiting += 1;
-    this.#failures += failuresOf(step.fault);
+    this.#count(step);
     if (step.atMs === 0) this.#onDue(step);
     else this.#options.schedule(step.atMs, 'an added fault', () => this.#onDue(step));
     return () => {
       this.#withdrawn.add(step);
       for (const injected of this.#injections) if (injected.step === step) this.#heal(injected);
     };
+  }
+
+  #count(step: TimelineStep): void {
+    this.#waiting += 1;
+    this.#failures += failuresOf(step.fault);
+    this.#hasTriggers ||= step.when !== undefined;
   }
 
   #onDue(step: TimelineStep): void {
@@ -171,8 +186,9 @@ export class Timeline {
    * waiting for that trigger, only the one that has waited longest is injected.
    */
   observe(observation: WorldObservation): void {
-    if (this.#awaitingTrigger.length === 0) return;
+    if (!this.#hasTriggers) return;
     const trigger = triggerOf(observation);
+    if (trigger !== null) this.#happenedAtMs.set(trigger, this.#options.nowMs());
     const at =
       trigger === null
         ? -1
@@ -190,9 +206,29 @@ export class Timeline {
     this.#isOver = true;
     for (const step of this.#awaitingTrigger.splice(0)) {
       const waitedMs = this.#options.nowMs() - this.#startedAtMs - step.atMs;
-      this.#miss(step, `was never injected: ${step.when} did not happen`, waitedMs);
+      this.#miss(
+        step,
+        `was never injected: ${step.when} did not happen${this.#earlierEvent(step)}`,
+        waitedMs,
+      );
     }
     for (const injected of this.#injections) this.#heal(injected);
+  }
+
+  /** Describes a trigger event that came before its step began. An election after a crash takes only a few round trips. */
+  #earlierEvent({ when, atMs }: TimelineStep): string {
+    const happenedAtMs = when && this.#happenedAtMs.get(when);
+    if (happenedAtMs === undefined) return '';
+    const isElection = when === 'leader-elected' || when === 'election-begun';
+    const followsCrash = this.#injections.some(
+      ({ step, injection }) => step.fault.kind === 'crash' && injection.atMs <= happenedAtMs,
+    );
+    const slowFailover =
+      ', or add `failover: {crashes-reported: 0%}` to `cluster`, so that the followers notice a crash only by their election timeout';
+    return (
+      ` after the step began at ${formatDuration(atMs)}. It last happened at ${formatDuration(Math.floor(happenedAtMs - this.#startedAtMs))}, ` +
+      `so begin the step earlier${isElection && followsCrash ? slowFailover : ''}`
+    );
   }
 
   #afterBurst(step: TimelineStep, fault: Fault): void {
