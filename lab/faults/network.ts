@@ -1,6 +1,6 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import { isPartialLoss } from '../scenario/fault-traits.ts';
+import { type LinkCondition, linkConditionsOf } from '../scenario/link-conditions.ts';
 import { appliesTo } from '../scenario/link-settings.ts';
 import type { Fault, PartitionShape } from '../scenario/scenario.ts';
 import type { DurationRange } from '../scenario/values/duration-range.ts';
@@ -141,8 +141,8 @@ export function injectNetworkFault(
   const ends =
     others === null ? `around ${on.join(', ')}` : `between ${on.join(', ')} and ${others.join(', ')}`;
   const where = fault.direction === undefined ? ends : `${ends}, ${fault.direction} only`;
-  const settings = settingsOf(fault);
-  const describe = (some: readonly Setting[]): string =>
+  const settings = linkConditionsOf(fault);
+  const describe = (some: readonly LinkCondition[]): string =>
     `network: ${some.map(({ text }) => text).join(', ')} ${where}`;
   const hidden = settings.filter(({ isHiddenByTcp }) => isHiddenByTcp && world.hasRealTcp);
   const applied = settings.filter((setting) => !hidden.includes(setting));
@@ -160,28 +160,6 @@ export function injectNetworkFault(
 }
 
 const HIDDEN_BY_TCP = 'TCP hides duplicates, and any loss below 100%';
-
-/** One setting of a network fault, as a report describes it. */
-interface Setting {
-  readonly text: string;
-  readonly isHiddenByTcp?: boolean;
-}
-
-function settingsOf({
-  latency,
-  lossPerMille,
-  duplicatePerMille,
-  bytesPerSecond,
-}: LinkDegradation): Setting[] {
-  const settings: Setting[] = [];
-  if (latency !== null) settings.push({ text: `latency ${latency.fromMs}..${latency.toMs} ms` });
-  if (lossPerMille !== null)
-    settings.push({ text: `loss ${lossPerMille / 10}%`, isHiddenByTcp: isPartialLoss(lossPerMille) });
-  if (duplicatePerMille !== null)
-    settings.push({ text: `duplicates ${duplicatePerMille / 10}%`, isHiddenByTcp: duplicatePerMille > 0 });
-  if (bytesPerSecond != null) settings.push({ text: `${bytesPerSecond} bytes a second` });
-  return settings;
-}
 
 /** Loss and duplication affect only the messages that they hit. All other settings affect every message. */
 function effectsOf({ latency, bytesPerSecond, lossPerMille, duplicatePerMille }: LinkDegradation): Effect[] {

@@ -12,6 +12,7 @@ import {
   formatPath,
   valueAt,
 } from './explain-issues.ts';
+import { roundedMeasurement } from './measured-values.ts';
 import { readPartially } from './read-partially.ts';
 import { scenarioSchema } from './schema.ts';
 
@@ -87,7 +88,19 @@ export function readScenario(
   const checked = scenarioSchema.safeParse(document.value);
   const issues = checked.success ? [] : flattenIssues(checked.error.issues);
   const quoted = issues.filter((issue) => isQuotedNumber(document.value, issue));
-  if (quoted.length > 0) return readScenario(withNumbers(document, quoted), problems, source);
+  const numbers = quoted.map(({ path }) => ({ path, value: Number(valueAt(document.value, path)) }));
+  if (numbers.length > 0) return readScenario(withValues(document, numbers), problems, source);
+  const rounded = issues.flatMap(({ path }) => {
+    const [found, value] = [
+      valueAt(document.value, path),
+      roundedMeasurement(path, valueAt(document.value, path)),
+    ];
+    return value === null ? [] : [{ path, value, change: `${found} to ${value}` }];
+  });
+  if (rounded.length > 0) {
+    const scenario = readScenario(withValues(document, rounded), problems, source);
+    return { ...scenario, rounded: [...new Set(rounded.map(({ change }) => change))] };
+  }
   for (const issue of issues) problems.push(...explainIssue(document, issue));
   for (const contradiction of crossChecks({ ...readPartially(document.value, issues), isForProgram })) {
     problems.push(explainContradiction(document, contradiction));
@@ -116,10 +129,13 @@ function isQuotedNumber(root: unknown, { path, issue }: FlatIssue): boolean {
   return expectsNumber && typeof found === 'string' && /^\d+(\.\d+)?$/.test(found);
 }
 
-function withNumbers(document: YamlDocument, quoted: readonly FlatIssue[]): YamlDocument {
+function withValues(
+  document: YamlDocument,
+  changes: readonly { readonly path: Path; readonly value: unknown }[],
+): YamlDocument {
   const value = structuredClone(document.value);
-  for (const { path } of quoted)
-    Reflect.set(Object(valueAt(value, path.slice(0, -1))), path.at(-1) ?? '', Number(valueAt(value, path)));
+  for (const change of changes)
+    Reflect.set(Object(valueAt(value, change.path.slice(0, -1))), change.path.at(-1) ?? '', change.value);
   return { ...document, value };
 }
 

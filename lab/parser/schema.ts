@@ -163,6 +163,12 @@ export const workloadSettings = withFeatureSettings('workload', {
   keys: integer(1, 10_000)
     .default(5)
     .describe('The number of keys. Fewer keys cause more conflicts, which makes the checks more sensitive.'),
+  'value-size': size()
+    .refine((bytes) => bytes <= 64 * 1024, { error: 'a size of at most 64KiB' })
+    .optional()
+    .describe(
+      'Each write carries this much text that compresses as JSON does. Set it to the size of your own commands before you compare `cluster.codec`. Default: none, so a write has a few bytes.',
+    ),
   mix: section({
     read: integer(0, 1000).default(0),
     write: integer(0, 1000).default(0),
@@ -324,6 +330,7 @@ export const sections = {
         'writes-at': writesAt,
         'local-reads': localReads,
         'long-queries': longQueries,
+        'value-size': valueBytes,
         ...rest
       }) => {
         const {
@@ -341,6 +348,7 @@ export const sections = {
           readsAt,
           writesAt,
           ...(localReads ? { localReads } : {}),
+          ...(valueBytes ? { valueBytes } : {}),
           ...(longQueries === 'none' ? {} : { longQueries }),
         };
       },

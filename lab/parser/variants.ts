@@ -2,6 +2,7 @@ import { printable } from '../../src/platform/printable.ts';
 import { formatProblem, ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { readYaml, type YamlDocument } from '../scenario/yaml-document.ts';
+import { listsWithout, machinesIn } from './absent-machines.ts';
 import { formatPath } from './explain-issues.ts';
 import { readScenario, type ScenarioSource } from './parse.ts';
 
@@ -30,8 +31,15 @@ export function parseVariants(
   const { document, problems: ofText } = readYaml(source.text);
   if (document === null || ofText.length > 0) throw new ScenarioError(source.file, ofText);
   const failing = new Map<string, Variant[]>();
+  const anyMachines = new Set(
+    variants.flatMap((variant) => machinesIn(withOverrides(document, variant).value)),
+  );
   const scenarios = variants.flatMap((variant) => {
-    const found = parseVariant(document, variant, source);
+    const { value } = withOverrides(document, variant);
+    const own = machinesIn(value);
+    const absent = [...anyMachines].filter((id) => !own.includes(id));
+    // As overrides, the shorter lists appear in the results, and in the command that repeats one variant.
+    const found = parseVariant(document, [...variant, ...listsWithout(value, absent)], source);
     if (!Array.isArray(found)) return [found];
     for (const message of found) failing.set(message, [...(failing.get(message) ?? []), variant]);
     return [];
@@ -54,12 +62,9 @@ export const describeOverride = ({ path, text }: Override): string => `--set ${p
 
 /** Returns the scenario, or the messages of its problems. */
 function parseVariant(document: YamlDocument, variant: Variant, source: ScenarioSource): Scenario | string[] {
-  const value = structuredClone(document.value);
-  const misplaced = variant.flatMap((override) => {
-    const why = write(value, override);
-    return why === null ? [] : `--set ${override.path.join('.')}: ${printable(source.file)} ${why}`;
-  });
-  if (misplaced.length > 0) return misplaced;
+  const { value, misplaced } = withOverrides(document, variant);
+  if (misplaced.length > 0)
+    return misplaced.map(({ path, why }) => `--set ${path.join('.')}: ${printable(source.file)} ${why}`);
   try {
     const settings = variant.map(({ path, text }) => [path.join('.'), text]);
     return { ...readScenario({ ...document, value }, [], source), variant: Object.fromEntries(settings) };
@@ -67,6 +72,19 @@ function parseVariant(document: YamlDocument, variant: Variant, source: Scenario
     if (!(error instanceof ScenarioError)) throw error;
     return error.problems.map((problem) => describeProblem(problem, variant, source.file));
   }
+}
+
+/** Returns a copy of the document's value with the overrides, and those that have no place in it. */
+function withOverrides(
+  document: YamlDocument,
+  variant: Variant,
+): { value: unknown; misplaced: { path: Override['path']; why: string }[] } {
+  const value = structuredClone(document.value);
+  const misplaced = variant.flatMap((override) => {
+    const why = write(value, override);
+    return why === null ? [] : [{ path: override.path, why }];
+  });
+  return { value, misplaced };
 }
 
 /** Writes a value into a document, and creates the mappings on its way. Returns why that is impossible, or null. */

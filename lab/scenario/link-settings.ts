@@ -44,13 +44,3 @@ export function baselinesOf({ network, cluster }: Pick<Scenario, 'network' | 'cl
   const ids = idsUpTo(cluster.replicas + cluster.spares);
   return ids.flatMap((from) => ids.map((to) => baselineOf(network, { from, to })));
 }
-
-/** Returns a note if `network.links` names machines that the cluster lacks. That lets one file serve several sizes. */
-export function notesOnLinks({ network, cluster }: Scenario): string[] {
-  const ids = idsUpTo(cluster.replicas + cluster.spares);
-  const named = new Set(network.links?.flatMap(({ on, from }) => [...on, ...(from ?? [])]));
-  const absent = [...named].filter((id) => !ids.includes(id)).sort();
-  return absent.length === 0
-    ? []
-    : [`\`network.links\` names ${absent.join(', ')}, which this cluster does not have`];
-}

@@ -26,6 +26,8 @@ export interface Scenario {
   readonly file: string;
   /** The settings that `--set` has overridden, by their paths. Each value is written as in that option. */
   readonly variant?: Readonly<Record<string, string>>;
+  /** The measured values that the parser has rounded, such as `15.5ms to 16ms`. */
+  readonly rounded?: readonly string[];
   readonly cluster: ClusterSpec;
   readonly network: NetworkSpec;
   readonly disk: DiskSpec;
@@ -199,6 +201,8 @@ export interface WorkloadSpec {
   readonly outside?: 'none' | 'half' | 'all';
   /** Whether half of the reads of the `outside` clients have `local` consistency. Default: false. */
   readonly localReads?: boolean;
+  /** The length of the text that each write carries beside its number. Default: none. */
+  readonly valueBytes?: number;
   /** Which queries the state machine declares as possibly long: all, or every second one. Default: none. */
   readonly longQueries?: 'some' | 'all';
   /** The periods in which clients only read. Null or undefined means that there are none. */

@@ -2,6 +2,7 @@ import type { Random } from '../../src/platform/random.ts';
 import type { QuietSpec, WorkloadSpec } from '../scenario/scenario.ts';
 import type { KvCall, KvResult } from './history.ts';
 import type { KvCommand } from './kv.ts';
+import { textOfValue } from './value-text.ts';
 
 /**
  * Generates random reads, writes and compare-and-sets for the clients of the key-value workload. Each value
@@ -34,8 +35,7 @@ export class KvCalls {
     const roll = this.#random.integer(0, read + write + cas);
     if (roll < read || isQuiet(this.#spec.quiet ?? null, sinceStartMs)) return { kind: 'read', key };
     if (roll < read + write) return this.#write(key);
-    this.#lastValue += 1;
-    return { kind: 'cas', key, expected: this.#lastSeen.get(key) ?? null, value: this.#lastValue };
+    return { kind: 'cas', key, expected: this.#lastSeen.get(key) ?? null, ...this.#nextValue() };
   }
 
   nextWrite(): KvCommand {
@@ -55,8 +55,14 @@ export class KvCalls {
   }
 
   #write(key: string): KvCommand {
+    return { kind: 'write', key, ...this.#nextValue() };
+  }
+
+  #nextValue(): Pick<KvCommand, 'value' | 'text'> {
+    const { valueBytes } = this.#spec;
     this.#lastValue += 1;
-    return { kind: 'write', key, value: this.#lastValue };
+    const value = this.#lastValue;
+    return valueBytes === undefined ? { value } : { value, text: textOfValue(value, valueBytes) };
   }
 }
 

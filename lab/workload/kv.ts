@@ -12,6 +12,8 @@ import { decodeKvSnapshot, encodeKvSnapshot, type KvSnapshot } from './kv-snapsh
 export type KvCommand = Exclude<KvCall, { kind: 'read' }> & {
   /** Makes the command large. It must be `paddingOf` the command's value, and is not stored. */
   readonly padding?: Uint8Array;
+  /** The text of `workload.value-size`, which only the log stores. */
+  readonly text?: string;
 };
 /** A read of one key from the key-value map. */
 export type KvQuery = Extract<KvCall, { kind: 'read' }> & {

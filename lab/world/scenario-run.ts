@@ -6,7 +6,7 @@ import { SnapshotResumed } from '../checkers/liveness/snapshot-resumed.ts';
 import { StorageReopened } from '../checkers/liveness/storage-reopened.ts';
 import { findVacuousRun, type MissedFault } from '../checkers/liveness/vacuous-run.ts';
 import { failsWrites, fillsDisk } from '../scenario/fault-traits.ts';
-import { notesOnLinks } from '../scenario/link-settings.ts';
+import { notesOnLoss, notesOnMildFaults, notesOnSettings } from '../scenario/network-notes.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { longestOutage } from '../workload/availability.ts';
 import type { Operation, OperationCounts } from '../workload/history.ts';
@@ -384,7 +384,13 @@ export class ScenarioRun<AnyStage extends Stage> {
       counts.reduce((total, group) => total + group[ended], 0);
     // The violation of an inconclusive run names only the first fault that missed.
     const missed = this.#missed.length > 1 ? this.#missed.map(({ message }) => message) : [];
-    const notes = [...notesOnLinks(this.#scenario), ...new Set(missed)];
+    const { begun } = this.#timeline;
+    const notes = [
+      ...notesOnSettings(this.#scenario),
+      ...notesOnMildFaults(this.#scenario, begun),
+      ...(cluster.hasRealTcp ? [] : notesOnLoss(this.#scenario, begun)),
+      ...new Set(missed),
+    ];
     return {
       ...originOf(this.#scenario),
       verdict: verdictOf(violation),

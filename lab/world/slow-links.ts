@@ -20,6 +20,9 @@ interface SlowLink {
 
 /** An advised election timeout is a multiple of this. */
 const ADVICE_STEP_MS = 50;
+/** The frames that a heartbeat and one operation cause on a link, in bytes. */
+const HEARTBEAT_BYTES = 100;
+const OPERATION_BYTES = 160;
 
 /**
  * Tracks when a cluster would owe service if its permanently slow links counted as connected.
@@ -111,12 +114,13 @@ export class SlowLinks {
 }
 
 /**
- * Makes a missed start or recovery undecided if the scenario has `network.links`, and one of its links is slow or loses
- * every message. Both deadlines need all members, and assume a healed network, but a baseline never heals. Without `links`,
+ * Makes a missed start or recovery undecided if a link is too narrow for the workload, is slow, or loses every message.
+ * Both deadlines need all members, and assume a healed network, but a baseline never heals. Without `links`,
  * the parser refuses a baseline that is too slow.
  */
-export function blameLinks(violation: Violation, { network, cluster }: Scenario): Violation {
-  if (violation.checker !== 'recovery-within' || network.links === undefined) return violation;
+export function blameLinks(violation: Violation, scenario: Scenario): Violation {
+  if (violation.checker !== 'recovery-within') return violation;
+  const { network, cluster } = scenario;
   const ids = idsUpTo(cluster.replicas + cluster.spares);
   const links = ids.flatMap((from) =>
     ids.filter((to) => to !== from).map((to) => ({ from, to, ...baselineOf(network, { from, to }) })),
@@ -126,6 +130,13 @@ export function blameLinks(violation: Violation, { network, cluster }: Scenario)
     message: `the run is inconclusive: ${why}. With that link, ${violation.message}`,
     undecided: true,
   });
+  const neededBytes = neededBytesPerSecond(scenario);
+  const narrow = links.find(({ bytesPerSecond }) => (bytesPerSecond ?? neededBytes) < neededBytes);
+  if (narrow !== undefined)
+    return undecided(
+      `the link from ${narrow.from} to ${narrow.to} carries only ${narrow.bytesPerSecond} bytes a second, and the heartbeats and the workload need about ${neededBytes}`,
+    );
+  if (network.links === undefined) return violation;
   const cut = links.find(({ lossPerMille }) => lossPerMille === 1000);
   if (cut !== undefined)
     return undecided(
@@ -138,6 +149,13 @@ export function blameLinks(violation: Violation, { network, cluster }: Scenario)
   return undecided(
     `the link from ${from} to ${to} always takes up to ${latency.toMs} ms, which needs an election timeout of ${advisedTimeout(latency.toMs)} or more`,
   );
+}
+
+/** Estimates the traffic from a leader to one follower. A wider link does not excuse a follower that stays behind. */
+function neededBytesPerSecond({ cluster, workload }: Scenario): number {
+  const heartbeats = (HEARTBEAT_BYTES * 1000) / cluster.heartbeatMs;
+  const operations = workload.operationsPerSecond * (OPERATION_BYTES + (workload.valueBytes ?? 0));
+  return Math.ceil((cluster.groups ?? 1) * (heartbeats + operations));
 }
 
 /** Returns the shortest round election timeout with which a link of this latency counts as connected. */

@@ -51,7 +51,7 @@ Use \`replay\` to see one run step by step, \`parity\` to compare the simulator 
 real processes, and \`fuzz\` to generate random scenarios.
 
   kontiki run partition-leader --runs 20
-  kontiki run three-regions --runs 100 --set cluster.replicas=3,5
+  kontiki run three-regions --set cluster.replicas=3,5 --set workload.clients=3
   kontiki run partition-leader --app faults.mjs
   kontiki run chaos.yaml --command "node server.mjs" --test "node load.mjs"
 

@@ -76,7 +76,7 @@ async function runAll(
   const printForUser = (text: string): void =>
     request.printsResults ? env.printError(text) : env.print(text);
   const progressLine = new ProgressLine(env);
-  const tally = new Tally(request.scenarios);
+  const tally = new Tally(request.scenarios, world.runsUserCode === true);
   const nextRun = runsInOrder(request, world, progressLine, env, signal);
   const printRuns = (scenario: Scenario): void => {
     const runs = tally.of(scenario);

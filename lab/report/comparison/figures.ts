@@ -1,13 +1,18 @@
 import { printable } from '../../../src/platform/printable.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import { settingsOf } from '../replay.ts';
+import { fairnessNotes } from './fairness.ts';
 import { type LatencyHistogram, percentileOf } from './latency-histogram.ts';
 
 /** The runs of one scenario or variant, which make one row of a comparison. */
 export interface ComparedRuns {
   readonly results: readonly RunResult[];
   readonly latencies: LatencyHistogram;
+  readonly scenario?: Scenario;
+  /** Whether the user's own code has replaced the scenario's workload. */
+  readonly runsUserCode?: boolean;
 }
 
 /** A column of a comparison, with one cell for each row. */
@@ -26,7 +31,7 @@ const NO_FIGURE = '-';
 /** Returns the columns that tell the rows apart: the scenario if there are several, and each overridden setting. */
 export function labelColumns(rows: readonly ComparedRuns[]): Column[] {
   const firsts = rows.flatMap(({ results }) => results.slice(0, 1));
-  const paths = Object.keys(firsts[0]?.variant ?? {});
+  const paths = [...new Set(firsts.flatMap(({ variant = {} }) => Object.keys(variant)))];
   const text = (heading: string, cellOf: (run: RunResult) => string): Column => ({
     group: '',
     heading,
@@ -38,7 +43,9 @@ export function labelColumns(rows: readonly ComparedRuns[]): Column[] {
   const scenarios = text('scenario', (run) => (isAmbiguous(run) ? printable(run.file) : run.scenario));
   return [
     ...(paths.length === 0 || new Set(scenarios.cells).size > 1 ? [scenarios] : []),
-    ...paths.map((path) => text(path.replace(/^cluster\./, ''), ({ variant }) => variant?.[path] ?? '')),
+    ...paths.map((path) =>
+      text(path.replace(/^cluster\./, ''), ({ variant }) => variant?.[path] ?? 'as written'),
+    ),
   ];
 }
 
@@ -98,6 +105,9 @@ export function footnotesOf(rows: readonly ComparedRuns[]): string[] {
     ...unmodelled.map(
       (name) =>
         `The simulator has no processor time and no real compression. Compare \`${name}\` on real processes, with --world processes.`,
+    ),
+    ...fairnessNotes(
+      rows.flatMap(({ scenario, runsUserCode }) => (scenario && !runsUserCode ? [scenario] : [])),
     ),
   ];
 }

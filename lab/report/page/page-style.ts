@@ -27,8 +27,10 @@ canvas { display: block; width: 100%; touch-action: pan-y; cursor: crosshair; }
 table { border-collapse: collapse; margin: .6rem 0; } td, th { border-bottom: 1px solid var(--line); padding: .25rem .7rem; text-align: left; vertical-align: top; }
 caption { text-align: left; color: var(--faint); } mark { background: var(--fault-back); color: inherit; font-weight: 600; outline: 1px solid var(--fault); }
 .runs { max-height: 22rem; overflow: auto; border-bottom: 2px solid var(--line); } .runs th { position: sticky; top: 0; background: var(--back); } .runs table { margin: 0; } .runs td { white-space: nowrap; }
+.runs td:first-child, .runs td:last-child { white-space: normal; } code { overflow-wrap: anywhere; } summary { cursor: pointer; margin: .5rem 0; }
+.setup { display: grid; grid-template-columns: max-content 1fr; gap: 0 1.2rem; } .setup dt { grid-column: 1; color: var(--faint); } .setup dd { grid-column: 2; margin: 0; }
 .comparison { overflow-x: auto; } .comparison th, .comparison td { white-space: nowrap; } .figure { text-align: right; font-variant-numeric: tabular-nums; }
-.distributions { width: 100%; } .distributions th[scope=row] { width: 1%; font-weight: 400; vertical-align: middle; } .distributions td { padding: .15rem 1.6rem; }
+.distributions { width: 100%; } .distributions th[scope=row] { width: 1%; font-weight: 400; vertical-align: middle; } .distributions td { padding: .15rem 2.4rem; }
 .distributions svg { display: block; width: 100%; min-width: 13rem; overflow: visible; } .distributions .axes td { border: 0; }
 .distributions text { fill: var(--faint); font-size: 11px; text-anchor: middle; } .distributions .tick { stroke: var(--line); } .distributions .median { stroke: var(--text); stroke-width: 2; }
 .distributions circle { fill: none; stroke: var(--bad); } .distributions .undecided { stroke: var(--fault); } .distributions .passed { fill: var(--leader); fill-opacity: .5; stroke: none; }

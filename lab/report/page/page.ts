@@ -17,6 +17,7 @@ import { element, escapeHtml } from './markup.ts';
 import { buildPageData } from './page-data.ts';
 import { pageStyle } from './page-style.ts';
 import type { RunRecording } from './run-recording.ts';
+import { comparisonTitle, setupMarkup } from './setup-markup.ts';
 import type { TimelineData } from './timeline.ts';
 import { withoutClusterMarkup } from './without-cluster-markup.ts';
 
@@ -38,25 +39,28 @@ export function formatPage(
   recorded: RecordedRun | null,
   compared: readonly ComparedRuns[] = [],
 ): string {
-  const title =
+  const isComparison = compared.length > 0;
+  const ofRuns =
     recorded === null
-      ? `${formatCounted(results.length, 'run')}`
+      ? formatCounted(results.length, 'run')
       : `${nameOf(recorded.result)}, seed ${recorded.result.seed}`;
+  const title = isComparison ? comparisonTitle(compared) : ofRuns;
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <title>${escapeHtml(title)}</title>
 <style>${pageStyle}</style>
-${compared.length === 0 ? '' : comparisonMarkup(compared)}${results.length > 1 || recorded === null ? renderRunTable(results, recorded?.result ?? null) : ''}
-${recorded === null ? '' : renderRun(recorded)}
+${isComparison ? element('h1', {}, escapeHtml(title)) + setupMarkup(compared) + comparisonMarkup(compared) : ''}${results.length > 1 || recorded === null ? renderRunTable(results, recorded?.result ?? null, isComparison) : ''}
+${recorded === null ? '' : renderRun(recorded, isComparison)}
 </html>
 `;
 }
 
-function renderRun({ result, recording }: RecordedRun): string {
+function renderRun({ result, recording }: RecordedRun, isOfComparison: boolean): string {
   const again = rerunCommand(result);
-  const heading = `<h1>${escapeHtml(`${nameOf(result)}, seed ${result.seed}`)} ${badge(result)}</h1>`;
+  const name = `${escapeHtml(`${nameOf(result)}, seed ${result.seed}`)} ${badge(result)}`;
+  const heading = isOfComparison ? `<h2>The worst run: ${name}</h2>` : `<h1>${name}</h1>`;
   if (failedWithoutCluster(result))
     return `<main>
 ${heading}
@@ -218,7 +222,11 @@ function renderParagraphs(lines: readonly string[]): string {
 }
 
 /** Renders the table of all runs, with violated runs first. */
-function renderRunTable(results: readonly RunResult[], recorded: RunResult | null): string {
+function renderRunTable(
+  results: readonly RunResult[],
+  recorded: RunResult | null,
+  isFolded: boolean,
+): string {
   const rank = ({ verdict }: RunResult): number => verdicts.indexOf(verdict);
   const rows = [...results]
     .sort((a, b) => rank(a) - rank(b))
@@ -246,10 +254,13 @@ function renderRunTable(results: readonly RunResult[], recorded: RunResult | nul
   const remarks = byScenario(results).flatMap((runs) =>
     labelledLines(remarksOf(runs)).map((line) => `${nameOf(runs[0])}: ${line}`),
   );
-  return (
-    element('section', { class: 'runs', tabindex: 0, 'aria-label': 'All runs' }, table) +
-    renderParagraphs(remarks)
+  const section = element('section', { class: 'runs', tabindex: 0, 'aria-label': 'All runs' }, table);
+  const summary = element(
+    'summary',
+    {},
+    `All ${formatCounted(results.length, 'run')}, with the command that repeats each`,
   );
+  return (isFolded ? element('details', {}, summary, section) : section) + renderParagraphs(remarks);
 }
 
 /**

@@ -2,7 +2,7 @@ import { InvalidOptions } from '../../../src/common/errors.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { vacuousRunChecker } from '../../checkers/liveness/vacuous-run.ts';
-import { notesOnLinks } from '../../scenario/link-settings.ts';
+import { notesOnMildFaults, notesOnSettings } from '../../scenario/network-notes.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { latenciesOf } from '../../workload/latencies.ts';
 import type { GroupView } from '../group-view.ts';
@@ -53,7 +53,7 @@ export class SubjectRun {
   constructor(options: SubjectRunOptions) {
     const { scenario, cluster, schedule, nowMs, properties } = options;
     this.#options = options;
-    this.notes = notesOnLinks(scenario);
+    this.notes = notesOnSettings(scenario);
     this.probe = new Probe(cluster, nowMs);
     this.#checks = new SubjectChecks({
       scenario,
@@ -222,7 +222,7 @@ export class SubjectRun {
       notChecked: [...this.#properties.keys()].filter((name) => !hasVerdict(name)),
       violation: violation && { ...violation, sentence: violation.message },
       shown: null,
-      notes,
+      notes: [...notes, ...notesOnMildFaults(scenario, timeline.begun)],
     };
   }
 

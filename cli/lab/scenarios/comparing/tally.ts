@@ -9,7 +9,7 @@ export interface TalliedRuns extends ComparedRuns {
   readonly elapsedMs: number;
 }
 
-interface Row {
+interface Row extends ComparedRuns {
   readonly results: RunResult[];
   readonly latencies: LatencyHistogram;
   fromMs: number;
@@ -22,14 +22,16 @@ export class Tally {
   readonly inRunOrder: RunResult[] = [];
   readonly #rows: ReadonlyMap<Scenario, Row>;
 
-  constructor(scenarios: readonly Scenario[]) {
-    const empty = (): Row => ({
+  constructor(scenarios: readonly Scenario[], runsUserCode: boolean) {
+    const empty = (scenario: Scenario): Row => ({
+      scenario,
+      runsUserCode,
       results: [],
       latencies: new Map(),
       fromMs: Number.POSITIVE_INFINITY,
       toMs: Number.NEGATIVE_INFINITY,
     });
-    this.#rows = new Map(scenarios.map((scenario) => [scenario, empty()]));
+    this.#rows = new Map(scenarios.map((scenario) => [scenario, empty(scenario)]));
   }
 
   add(scenario: Scenario, { result, latencies, endedAtMs }: FinishedRun): void {

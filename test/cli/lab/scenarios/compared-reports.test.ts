@@ -25,7 +25,9 @@ it('reports the violation that ran first, and names the kept files of all', asyn
   const [env, report] = [testMachine(), join(temporaryFolder(), 'report.html')];
   const args = { scenarios: ['three-regions'], set: ['cluster.replicas=3,5'], runs: '2', report };
   const { out } = outcomeOf(await runCommand(args, env, runner), env);
-  expect(readFileSync(report, 'utf8')).toContain('<h1>three-regions [cluster.replicas=5], seed 1');
+  expect(readFileSync(report, 'utf8')).toContain(
+    '<h2>The worst run: three-regions [cluster.replicas=5], seed 1',
+  );
   for (const folder of ['kept-5-1', 'kept-3-2', 'kept-5-2']) expect(out).toContain(folder);
 });
 
