@@ -1,5 +1,5 @@
 // Keeps the keys, backups and data that the guides create in a project out of version control and container images.
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Keys and backups are matched in every folder. A name that source code could have too is matched only at the project's root. */
@@ -56,6 +56,9 @@ function addPatterns(folder: string, file: string, patterns: readonly string[]):
   const lines = before.split('\n').map((line) => line.trim());
   const missing = patterns.filter((pattern) => !lines.includes(pattern));
   if (missing.length === 0) return [];
-  writeFileSync(path, `${missing.join('\n')}\n${before.replace(/^\uFEFF/, '')}`);
+  // The user's lines must survive a full disk, and a link must stay a link.
+  const target = existsSync(path) ? realpathSync(path) : path;
+  writeFileSync(`${target}.partial`, `${missing.join('\n')}\n${before.replace(/^\uFEFF/, '')}`);
+  renameSync(`${target}.partial`, target);
   return [before === '' ? file : `${file} (added lines)`];
 }
