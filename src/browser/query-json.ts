@@ -1,6 +1,6 @@
 /**
- * The type in which a query's result reaches a page. A `Date` arrives as text. The server refuses to send a bigint, bytes, or
- * `undefined` other than as a missing field.
+ * The type in which a query's result reaches a page. A `Date` arrives as text. The server refuses to send a bigint, bytes, a
+ * `Map`, a `Set`, or `undefined` other than as a missing field, so those are `never`.
  *
  * ```ts
  * import type { machine } from './counter.ts';
@@ -36,5 +36,12 @@ type Json<Value> = unknown extends Value
       : Value extends string | number | boolean | null
         ? Value
         : Value extends readonly unknown[]
-          ? { -readonly [At in keyof Value]: Json<Value[At]> }
-          : { -readonly [Name in keyof Value]: Json<Value[Name]> | Extract<Value[Name], undefined> };
+          ? JsonArray<Value>
+          : Value extends { readonly [Symbol.iterator]: unknown }
+            ? never
+            : { -readonly [Name in keyof Value]: Json<Value[Name]> | Extract<Value[Name], undefined> };
+
+/** Only a tuple is mapped. The compiler maps an array eagerly, which would never end for a recursive type. */
+type JsonArray<Items extends readonly unknown[]> = Items[number][] extends Items
+  ? Json<Items[number]>[]
+  : { -readonly [At in keyof Items]: Json<Items[At]> };

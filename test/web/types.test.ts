@@ -10,6 +10,8 @@ interface Row {
   readonly pair: [Date | null, 'a' | 'b'];
 }
 
+type Nested = string | null | Nested[] | { [name: string]: Nested };
+
 const machine = defineStateMachine({
   replicate: 'writes',
   tables: { rows: cell<Row[]>([]) },
@@ -17,6 +19,8 @@ const machine = defineStateMachine({
   queries: {
     rows: (db) => db.rows.get(),
     date: (db, at: number) => db.rows.get()[at]?.at ?? null,
+    nested: (): { meta: Nested } => ({ meta: null }),
+    collections: () => ({ map: new Map<string, number>(), set: new Set<string>(), size: { size: 1 } }),
     large: () => ({ id: 1n, bytes: new Uint8Array() }),
   },
 });
@@ -30,6 +34,12 @@ it('`QueryJson` is the type of what arrives', () => {
   expectTypeOf(liveValue<QueryJson<typeof machine, 'date'>>('/').get()).toEqualTypeOf<
     LiveState<string | null>
   >();
+  expectTypeOf<QueryJson<typeof machine, 'collections'>>().toEqualTypeOf<{
+    map: never;
+    set: never;
+    size: { size: number };
+  }>();
+  expectTypeOf((arrived: QueryJson<typeof machine, 'nested'>): Nested => arrived.meta).toBeFunction();
   // @ts-expect-error A command has no stream.
   expectTypeOf<QueryJson<typeof machine, 'clear'>>();
 });

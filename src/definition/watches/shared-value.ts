@@ -14,7 +14,12 @@ export type Frozen<Value> = Value extends
   ? Value
   : unknown extends Value
     ? Value
-    : { readonly [Name in keyof Value]: Frozen<Value[Name]> };
+    : // The compiler maps an array eagerly, which would never end for a recursive type. So only a tuple is mapped.
+      Value extends readonly (infer Item)[]
+      ? Item[] extends Value
+        ? readonly Frozen<Item>[]
+        : { readonly [At in keyof Value]: Frozen<Value[At]> }
+      : { readonly [Name in keyof Value]: Frozen<Value[Name]> };
 
 /**
  * The key of a watch's internal method that is like `next`, but yields the function that `share` has returned. All viewers of a
