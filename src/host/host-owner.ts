@@ -16,6 +16,8 @@ export interface HostOwner {
    * to call.
    */
   readonly hasNewAddress: boolean;
+  /** The groups whose failure is no failure of the process, and so leaves the exit code alone. */
+  readonly expendableGroups: readonly string[];
   /** Called before the host opens. */
   attach(control: HostControl): void;
 }

@@ -277,7 +277,13 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       logger: this.#options.logger?.child({ replica: this.id, group }) as Logger | undefined,
       hasCustomPlatform: this.#customPlatform !== undefined,
       sharesTransport: true,
+      isStopHandled: this.#isStopHandled(group),
     }).report('stopped', event);
+  }
+
+  #isStopHandled(group: GroupId): boolean {
+    const owner: HostOwner | undefined = Reflect.get(this.#options, HOST_OWNER);
+    return owner?.expendableGroups.includes(group) ?? false;
   }
 
   async #openNode<Command, Result, Query, Answer>(
@@ -300,6 +306,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       zone: this.#options.zone,
       backlog: this.#turns,
       admin: this.#admin,
+      isStopHandled: this.#isStopHandled(group),
       onLoneVoter: (warning) => this.#warnOfLoneVoter(group, warning),
       onClosing,
       onStopped: ({ error, leftBehind }) => {

@@ -17,6 +17,8 @@ export interface Hosting {
   readonly backlog: TurnBacklog;
   /** The host's admin API, or null if it serves none. */
   readonly admin: AdminService | null;
+  /** True if the host's owner handles the node's stop, which then leaves the exit code alone. */
+  readonly isStopHandled: boolean;
   /** Receives the warning of `describeLoneVoter`. */
   onLoneVoter(warning: string): void;
   /** Called each time the program closes the node. A leader then still has to transfer its leadership. */

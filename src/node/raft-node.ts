@@ -115,6 +115,7 @@ export class RaftNode<Command, Result, Query, Answer>
       logger: options.logger?.child({ replica: this.id }) as Logger | undefined,
       hasCustomPlatform: customPlatformOf(options) !== undefined,
       sharesTransport: hosting !== undefined,
+      isStopHandled: hosting?.isStopHandled,
     });
     if (hosting !== undefined) this.#reporter.internal.on('stopped', hosting.onStopped);
     this.#parts = new NodeParts(options, raft, (name, event) => this.#onEvent(name, event));

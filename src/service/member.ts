@@ -157,10 +157,12 @@ export class Member {
     // An invalid setting must fail the start before any group has been created.
     for (const group of this.#groups) if (!unused.has(group)) unused.set(group, await this.#optionsOf(group));
     const transport = this.#platform.transport({ listen, [ALSO_IPV6]: alsoIpv6, tls });
+    const isolates = this.#settings.onGroupFailure === 'isolate';
     let control!: HostControl;
     const owner: HostOwner = {
       clients: this.#listenerFor(transport, isServed),
       hasNewAddress: this.#settings.listen === null,
+      expendableGroups: isolates && this.#settings.isolationKeepsExitCode ? ['sql', 'machine'] : [],
       attach: (given) => {
         control = given;
       },
@@ -189,7 +191,6 @@ export class Member {
         return options === undefined ? null : { ...options, address, metadata, serveClients: true };
       },
     });
-    const isolates = this.#settings.onGroupFailure === 'isolate';
     const statusOf = (group: string): NodeStatus | undefined => host.nodes.get(group)?.status();
     const stopped = new StoppedGroups(control, { id, statusOf, isolates, needsRestart }, (message) =>
       this.#post(message),

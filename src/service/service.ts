@@ -109,6 +109,8 @@ export function startOn<Value>(platform: ServicePlatform, options: ServiceOption
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const WARNING_INTERVAL_MS = 5000;
+/** The reason of `readiness` from the call of `close` on, unless the member has failed. */
+export const SERVICE_CLOSED = 'the service is closed';
 
 /** A running instance, and the clients through which the application uses the cluster. Create it with `start`. */
 export class Service<Value = unknown, Module = unknown>
@@ -466,10 +468,7 @@ export class Service<Value = unknown, Module = unknown>
   }
 
   get #whyNoAnswer(): string {
-    return (
-      this.#failure?.message ??
-      (this.#closing === null ? 'the worker does not answer' : 'the service is closed')
-    );
+    return this.#failure?.message ?? (this.#closing === null ? 'the worker does not answer' : SERVICE_CLOSED);
   }
 
   #isolate(group: ServiceGroup, error: unknown): void {

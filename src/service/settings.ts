@@ -18,7 +18,7 @@ import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints
 import { existingPath } from './inputs/paths.ts';
 import { cleanValue, type Found, SettingsReader, type Variables } from './inputs/reader.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
-import { isUrl, type ServiceOptions, serviceOptions } from './options.ts';
+import { ISOLATION_KEEPS_EXIT_CODE, isUrl, type ServiceOptions, serviceOptions } from './options.ts';
 import { withSourceFallback } from './tsx.ts';
 
 /** All that a member needs to start. It is plain data, so that it can reach the worker. */
@@ -50,6 +50,7 @@ export interface MemberSettings {
   } | null;
   readonly node: ServiceOptions['node'];
   readonly onGroupFailure?: ServiceOptions['onGroupFailure'];
+  readonly isolationKeepsExitCode?: boolean;
   /** The URL of the application's module. */
   readonly module: string | null;
 }
@@ -115,6 +116,7 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     storage: options.storage,
     node: options.node,
     onGroupFailure: options.onGroupFailure,
+    isolationKeepsExitCode: ISOLATION_KEEPS_EXIT_CODE in options,
     module: moduleUrl(options.module),
   };
   (role === 'client' || hasData(place.directory) ? warnings : problems).push(...doubts);

@@ -3,7 +3,7 @@ import type { PlainLogger } from '../common/plain-logger.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { Health, Service } from '../service/service.ts';
 import type { ProcessService } from './process-state.ts';
-import { nodeEnv, ServiceRun, type SharedServiceOptions } from './service-run.ts';
+import { type Failure, nodeEnv, ServiceRun, type SharedServiceOptions } from './service-run.ts';
 import { stopOnSignals } from './signals.ts';
 
 const STARTING = 'the member is starting';
@@ -13,6 +13,9 @@ export class ServiceHolder implements ProcessService {
   readonly #stopping = new AbortController();
   #options: SharedServiceOptions;
   #run: ServiceRun | null = null;
+  /** The failure of an earlier run, unless a start has succeeded since. */
+  #earlierFailure: Failure | null = null;
+  #isListening = false;
   #isReloaded = false;
   #isClosed = false;
 
@@ -20,8 +23,10 @@ export class ServiceHolder implements ProcessService {
     this.#options = options;
     // A server that stops waits for its requests, and those would wait for a start that may never finish.
     this.stopping.addEventListener('abort', () => {
-      if (this.#run?.service === null) void this.close();
+      if (!this.#run?.service) void this.close();
     });
+    // A listener cannot run while its thread is busy, so it would delay the end of a build's workers.
+    if (process.env.NEXT_PHASE !== 'phase-production-build') this.#listen();
   }
 
   get stopping(): AbortSignal {
@@ -57,15 +62,13 @@ export class ServiceHolder implements ProcessService {
     if (this.stopping.aborted) return unavailable('the process is stopping');
     const run = this.#currentRun();
     if (run === null) return unavailable('the service is closed');
-    if (run.failure !== null) return unavailable(messageOf(run.failure.error));
-    return run.service?.readiness() ?? unavailable(STARTING);
+    return this.#failedHealth() ?? run.service?.readiness() ?? unavailable(STARTING);
   }
 
   async liveness(): Promise<Health> {
     const run = this.#currentRun();
     if (run === null) return { ok: true, status: 200, reason: 'ok' };
-    if (run.failure !== null) return unavailable(messageOf(run.failure.error));
-    return run.service?.liveness() ?? { ok: true, status: 200, reason: STARTING };
+    return this.#failedHealth() ?? run.service?.liveness() ?? { ok: true, status: 200, reason: STARTING };
   }
 
   async close(): Promise<void> {
@@ -73,12 +76,29 @@ export class ServiceHolder implements ProcessService {
     await this.#run?.close();
   }
 
+  /** A probe restarts a failed run before it answers, so it would never see the failure in the current run. */
+  #lastFailure(): Failure | null {
+    return this.#run?.failure ?? (this.#run?.service ? null : this.#earlierFailure);
+  }
+
+  #failedHealth(): Health | null {
+    const failure = this.#lastFailure();
+    return failure && unavailable(messageOf(failure.error));
+  }
+
+  #listen(): void {
+    if (this.#isListening) return;
+    this.#isListening = true;
+    stopOnSignals(this.#stopping, () => (this.#run === null ? null : this.close()));
+  }
+
   /** Starts a run if one is due. Returns null once the service is closed. */
   #currentRun(): ServiceRun | null {
     if (this.#isClosed) return null;
-    if (this.#run === null) stopOnSignals(this.#stopping, () => this.close());
+    this.#listen();
     if (this.#run === null || this.#isReloaded || this.#run.failure?.mayRestart) {
       this.#isReloaded = false;
+      this.#earlierFailure = this.#lastFailure();
       this.#run = new ServiceRun(this.#options, this.#run?.close());
     }
     return this.#run;

@@ -1,11 +1,11 @@
-import { Closed } from '../common/errors.ts';
+import { Closed, Removed } from '../common/errors.ts';
 import { assertOptions } from '../common/option-checks.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { aFunction, type OptionTable } from '../raft/option-validation.ts';
 import { REFUSES_BUILD_OUTPUT } from '../service/inputs/build-output.ts';
 import { cleanValue } from '../service/inputs/reader.ts';
-import { type ServiceOptions, serviceOptions } from '../service/options.ts';
-import { type Service, start } from '../service/service.ts';
+import { ISOLATION_KEEPS_EXIT_CODE, type ServiceOptions, serviceOptions } from '../service/options.ts';
+import { SERVICE_CLOSED, type Service, start } from '../service/service.ts';
 import { logFailure } from './failure-log.ts';
 
 /** The options of `sharedService`, which handles signals itself. */
@@ -13,7 +13,7 @@ export interface SharedServiceOptions<Value = unknown, Module = unknown>
   extends Omit<ServiceOptions, 'handleSignals' | 'signal'> {
   /**
    * Called after each start, also after a hot reload. Schedule jobs here. Requests do not wait for it. If it throws or rejects,
-   * the service closes, and has failed.
+   * the service closes, and has failed. While a group is isolated, the error is only logged.
    */
   readonly onStarted?: ((cluster: Service<Value, Module>) => unknown) | undefined;
   /**
@@ -23,7 +23,7 @@ export interface SharedServiceOptions<Value = unknown, Module = unknown>
   readonly onFailure?: ((error: unknown) => unknown) | undefined;
 }
 
-interface Failure {
+export interface Failure {
   readonly error: unknown;
   /** Whether the next call starts the service again. */
   readonly mayRestart: boolean;
@@ -47,6 +47,7 @@ export class ServiceRun {
   failure: Failure | null = null;
   readonly #options: SharedServiceOptions;
   readonly #closing = new AbortController();
+  #isRemoved = false;
 
   /** @param previousClosed - Resolves once the previous run has released the directory and the port. */
   constructor(options: SharedServiceOptions, previousClosed: Promise<void> | undefined) {
@@ -66,13 +67,20 @@ export class ServiceRun {
       // Invalid options fail here, because a framework would only log an error of the module's evaluation.
       assertOptions(this.#options, sharedOptions);
       const { onStarted: _started, onFailure: _failure, ...options } = this.#options;
-      const own = { signal: this.#closing.signal, [REFUSES_BUILD_OUTPUT]: true };
+      const own = {
+        signal: this.#closing.signal,
+        [REFUSES_BUILD_OUTPUT]: true,
+        [ISOLATION_KEEPS_EXIT_CODE]: true,
+      };
       this.service = await start({ ...options, ...own });
     } catch (error) {
       this.#fail('the service cannot start', { error, mayRestart: nodeEnv() !== 'production' });
       return;
     }
     this.service.on('error', (error) => this.#onStopped('the member has failed', error));
+    this.service.on('event', ({ name, event }) => {
+      if (name === 'stopped' && event.error instanceof Removed) this.#isRemoved = true;
+    });
     void this.#runOnStarted(this.service);
   }
 
@@ -81,8 +89,16 @@ export class ServiceRun {
     try {
       await this.#options.onStarted?.(service);
     } catch (error) {
-      // The service was closed or its member removed, which is no failure. A member that has failed emits `error`.
-      if (error instanceof Closed) return;
+      // The error does not show its cause: a call in progress ends in the same way after a close and after an isolation.
+      const [isGroupStopped, { reason }] = [await hasStoppedGroup(service), await service.readiness()];
+      const isRemoved = this.#isRemoved || (error instanceof Closed && error.cause instanceof Removed);
+      if (reason === SERVICE_CLOSED || isRemoved) return;
+      // An isolated group is no failure, and a member that has failed emits `error`.
+      if (isGroupStopped || error instanceof Closed) {
+        const message = `\`onStarted\` did not finish, and runs again only at the next start: ${messageOf(error)}`;
+        logFailure(this.#options.logger, 'error', { err: error }, message);
+        return;
+      }
       await service.close();
       this.#onStopped('`onStarted` has failed', error);
     }
@@ -120,4 +136,8 @@ export class ServiceRun {
       .catch((cause) => giveUp('`onFailure` has failed', cause));
     return true;
   }
+}
+
+async function hasStoppedGroup(service: Service): Promise<boolean> {
+  return (await service.metrics.nodes()).some((node) => node.metrics().raft_running === 0);
 }

@@ -85,6 +85,34 @@ it('in development, a failed start and a failed member are started again', async
   expect(process.exit).not.toHaveBeenCalled();
 });
 
+it('outside production, the probes report a failed start until a start succeeds', async () => {
+  const directory = temporaryFolder();
+  const holder = await started({ directory, thread: 'main' });
+  const getCluster = shared('development', { directory });
+  const { message } = await getCluster().catch((error) => error);
+  const failed = { ok: false, status: 503, reason: message };
+  expect([await getCluster.liveness(), await getCluster.readiness()]).toEqual([failed, failed]);
+  await expect(getCluster()).rejects.toThrow(message);
+  await holder.close();
+  await getCluster();
+  expect([await getCluster.liveness(), await getCluster.readiness()]).toMatchObject([
+    { ok: true },
+    { ok: true },
+  ]);
+});
+
+it('listens for signals from its call, but in `next build` only from its first use', async () => {
+  shared('production');
+  expect(process.prependOnceListener).toHaveBeenCalledTimes(2);
+  processState.service = null;
+  vi.stubEnv('NEXT_PHASE', 'phase-production-build');
+  const getCluster = shared('production');
+  expect(process.prependOnceListener).toHaveBeenCalledTimes(2);
+  await getCluster.liveness();
+  await getCluster.liveness();
+  expect(process.prependOnceListener).toHaveBeenCalledTimes(4);
+});
+
 it('a member that waits for the others is live but not ready, and its close is no failure', async () => {
   const getCluster = shared('production', { id: 'a', endpoints: await endpointsOf('a', 'b', 'c') });
   const starting = getCluster();
@@ -133,6 +161,36 @@ describe('in production', () => {
     await Promise.allSettled([shared('production', { role: 'none', onFailure: throwBug })()]);
     await new Promise(setImmediate);
     expect(process.exit).toHaveBeenCalledExactlyOnceWith(1);
+  });
+
+  it.each(['during', 'before'])(
+    'a group that is isolated %s a call of `onStarted` is logged, and is no failure',
+    async (when) => {
+      async function onStarted(cluster) {
+        if (when === 'before') await Promise.allSettled([cluster.machine().propose(1)]);
+        await cluster.machine().propose(1);
+      }
+      const getCluster = shared('production', { module: FAILING, onGroupFailure: 'isolate', onStarted });
+      await getCluster();
+      await vi.waitUntil(() => getCluster.lines.join().includes('`onStarted`'), 60_000);
+      expect(getCluster.lines.at(-1)).toContain('`onStarted` did not finish');
+      await (await getCluster()).kv.put('key', 1);
+      expect(process.exit).not.toHaveBeenCalled();
+    },
+  );
+
+  it('an error of `onStarted` ends the process while no group is isolated', async () => {
+    await shared('production', { onGroupFailure: 'isolate', onStarted: throwBug })();
+    await vi.waitUntil(() => vi.mocked(process.exit).mock.calls.length > 0, 60_000);
+  });
+
+  it('a close during `onStarted` is silent', async () => {
+    const onStarted = vi.fn((cluster) => cluster.close().then(() => cluster.kv.get('key')));
+    const getCluster = shared('production', { onStarted });
+    await getCluster();
+    await expect(onStarted.mock.results[0].value).rejects.toThrow(Closed);
+    await new Promise(setImmediate);
+    expect([getCluster.lines, vi.mocked(process.exit).mock.calls]).toEqual([[], []]);
   });
 
   it('an isolated group and a direct close are no failures', async () => {

@@ -17,6 +17,8 @@ export interface EventReporterSettings {
   readonly hasCustomPlatform: boolean;
   /** True for a hosted node, whose host logs and warns about the events of the shared transport. */
   readonly sharesTransport: boolean;
+  /** True if the host's owner handles the replica's stop, which then leaves the exit code alone. */
+  readonly isStopHandled?: boolean | undefined;
 }
 
 /** The emitter on which the program listens: a `RaftNode` or a `RaftHost`. */
@@ -50,11 +52,12 @@ export class EventReporter {
    * neither the source of the event nor the other listeners.
    */
   report(name: EventName, event: object): void {
-    const { subject, logger, hasCustomPlatform, sharesTransport } = this.#settings;
+    const { subject, logger, hasCustomPlatform, sharesTransport, isStopHandled } = this.#settings;
     const listeners = this.#emitter.rawListeners(name);
     if (name === 'storage-put-aside') listeners.push(...this.#emitter.rawListeners('storage-quarantined'));
     if (name !== 'transport' || !sharesTransport) {
-      if (!hasCustomPlatform && listeners.length === 0)
+      const isHandled = listeners.length > 0 || (name === 'stopped' && isStopHandled);
+      if (!hasCustomPlatform && !isHandled)
         onUnhandledEvent(subject, { name, event } as NamedEvent, logger !== undefined);
       this.#call(this.internal.rawListeners(name), event);
     }
