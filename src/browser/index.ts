@@ -10,13 +10,16 @@ export type { QueryJson } from './query-json.ts';
 export interface LiveState<Value> {
   /** The latest value, which stays during a failure. It is undefined until the first has arrived. */
   readonly value: Value | undefined;
-  /** Whether the stream is open and has delivered its value, so that changes arrive. */
+  /**
+   * Whether `value` was the server's latest within the last 12 s, on a stream that is still open. The server's replica can itself
+   * be behind the cluster while it catches up on a backlog or a snapshot.
+   */
   readonly isLive: boolean;
   /** Why the last connection failed. It is null at first, and again once a value arrives. */
   readonly failure: {
     /** True if the server has refused the request, as with 401 or 404, and false for an outage. */
     readonly isRefusal: boolean;
-    /** The HTTP status, or null if there was no answer, or the stream broke off. */
+    /** The HTTP status, or null if there was no answer, the browser hides it, or the stream broke off. */
     readonly status: number | null;
   } | null;
 }
@@ -34,8 +37,10 @@ type Failure = NonNullable<LiveState<unknown>['failure']>;
 
 declare const document: EventTarget & { readonly hidden: boolean };
 
-/** The server sends a keep-alive after 5 s of silence. */
-const SILENCE_MS_MAX = 12_000;
+/** An event shows for this long after it was sent that the page is current. The server sends one at least every 5 s. */
+const FRESH_MS = 12_000;
+/** A value that begins to arrive this late has waited behind others, which a new connection skips. */
+const QUEUED_MS_MAX = 7000;
 const RETRY_FROM_MS = 1000;
 const RETRY_TO_MS = 15_000;
 const INITIAL: LiveState<never> = { value: undefined, isLive: false, failure: null };
@@ -49,7 +54,7 @@ export function liveValue<Value = unknown>(url: string | { readonly href: string
   const subscriptions = new Set<() => void>();
   let state: LiveState<Value> = INITIAL;
   let connection: AbortController | undefined;
-  /** Measures the silence of a connection, or the delay before the next. */
+  /** Runs until the next deadline of a connection, or until the next connection. */
   let timer: ReturnType<typeof setTimeout> | undefined;
   let failures = 0;
 
@@ -71,6 +76,8 @@ export function liveValue<Value = unknown>(url: string | { readonly href: string
     change({ isLive: false, failure });
   }
 
+  const giveUp = (): void => fail(OUTAGE);
+
   /** A browser has only six HTTP/1.1 connections to a host, so a hidden tab gives its own back. */
   function reconnect(): void {
     connection?.abort();
@@ -87,27 +94,38 @@ export function liveValue<Value = unknown>(url: string | { readonly href: string
 
   /** Resolves when the connection ends. It uses `fetch`, because `EventSource` hides the status. */
   async function receive(signal: AbortSignal): Promise<Failure> {
-    const expectBytes = (): void => after(SILENCE_MS_MAX, () => fail(OUTAGE));
-    expectBytes();
+    after(FRESH_MS, giveUp);
     // Without `no-store`, the browser's cache makes a request wait for an equal one.
     const request = { signal, cache: 'no-store', headers: { accept: 'text/event-stream' } } as const;
-    const response = await fetch(url as string, request);
+    // CORS makes a redirect to a login on another origin look like a network error. The second request tells them apart.
+    const response = await fetch(url as string, request).catch(() =>
+      fetch(url as string, { ...request, redirect: 'manual' }),
+    );
     if (!isEventStream(response)) return failureOf(response);
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-    let partial = '';
+    const parse = eventParser();
     for (;;) {
       const { done, value: text } = await reader.read();
       if (done || signal.aborted) return OUTAGE;
-      expectBytes();
-      // The delay starts over only if more follows the first value, or a stream that always breaks there would never back off.
-      if (state.isLive) failures = 0;
-      const lines = text.split('\n');
-      lines[0] = partial + lines[0];
-      partial = lines.pop() as string;
-      // A value is one line of JSON, and the data of a keep-alive is empty.
-      const latest = lines.filter((line) => line.startsWith('data: ')).pop();
-      if (latest) change({ value: JSON.parse(latest.slice(6)), isLive: true, failure: null });
+      const [isQueued, ...progress] = parse(text);
+      apply(...progress);
+      if (isQueued) return OUTAGE;
     }
+  }
+
+  function apply(json: string | undefined, freshMs: number, patienceMs: number): void {
+    // The delay starts over only if more follows the first value, or a stream that always breaks there would never back off.
+    if (state.isLive) failures = 0;
+    const isLive = freshMs > 0;
+    // A large value on a slow link outlasts the freshness of the previous one. The page is not live then, but keeps reading.
+    if (isLive && patienceMs > freshMs)
+      after(freshMs, () => {
+        after(patienceMs - freshMs, giveUp);
+        change({ isLive: false });
+      });
+    else after(Math.max(freshMs, patienceMs), giveUp);
+    if (json) change({ value: JSON.parse(json), isLive, failure: null });
+    else if (isLive !== state.isLive) change({ isLive });
   }
 
   /** Svelte subscribes while a server renders, where there is no document. */
@@ -141,11 +159,65 @@ export function liveValue<Value = unknown>(url: string | { readonly href: string
   };
 }
 
+/** This is a tuple, because a minifier keeps the names of fields. */
+type Progress = [
+  /** Whether the last event is a value that began to arrive too late. The first value of a stream never is. */
+  isQueued: boolean,
+  /** The last value that the text has completed. */
+  json: string | undefined,
+  /** How much longer the last complete event is fresh. */
+  freshMs: number,
+  /** How much longer the bytes of a value justify the connection. A late keep-alive does not. */
+  patienceMs: number,
+];
+
+/**
+ * Returns the function that takes each part of a stream's text. An event has the server's elapsed time in a comment before its
+ * data. The fastest event so far relates that time to the page's clock, so the two clocks need not agree. If they drift apart, or
+ * only one of them stops during a suspension, events seem either early, which corrects the relation, or late, which ends the stream.
+ */
+function eventParser(): (text: string) => Progress {
+  let partial = '';
+  let isKeepAlive = false;
+  let isQueued = false;
+  let origin = Number.POSITIVE_INFINITY;
+  let sentAt: number | undefined;
+  let freshUntil = 0;
+  let patientUntil = 0;
+  return (text) => {
+    const now = performance.now();
+    const lines = text.split('\n');
+    lines[0] = partial + lines[0];
+    partial = lines.pop() as string;
+    let json: string | undefined;
+    for (const line of lines) {
+      if (/^:\d+$/.test(line)) {
+        const elapsedMs = +line.slice(1);
+        origin = Math.min(origin, now - elapsedMs);
+        sentAt = origin + elapsedMs;
+        isQueued = !isKeepAlive && now - sentAt > QUEUED_MS_MAX;
+      } else if (line.startsWith('data:')) {
+        freshUntil = (sentAt ?? now) + FRESH_MS;
+        // A value is one line of JSON, and the data of a keep-alive is empty.
+        json = line.slice(5) || json;
+      } else isKeepAlive = line === 'event: alive';
+    }
+    if (json || !(isKeepAlive || lines.includes('data:'))) patientUntil = now + FRESH_MS;
+    return [isQueued, json, freshUntil - now, patientUntil - now];
+  };
+}
+
 function isEventStream(response: Response): response is Response & { readonly body: object } {
   return response.status === 200 && /^text\/event-stream/.test(response.headers.get('content-type') ?? '');
 }
 
-/** A redirect to a page is how many servers ask for a login. The statuses 408 and 429 ask for a retry. */
+/**
+ * A redirect to a page is how many servers ask for a login. A redirect that was not followed has the status 0. The statuses 408
+ * and 429 ask for a retry.
+ */
 function failureOf({ ok, status, redirected }: Response): Failure {
-  return { isRefusal: ok ? redirected : status < 500 && status !== 408 && status !== 429, status };
+  return {
+    isRefusal: ok ? redirected : status < 500 && status !== 408 && status !== 429,
+    status: status || null,
+  };
 }

@@ -13,9 +13,9 @@ const HEADERS = {
   // Compression would hold events back, and so would the buffer of nginx.
   'cache-control': 'no-store, no-transform',
   'x-accel-buffering': 'no',
-  // A server that stops would wait for the idle connection of a stream that has ended.
-  connection: 'close',
 };
+/** A server that stops would wait for the idle connection of a stream that has ended. HTTP/2 forbids this header. */
+const HTTP1_HEADERS = { ...HEADERS, connection: 'close' };
 
 /**
  * Resolves with a response that has a server-sent event for each result of a query, as JSON. `liveValue` of `kontiki/browser`
@@ -50,7 +50,7 @@ export async function eventStream<Query extends WatchableQuery>(
     },
     { highWaterMark: 0 },
   );
-  return new Response(body, { headers: HEADERS });
+  return new Response(body, { headers: HTTP1_HEADERS });
 }
 
 /**
@@ -68,10 +68,10 @@ export async function sendEventStream<Query extends WatchableQuery>(
   const end = (): void => events.end();
   response.on('close', end);
   try {
-    // The browser may have left while the route was waiting, for example to check a login.
-    if (response.destroyed) end();
+    // The browser may have left while the route was waiting, for example to check a login. In `node:http2`, only the stream shows that.
+    if (response.destroyed || Object(response).stream?.destroyed) end();
     await events.open();
-    response.writeHead(200, HEADERS);
+    response.writeHead(200, response.req.httpVersionMajor < 2 ? HTTP1_HEADERS : HEADERS);
     if (response.req.method !== 'HEAD') await copy(events, response);
   } finally {
     end();

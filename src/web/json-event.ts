@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { CommandRefused } from '../common/errors.ts';
 import { fieldOf } from '../definition/refusals.ts';
 
 interface Loss {
@@ -10,8 +11,31 @@ const encoder = new TextEncoder();
 /** The viewers of one result have the same function, so only the first of them serializes the result. */
 const events = new WeakMap<() => unknown, Uint8Array | TypeError>();
 
+const NOT_JSON = "the query's result cannot be sent as JSON";
+
 /** This is an event and not a comment, which `EventSource` would hide from the page. */
-export const KEEP_ALIVE: Uint8Array = encoder.encode('event: alive\ndata:\n\n');
+export function keepAliveAt(elapsedMs: number): Uint8Array {
+  return encoder.encode(`event: alive\n${timeLine(elapsedMs)}data:\n\n`);
+}
+
+/** Puts a stream's own time before the first part of an event, which other streams share. */
+export function withTime(elapsedMs: number, part: Uint8Array): Uint8Array {
+  return Buffer.concat([Buffer.from(timeLine(elapsedMs)), part]);
+}
+
+/** `liveValue` measures its lag by this comment, and `EventSource` ignores it. */
+const timeLine = (elapsedMs: number): string => `:${Math.round(elapsedMs)}\n`;
+
+/**
+ * A definition refuses a result that is not data, such as a `Map`. That is a bug in the query, which a route must not mistake for a
+ * refusal of the request. Returns the TypeError for such a refusal, or null for any other error.
+ */
+export function resultErrorOf(error: unknown): TypeError | null {
+  if (!(error instanceof CommandRefused)) return null;
+  const { reason, field } = Object(error.details);
+  if (reason !== 'invalid-value' || !/^result($|[.[])/.test(field)) return null;
+  return new TypeError(`${NOT_JSON}: ${error.message}`, { cause: error });
+}
 
 /**
  * Returns the server-sent event of a query's result. JSON has no line breaks, so no text in the result can end the event.
@@ -28,9 +52,7 @@ export function eventOf(result: () => unknown): Uint8Array {
 function serialize(value: unknown): Uint8Array | TypeError {
   const loss = lossIn(value);
   if (loss === null) return encoder.encode(`data: ${JSON.stringify(value)}\n\n`);
-  return new TypeError(
-    `the query's result cannot be sent as JSON: ${fieldOf('result', loss.path)} is ${loss.problem}`,
-  );
+  return new TypeError(`${NOT_JSON}: ${fieldOf('result', loss.path)} is ${loss.problem}`);
 }
 
 /** A result is data (src/definition/data.ts), so it has no functions, classes, cycles or fields that are undefined. */

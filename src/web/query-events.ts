@@ -1,6 +1,7 @@
 import { Closed } from '../common/errors.ts';
 import { assertOptions, withMethods } from '../common/option-checks.ts';
 import type { PlainLogger } from '../common/plain-logger.ts';
+import { copyData } from '../definition/data.ts';
 import { nextShared } from '../definition/watches/shared-value.ts';
 import type { Watch, WatchOptions } from '../definition/watches/watch.ts';
 import { onAbort } from '../platform/on-abort.ts';
@@ -9,7 +10,7 @@ import { messageOf } from '../platform/thrown-value.ts';
 import { Timer } from '../platform/timer.ts';
 import { type OptionTable, unchecked } from '../raft/option-validation.ts';
 import { logRepeatedFailure } from './failure-log.ts';
-import { eventOf, KEEP_ALIVE } from './json-event.ts';
+import { eventOf, keepAliveAt, resultErrorOf, withTime } from './json-event.ts';
 import { processState } from './process-state.ts';
 
 /** The options of `eventStream` and `sendEventStream`. */
@@ -31,7 +32,7 @@ export interface WatchableQuery {
 type Result = () => unknown;
 
 const TIMEOUT_MS = 5000;
-/** `liveValue` gives up after 12 s of silence, so one keep-alive can be 7 s late. nginx gives up after 60 s. */
+/** An event is fresh in `liveValue` for 12 s, so one keep-alive can be 7 s late. nginx gives up after 60 s. */
 const KEEP_ALIVE_MS = 5000;
 /** A framework may drop a response without cancelling its body, as Next.js does if the browser has already left. */
 const UNREAD_MS_MAX = 60_000;
@@ -51,11 +52,16 @@ const streamOptions: OptionTable<EventStreamOptions> = {
 export class QueryEvents {
   readonly #watch: Watch<unknown>;
   readonly #logger: PlainLogger | undefined;
+  readonly #clock = nodeClock();
+  readonly #createdAt = this.#clock.now();
   /** Measures the silence while the reader waits, and otherwise the reader's absence. */
-  readonly #timer = new Timer(nodeClock());
+  readonly #timer = new Timer(this.#clock);
   readonly #ended = new AbortController();
   readonly #stopListening: (() => void)[];
+  /** The elapsed time at which the last event began. Its value was the latest then. */
+  #eventAtMs = 0;
   #latest: Result | null = null;
+  #isUnreadBegun = false;
   #unread: Uint8Array | null = null;
   #reader: ((chunk: Uint8Array | null) => void) | null = null;
 
@@ -89,10 +95,10 @@ export class QueryEvents {
     try {
       const first = await this.#nextResult();
       if (first === null || this.ended.aborted) return this.end();
-      this.#unread = this.#serialize(first);
+      this.#begin(first);
     } catch (error) {
       this.end();
-      throw error;
+      throw this.#loggedResultError(error) ?? error;
     }
     this.#awaitReader();
     void this.#follow();
@@ -129,19 +135,22 @@ export class QueryEvents {
       }
     } catch (error) {
       // A shutdown or a hot reload closes the service on purpose.
-      if (!(error instanceof Closed && error.reason === 'closed'))
+      const isClosed = error instanceof Closed && error.reason === 'closed';
+      if (!isClosed && this.#loggedResultError(error) === null)
         logRepeatedFailure(this.#logger, 'warn', `an event stream has ended: ${messageOf(error)}`);
     }
     this.end();
   }
 
-  /** A watch of an earlier release, or an application's wrapper, has only `next`. */
+  /** A watch of an earlier release, or an application's wrapper, has only `next`. A wrapper can yield what is not data. */
   async #nextResult(): Promise<Result | null> {
     const watch: Watch<unknown> & { [nextShared]?(): Promise<IteratorResult<Result>> } = this.#watch;
     const shared = await watch[nextShared]?.();
     if (shared !== undefined) return shared.done ? null : shared.value;
     const own = await watch.next();
-    return own.done ? null : () => own.value;
+    if (own.done) return null;
+    const data = copyData(own.value, 'result');
+    return () => data;
   }
 
   /** Gives a waiting reader the next bytes, or a keep-alive if there are none in time. */
@@ -149,19 +158,38 @@ export class QueryEvents {
     if (this.#reader === null) return;
     try {
       if (this.#unread === null && this.#latest !== null) {
-        this.#unread = this.#serialize(this.#latest);
+        this.#begin(this.#latest);
         this.#latest = null;
       }
     } catch {
       this.end();
       return;
     }
-    const unread = this.#unread;
-    if (unread === null) this.#timer.start(KEEP_ALIVE_MS, () => this.#give(KEEP_ALIVE));
-    else {
-      this.#unread = unread.length > CHUNK_BYTES_MAX ? unread.subarray(CHUNK_BYTES_MAX) : null;
-      this.#give(unread.subarray(0, CHUNK_BYTES_MAX));
-    }
+    if (this.#unread !== null) this.#givePartOf(this.#unread);
+    // The time counts from the beginning of the last event, because a page that took long to read it is no longer live.
+    else this.#timer.start(this.#eventAtMs + KEEP_ALIVE_MS - this.#elapsedMs, () => this.#giveKeepAlive());
+  }
+
+  get #elapsedMs(): number {
+    return this.#clock.now() - this.#createdAt;
+  }
+
+  #begin(result: Result): void {
+    this.#unread = this.#serialize(result);
+    this.#isUnreadBegun = false;
+    this.#eventAtMs = this.#elapsedMs;
+  }
+
+  #givePartOf(unread: Uint8Array): void {
+    const part = unread.subarray(0, CHUNK_BYTES_MAX);
+    this.#unread = unread.length > CHUNK_BYTES_MAX ? unread.subarray(CHUNK_BYTES_MAX) : null;
+    this.#give(this.#isUnreadBegun ? part : withTime(this.#eventAtMs, part));
+    this.#isUnreadBegun = true;
+  }
+
+  #giveKeepAlive(): void {
+    this.#eventAtMs = this.#elapsedMs;
+    this.#give(keepAliveAt(this.#eventAtMs));
   }
 
   #give(chunk: Uint8Array): void {
@@ -172,6 +200,12 @@ export class QueryEvents {
 
   #awaitReader(): void {
     this.#timer.start(UNREAD_MS_MAX, () => this.end());
+  }
+
+  #loggedResultError(error: unknown): TypeError | null {
+    const resultError = resultErrorOf(error);
+    if (resultError !== null) logRepeatedFailure(this.#logger, 'error', resultError.message);
+    return resultError;
   }
 
   /** The error is a bug in the query, so it is logged even if a route turns it into a status. */

@@ -43,7 +43,9 @@ async function serveWith(args: readonly string[], variables: object) {
       const reader = (await fetch(url)).body.pipeThrough(new TextDecoderStream()).getReader();
       return async () => {
         for (;;) {
-          const event = (await reader.read()).value?.replaceAll('event: alive\ndata:\n\n', '');
+          const event = (await reader.read()).value
+            ?.replace(/^:\d+\n/gm, '')
+            .replaceAll('event: alive\ndata:\n\n', '');
           if (event !== '') return event;
         }
       };

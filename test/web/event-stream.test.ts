@@ -1,12 +1,13 @@
 import { getEventListeners, once } from 'node:events';
 import { createServer, get, type RequestListener } from 'node:http';
+import { connect, createServer as createHttp2Server } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import Fastify from 'fastify';
 import { Closed, CommandRefused, InvalidOptions } from 'kontiki';
 import { type Service, start } from 'kontiki/service';
 import { eventStream, sendEventStream } from 'kontiki/web';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { boxMachine, fakeQuery, readerOf, recordingLogger } from './support.ts';
+import { boxMachine, fakeQuery, readerOf, recordingLogger, withoutTimes } from './support.ts';
 
 describe('a stream', () => {
   beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] }));
@@ -42,6 +43,36 @@ describe('a stream', () => {
     expect([watch.next.mock.calls.length, vi.getTimerCount()]).toEqual([2, 1]);
     await emit('a\n\ndata: b');
     expect(await next()).toBe('data: "a\\n\\ndata: b"\n\n');
+  });
+
+  it('gives each event the time at which it began, and counts the keep-alive from there', async () => {
+    const { query, emit } = fakeQuery();
+    const opening = eventStream(query);
+    await emit(1);
+    const reader = (await opening).body.getReader();
+    const next = async () => Buffer.from((await reader.read()).value).toString();
+    expect(await next()).toBe(':0\ndata: 1\n\n');
+    await emit('x'.repeat(70_000));
+    await vi.advanceTimersByTimeAsync(3000);
+    expect(await next()).toMatch(/^:3000\ndata: "x+$/);
+    await vi.advanceTimersByTimeAsync(4000);
+    expect(await next()).toMatch(/^x+"\n\n$/);
+    const keepAlive = next();
+    await vi.advanceTimersByTimeAsync(5000);
+    expect(await keepAlive).toBe('event: alive\n:8000\ndata:\n\n');
+  });
+
+  it.each([
+    [{ odd: new Map([[1, 2]]) }, 'result.odd is an instance of a class'],
+    [[new Date(Number.NaN)], 'result[0] is an invalid date'],
+    [{ odd() {} }, 'result.odd is a function'],
+  ])('refuses and logs %o of a wrapped watch, but omits an undefined field', async (value, problem) => {
+    const { logger, lines } = recordingLogger();
+    const { next, emit } = await opened({ logger }, { absent: undefined, kept: 1 });
+    expect(await next()).toBe('data: {"kept":1}\n\n');
+    await emit(value);
+    expect([await next(), lines]).toEqual([undefined, [expect.stringContaining(problem)]]);
+    await expect(opened({ logger }, value)).rejects.toThrow(TypeError);
   });
 
   it('lets a slow reader skip to the latest value', async () => {
@@ -86,7 +117,7 @@ describe('a stream', () => {
       chunks.push((await reader.read()).value);
     }
     expect(chunks.length).toBeGreaterThan(5);
-    expect(Buffer.concat(chunks).toString()).toBe(`data: "${value}"\n\n`);
+    expect(withoutTimes(Buffer.concat(chunks).toString())).toBe(`data: "${value}"\n\n`);
     expect(fake.watch.return).not.toHaveBeenCalled();
   });
 
@@ -137,10 +168,13 @@ describe("the stream of a service's query", () => {
       [1, 2, 3].map(async () => (await eventStream(box.content)).body.getReader()),
     );
     for (const reader of readers) await reader.read();
+    const stringify = vi.spyOn(JSON, 'stringify');
+    onTestFinished(() => stringify.mockRestore());
     await box.put({ at: new Date(0), absent: undefined });
     const chunks = await Promise.all(readers.map(async (reader) => (await reader.read()).value));
-    expect(Buffer.from(chunks[0]).toString()).toBe('data: {"at":"1970-01-01T00:00:00.000Z"}\n\n');
-    expect(new Set(chunks.map(({ buffer }) => buffer)).size).toBe(1);
+    expect(stringify.mock.calls.filter(([value]) => value?.at instanceof Date)).toHaveLength(1);
+    for (const chunk of chunks)
+      expect(withoutTimes(Buffer.from(chunk).toString())).toBe('data: {"at":"1970-01-01T00:00:00.000Z"}\n\n');
     for (const reader of readers) await reader.cancel();
   });
 
@@ -162,6 +196,23 @@ describe("the stream of a service's query", () => {
     await expect(eventStream(box.content, undefined, { logger })).rejects.toThrow(problem);
   });
 
+  it.each(['map', 'date'] as const)(
+    'logs a %s that is not data as a TypeError, and not a refusal',
+    async (kind) => {
+      const [first, later] = [recordingLogger(), recordingLogger()];
+      await box.put(null);
+      const next = readerOf(await eventStream(box.odd, kind, { logger: later.logger }));
+      await next();
+      await box.put(1);
+      expect(await next()).toBeUndefined();
+      await expect(eventStream(box.odd, kind, { logger: first.logger })).rejects.toThrow(TypeError);
+      for (const { lines } of [first, later])
+        expect(lines).toEqual([
+          expect.stringMatching(/^the query's result cannot be sent as JSON: result.odd is an in/),
+        ]);
+    },
+  );
+
   it('lets the route choose the status of a refusal, and ends on a later one', async () => {
     const { logger, lines } = recordingLogger();
     await box.put('a');
@@ -174,7 +225,7 @@ describe("the stream of a service's query", () => {
     expect((await fetch(`${url}/b`)).status).toBe(404);
     const stream = await fetch(`${url}/a`);
     await box.put('b');
-    expect(await stream.text()).toBe('data: "a"\n\n');
+    expect(withoutTimes(await stream.text())).toBe('data: "a"\n\n');
     expect(lines).toEqual(['an event stream has ended: it does not match']);
   });
 
@@ -190,7 +241,7 @@ describe("the stream of a service's query", () => {
     const url = await app.listen({ port: 0, host: '127.0.0.1' });
     const streams = [await fetch(`${url}/raw`), await fetch(`${url}/standard`)];
     stop.abort();
-    for (const stream of streams) expect(await stream.text()).toBe('data: 7\n\n');
+    for (const stream of streams) expect(withoutTimes(await stream.text())).toBe('data: 7\n\n');
   });
 });
 
@@ -212,6 +263,30 @@ describe('`sendEventStream`', () => {
       viewer.destroy();
       await sending;
       expect(watch.return).toHaveBeenCalled();
+    },
+  );
+
+  it.each(['before the call', 'later'])(
+    'warns of nothing on HTTP/2, and notices a browser that leaves %s',
+    async (when) => {
+      const warn = vi.spyOn(process, 'emitWarning');
+      const server = createHttp2Server().listen(0, '127.0.0.1');
+      await once(server, 'listening');
+      const session = connect(`http://127.0.0.1:${server.address().port}`);
+      onTestFinished(() => {
+        warn.mockRestore();
+        session.destroy();
+        server.close();
+      });
+      const viewer = session.request();
+      const [, response] = await once(server, 'request');
+      const { query, watch, emit } = fakeQuery();
+      if (when === 'before the call') await Promise.all([once(response, 'close'), viewer.destroy()]);
+      const sending = sendEventStream(response, query);
+      if (when === 'later') await Promise.all([once(viewer, 'data'), emit(1)]);
+      viewer.destroy();
+      await sending;
+      expect([watch.return.mock.calls.length, warn.mock.calls]).toEqual([1, []]);
     },
   );
 

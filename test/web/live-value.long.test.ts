@@ -22,11 +22,15 @@ itInBrowser(
     const cluster = await start({ temporary: true, module: { machine } });
     const box = machine.bind(cluster.machine());
     let status = 401;
+    let location = '/login';
     let streams = 0;
     const server = createServer(async (request, response) => {
+      if (request.url === '/stream' && status === 307)
+        return response.writeHead(307, { location: '/moved' }).end();
+      if (request.url === '/moved') return sendEventStream(response, box.content);
       if (request.url !== '/stream')
         return response.writeHead(200, { 'content-type': 'text/html' }).end(PAGE);
-      if (status !== 200) return response.writeHead(status, { location: '/login' }).end();
+      if (status !== 200) return response.writeHead(status, { location }).end();
       streams += 1;
       await sendEventStream(response, box.content);
       streams -= 1;
@@ -44,7 +48,9 @@ itInBrowser(
     await state().toEqual({ value: undefined, isLive: false, failure: { isRefusal: true, status: 401 } });
     status = 302;
     await state().toMatchObject({ failure: { isRefusal: true, status: 200 } });
-    status = 200;
+    location = `http://localhost:${server.address().port}/login`;
+    await state().toMatchObject({ failure: { isRefusal: true, status: null } });
+    status = 307;
     await state().toEqual({ value: 0, isLive: true, failure: null });
     const value = '🛶\n'.repeat(50_000);
     await box.put(value);
@@ -66,6 +72,7 @@ itInBrowser(
 
     await page.evaluate('unsubscribe()');
     await expect.poll(() => streams, { timeout: 60_000 }).toBe(0);
-    expect(problems.filter((problem) => !problem.startsWith('Failed to load resource'))).toEqual([]);
+    const expected = /^Failed to load resource|CORS policy|^unexpected request for .*\/login$/;
+    expect(problems.filter((problem) => !expected.test(problem))).toEqual([]);
   },
 );

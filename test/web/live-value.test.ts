@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { liveValue } from 'kontiki/browser';
 import { build } from 'rolldown';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DIST } from '../service/support.ts';
 
 const OUTAGE = { isRefusal: false, status: null };
 const STREAM = { headers: { 'content-type': 'text/event-stream; charset=utf-8' } };
 let page: EventTarget & { hidden: boolean };
-let requests: ReturnType<typeof requestWith>[];
+let requests: (ReturnType<typeof requestWith> & { redirect?: string })[];
 
 const settled = () => new Promise(setImmediate);
 
@@ -53,14 +53,16 @@ function requestWith(
 }
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] });
   page = Object.assign(new EventTarget(), { hidden: false });
   requests = [];
   vi.stubGlobal('document', page);
-  vi.stubGlobal(
-    'fetch',
-    (_, { signal }) => new Promise((resolve, reject) => requests.push(requestWith(signal, resolve, reject))),
-  );
+  vi.stubGlobal('fetch', async (_, { signal, redirect }) => {
+    signal.throwIfAborted();
+    return new Promise((resolve, reject) =>
+      requests.push({ ...requestWith(signal, resolve, reject), redirect }),
+    );
+  });
 });
 afterEach(() => {
   vi.useRealTimers();
@@ -115,6 +117,90 @@ it('stays live through keep-alives, and notices 12 s of silence', async () => {
   expect([get(), requests.length]).toEqual([{ value: 2, isLive: true, failure: null }, 2]);
 });
 
+describe('on a slow link', () => {
+  const valueAt = (ms: number) => `:${ms}\ndata: ${ms}\n\n`;
+  const aliveAt = (ms: number) => `event: alive\n:${ms}\ndata:\n\n`;
+  function sendAfter(ms: number, text: string) {
+    vi.advanceTimersByTime(ms);
+    return requests[0].send(text);
+  }
+
+  it('reconnects once its values arrive over 7 s late', async () => {
+    const { get } = subscribed();
+    for (let count = 0; count <= 14; count += 1) await sendAfter(1000, valueAt(count * 500));
+    expect(get().isLive).toBe(true);
+    await sendAfter(1000, valueAt(7500));
+    expect([get(), requests[0].signal.aborted]).toEqual([
+      { value: 7500, isLive: false, failure: OUTAGE },
+      true,
+    ]);
+    vi.advanceTimersByTime(1000);
+    await requests[1].send(valueAt(0));
+    expect(get()).toEqual({ value: 0, isLive: true, failure: null });
+  });
+
+  it.each(['first', 'later'])(
+    'reads a %s value for a minute, and is live again only with a fresh event',
+    async (which) => {
+      const { get } = subscribed();
+      await requests[0].send(`${which === 'later' ? valueAt(0) : ''}:0\ndata: "`);
+      for (let seconds = 5; seconds <= 60; seconds += 5) {
+        await sendAfter(5000, 'x');
+        expect(get()).toMatchObject({ isLive: which === 'later' && seconds < 12, failure: null });
+      }
+      await sendAfter(0, `"\n\n${aliveAt(5000)}`);
+      expect(get()).toEqual({ value: 'x'.repeat(12), isLive: false, failure: null });
+      await sendAfter(100, aliveAt(60_000));
+      expect([get().isLive, requests[0].signal.aborted]).toEqual([true, false]);
+    },
+  );
+
+  it('shows a large value before it skips those that have queued behind it', async () => {
+    const { get } = subscribed();
+    await requests[0].send(':0\ndata: 1');
+    await sendAfter(11_000, '2\n\n:100\ndata: 3');
+    expect(get()).toEqual({ value: 12, isLive: false, failure: OUTAGE });
+  });
+
+  it('stays live if a route was slow to answer, or the clock of a suspended page has stopped', async () => {
+    const { get, listener } = subscribed();
+    await sendAfter(11_000, valueAt(0));
+    await sendAfter(5000, aliveAt(5000));
+    await sendAfter(1000, valueAt(3_600_000));
+    vi.setSystemTime(Date.now() + 3_600_000);
+    await sendAfter(5000, valueAt(3_605_000));
+    expect([get().isLive, listener.mock.calls.length, requests.length]).toEqual([true, 4, 1]);
+  });
+
+  it("recovers with one new connection if only the server's clock has stopped", async () => {
+    const { get } = subscribed();
+    await requests[0].send(valueAt(0));
+    const { now } = performance;
+    vi.spyOn(performance, 'now').mockImplementation(() => now.call(performance) + 3_600_000);
+    await sendAfter(5000, aliveAt(5000));
+    expect(get().isLive).toBe(false);
+    vi.advanceTimersByTime(1001);
+    await requests[1].send(valueAt(0));
+    expect(get().isLive).toBe(true);
+  });
+});
+
+it.each([
+  [
+    'a redirect to another origin',
+    (request) => request.answer(Response.error()),
+    { isRefusal: true, status: null },
+  ],
+  ['an outage', (request) => request.breakOff(), OUTAGE],
+])('after a network error, recognizes %s by a second request', async (_, cause, failure) => {
+  const { get } = subscribed();
+  await requests[0].breakOff();
+  await cause(requests[1]);
+  expect(get().failure).toEqual(failure);
+  vi.advanceTimersByTime(1000);
+  expect(requests.map(({ redirect }) => redirect)).toEqual([undefined, 'manual', undefined]);
+});
+
 const status = (code: number) => (request) => request.answer(new Response('', { status: code }));
 const login = { ok: true, status: 200, redirected: true, headers: new Headers() };
 
@@ -125,7 +211,6 @@ it.each([
   ['a 429', status(429), { isRefusal: false, status: 429 }],
   ['a 502', status(502), { isRefusal: false, status: 502 }],
   ['a page', status(200), { isRefusal: false, status: 200 }],
-  ['a network error', (request) => request.breakOff(), OUTAGE],
   ['no answer', () => vi.advanceTimersByTime(12_000), OUTAGE],
   ['invalid JSON', (request) => request.send('data: {\n\n'), OUTAGE],
   ['a truncated value', (request) => request.send('data: 12').then(request.end), OUTAGE],
@@ -173,7 +258,7 @@ it('shares one connection until the last subscription ends, even inside a listen
   const last = subscribe(({ failure }) => failure && last());
   for (const end of [unsubscribe, unsubscribe, again]) end();
   expect(requests.map(({ signal }) => signal.aborted)).toEqual([false]);
-  await requests[0].breakOff();
+  await requests[0].answer(new Response('', { status: 502 }));
   setHidden(false);
   expect([requests.length, vi.getTimerCount()]).toEqual([1, 0]);
 });

@@ -30,7 +30,7 @@ function run(program: string, variables: object = {}) {
   return {
     child,
     printed: (text: string) => expect.poll(() => output.stdout, { timeout: 60_000 }).toContain(text),
-    ended: once(child, 'close').then(([code]) => ({ code, ...output })),
+    ended: once(child, 'close').then(([code, signal]) => ({ code, signal, ...output })),
   };
 }
 
@@ -60,7 +60,10 @@ it('two copies of Kontiki share the service, and one streams a query of the othe
     const { value } = await body.getReader().read();
     console.log(copy.sharedService !== sharedService, (await first()) === (await second()), Buffer.from(value).toString().trim());
     await second.close();`);
-  expect(await ended).toMatchObject({ code: 0, stdout: 'true true data: 0\n' });
+  expect(await ended).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^true true :\d+\ndata: 0\n$/),
+  });
 });
 
 describe.skipIf(process.platform === 'win32')('a signal', () => {
@@ -82,6 +85,36 @@ describe.skipIf(process.platform === 'win32')('a signal', () => {
       expect(await ended).toMatchObject({ code: 0, stdout: 'ready\nfinished\n' });
     },
   );
+
+  it('before the first use keeps a request in progress from starting the member', async () => {
+    const { ended } = run(`${LISTENING}
+      const getCluster = sharedService({ module: { machine } });
+      await new Promise((resolve) => process.once('SIGTERM', resolve).kill(process.pid));
+      console.log(await streamOf(getCluster).catch(({ name }) => name), (await getCluster.readiness()).reason);
+      process.exit();`);
+    expect(await ended).toMatchObject({ code: 0, stdout: 'Closed the process is stopping\n' });
+  });
+
+  it('has its default effect on a process that never uses the service, which can also end by itself', async () => {
+    const signalled = run(`${LISTENING} sharedService(); process.kill(process.pid);`);
+    expect(await signalled.ended).toMatchObject({ signal: 'SIGTERM' });
+    expect(await run('sharedService();').ended).toMatchObject({ code: 0 });
+  });
+
+  it.each([
+    ['sharedService(options)()', '', 0],
+    ['sharedService(options)()', 'process.exitCode = 1;', 1],
+    ['start({ ...options, handleSignals: true })', '', 1],
+  ])('after an isolation in %s and %j gives the exit code %d', async (call, own, code) => {
+    const { ended } = run(`import { start } from 'kontiki/service'; ${LISTENING} ${own}
+      const options = { module: { machine: failing }, onGroupFailure: 'isolate' };
+      await (await ${call}).machine().propose(1).catch(() => {});
+      process.kill(process.pid);`);
+    expect(await ended).toMatchObject({
+      code,
+      stderr: expect.stringContaining('The other groups keep running'),
+    });
+  });
 
   it('ends a process whose member still waits for the others', async () => {
     const variables = { KONTIKI_ID: 'a', KONTIKI_ENDPOINTS: (await endpointsOf('a', 'b', 'c')).join() };
@@ -118,7 +151,7 @@ describe.skipIf(process.platform === 'win32')('a signal', () => {
     const { code, stdout } = await ended;
     expect([code, JSON.parse(stdout.slice('ready'.length))]).toEqual([
       0,
-      [expect.stringMatching(/^data: 0/), '', 5, 503],
+      [expect.stringMatching(/^data: 0/m), '', 5, 503],
     ]);
   });
 });
@@ -126,7 +159,10 @@ describe.skipIf(process.platform === 'win32')('a signal', () => {
 it('the removal of a member ends its streams, but not its process', async () => {
   const endpoints = (await endpointsOf('a', 'b')).join();
   const { child, printed, ended } = run(
-    `const getCluster = sharedService({ module: { machine } });
+    `async function onStarted(cluster) {
+      for await (const _ of machine.bind(cluster.machine()).total.watch());
+    }
+    const getCluster = sharedService({ module: { machine }, onStarted });
     const stream = await streamOf(getCluster);
     console.log('ready');
     await stream.text();
@@ -146,4 +182,5 @@ it('the removal of a member ends its streams, but not its process', async () => 
     stdout: 'ready\n503 200\n',
     stderr: expect.stringContaining('an event stream has ended'),
   });
+  expect((await ended).stderr).not.toContain('onStarted');
 });

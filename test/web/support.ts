@@ -10,6 +10,9 @@ export const boxMachine = (version = 1) =>
     queries: {
       content: (db) => db.box.get().content,
       version: () => version,
+      /** Returns what a table cannot store, once the box is not empty. */
+      odd: (db, kind: 'map' | 'date') =>
+        db.box.get().content && { odd: kind === 'map' ? new Map() : new Date(Number.NaN) },
       matching(db, expected: unknown) {
         if (db.box.get().content !== expected) throw new CommandRefused('it does not match');
         return expected;
@@ -59,12 +62,14 @@ async function microtasks(): Promise<void> {
   for (let count = 0; count < 20; count += 1) await null;
 }
 
-/** Returns the function that reads the next chunk of a response as text, which is undefined at the end. */
+export const withoutTimes = (text: string): string => text.replace(/^:\d+\n/gm, '');
+
+/** Returns the function that reads the next chunk of a response as text without times, which is undefined at the end. */
 export function readerOf(response: Response) {
   const reader = response.body.getReader();
   const next = async () => {
     const { value } = await reader.read();
-    return value && Buffer.from(value).toString();
+    return value && withoutTimes(Buffer.from(value).toString());
   };
   return Object.assign(next, { cancel: () => reader.cancel() });
 }

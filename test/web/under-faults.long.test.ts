@@ -2,7 +2,7 @@ import { KontikiError } from 'kontiki';
 import { serviceUnderFaults } from 'kontiki/lab';
 import { eventStream } from 'kontiki/web';
 import { expect, it } from 'vitest';
-import { boxMachine, recordingLogger } from './support.ts';
+import { boxMachine, recordingLogger, withoutTimes } from './support.ts';
 
 const machine = boxMachine();
 
@@ -18,7 +18,7 @@ it("streams run in the lab's virtual time, and end on a server that is cut off",
         const { body } = await eventStream(box.content, undefined, { signal, logger, timeoutMs: 2000 });
         await box.put('written');
         for await (const chunk of body) {
-          const text = Buffer.from(chunk).toString();
+          const text = withoutTimes(Buffer.from(chunk).toString());
           if (text.includes('alive')) keepAlives += 1;
           else world.values.add(text);
         }
