@@ -252,7 +252,9 @@ itInBrowser('the report draws a point for each seed of each variant, above the w
   const [killed, silent] = [await placesIn(0), await placesIn(1)];
   expect([killed.length, silent.length]).toEqual([4, 4]);
   expect(Math.max(...killed)).toBeLessThan(Math.min(...silent));
-  expect(await page.locator('h1').textContent()).toContain('timeline.0.crash.power=true description=<b>');
+  expect(await page.locator('main h2').first().textContent()).toContain(
+    'timeline.0.crash.power=true description=<b>',
+  );
   const topOf = async (selector) => (await page.locator(selector).boundingBox()).y;
   expect(await topOf('.distributions')).toBeLessThan(await topOf('canvas'));
 });
