@@ -135,7 +135,7 @@ describe('kontiki run', () => {
     await runCommand(runArguments([one, two], { runs: '3', report }), testMachine(), runner);
     expect(ran.slice(6)).toEqual(['one#2']);
     const page = readFileSync(report, 'utf8');
-    expect(page).toContain('<h1>one, seed 2 <span class="badge bad">violated</span></h1>');
+    expect(page).toContain('<h2>The worst run: one, seed 2 <span class="badge bad">violated</span></h2>');
     expect(page.slice(page.indexOf('All runs')).match(/<tr><td>/g)).toHaveLength(6);
   });
 
