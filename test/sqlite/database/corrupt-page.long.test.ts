@@ -1,7 +1,8 @@
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
+import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
 import { sqlCluster, valuesOf } from './sql-cluster.ts';
 
 // The digest does not read a partial index, so the write is the first to meet its page.
@@ -47,3 +48,34 @@ describe.for([
     expect(await valuesOf(client(at), 'SELECT text FROM notes')).toEqual([['milk'], ['tea']]);
   });
 });
+
+// A truncated file can end within a page. SQLite reads the rest as zeros, and finds rows of NULLs there without an error.
+it.for(['kontiki_migrations', 'kontiki_records', 'kontiki_position', 'kontiki_format'])(
+  'a database is rebuilt if the rows of %s have turned to zeros',
+  async (table) => {
+    const { nodes, client, restart, folder } = await sqlCluster({ size: 3, migrations: [SCHEMA] });
+    await client('remote').execute(WRITE);
+    const at = nodes.findIndex((node) => node.status().role === 'follower');
+    const file = join(folder, nodes[at].id, 'state.db');
+    const page = await vi.waitFor(() => {
+      const connection = connectSqlite(file);
+      try {
+        return Number(
+          connection.prepare('SELECT rootpage FROM sqlite_schema WHERE name = ?').get(table).rootpage,
+        );
+      } finally {
+        connection.close();
+      }
+    }, 30_000);
+    await nodes[at].close();
+    const bytes = readFileSync(file);
+    const pageBytes = bytes.readUInt16BE(16);
+    const start = (page - 1) * pageBytes;
+    const cellsAt = bytes.readUInt16BE(start + 5);
+    writeFileSync(file, bytes.fill(0, start + cellsAt, start + pageBytes));
+
+    await restart(at);
+    expect(await valuesOf(client(at), 'SELECT text FROM notes')).toEqual([['tea']]);
+    expect(readdirSync(join(folder, nodes[at].id))).toContainEqual(expect.stringContaining('quarantine'));
+  },
+);

@@ -98,9 +98,12 @@ export function discardParts(writer: DriverConnection): void {
   writer.exec('DELETE FROM kontiki_parts');
 }
 
+/** Refuses a value that is not an object, because SQLite reads a row that has turned to zeros as NULLs, without an error. */
 function parseStored<T>(json: string): T {
   try {
-    return JSON.parse(json);
+    const value = JSON.parse(json);
+    if (typeof value !== 'object' || value === null) throw new TypeError(`${json} is not an object`);
+    return value;
   } catch (cause) {
     throw new StateDamaged('the journal of migrations in the SQLite database is damaged', { cause });
   }
