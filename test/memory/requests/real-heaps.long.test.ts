@@ -214,7 +214,8 @@ describe('with unequal heaps', TIMEOUT, () => {
         reason: 'too-large',
         message: expect.stringMatching(/heap of n[23], which has 256 MiB/),
       });
-    expect(await cluster.callFrom(1, 12_000)).toBe(12_000);
+    // Every member may store and copy these objects, so their empty room of 12 kB each counts four times.
+    expect(await cluster.callFrom(1, 4000)).toBe(4000);
     cluster.expectAllToRun();
   });
 
