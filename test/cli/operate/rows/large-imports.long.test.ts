@@ -39,7 +39,7 @@ it('a row that never ends is refused before the rest of the input is read', () =
       yield Buffer.from('{"id":');
       for (;;) yield Buffer.from('{"id":1}\n'.repeat(100_000));
     }
-    expect((await pipe(world, 'items', Readable.from(endless()))).err).toContain(
-      'line 1: this row does not end within 32 MiB',
+    expect((await pipe(world, 'items', Readable.from(endless()))).err).toMatch(
+      /line 1 is not JSON .* a closing bracket is missing at the end of a line\nNothing was changed/,
     );
   }));
