@@ -58,7 +58,7 @@ class Server {
   }
 }
 
-/** What one minute cost one server. */
+/** The costs of one server in one minute. */
 interface Minute {
   readonly processorMs: number;
   readonly values: number;

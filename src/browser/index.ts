@@ -6,7 +6,7 @@
 
 export type { QueryJson } from './query-json.ts';
 
-/** What a page knows of a value. Each change is a new object. */
+/** The state of a live value in a page. Each change is a new object. */
 export interface LiveState<Value> {
   /** The latest value, which stays during a failure. It is undefined until the first has arrived. */
   readonly value: Value | undefined;

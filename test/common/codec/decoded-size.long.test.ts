@@ -23,7 +23,6 @@ it.each(Object.keys(ordinary))('the estimate for %s is within a quarter above th
 it.each(Object.keys(extreme))('neither the estimate nor EXPANSION_MAX is too low for %s', (name) => {
   const { encoded, estimate, real } = sizes[name];
   expect(estimate / real).toBeGreaterThan(1 - NOISE);
-  // Encoding such an object makes a string for each index. The estimate reserves those, but the measurement has only the object.
-  expect(estimate / real).toBeLessThan(name === 'one object with many indexes' ? 5 : 4);
+  expect(estimate / real).toBeLessThan(4);
   expect(real / encoded).toBeLessThan(EXPANSION_MAX);
 });
