@@ -7,13 +7,6 @@
 
 /** The copy of fast-check that `underFaults` uses. Build the arbitraries for its options with this export. */
 export { default as fc } from 'fast-check';
-export { ApplicationAtFault } from './applications/errors.ts';
-export type {
-  ApplicationContext,
-  ServiceUnderFaultsOptions,
-  ServiceUnderFaultsReport,
-} from './applications/options.ts';
-export { serviceUnderFaults } from './applications/service-under-faults.ts';
 export {
   type Certification,
   type CertificationFailure,
@@ -45,19 +38,26 @@ export type {
   WorkloadSpec,
 } from './scenario/scenario.ts';
 export type { DurationRange } from './scenario/values/duration-range.ts';
-export { ScriptFailed } from './scripts/failure.ts';
-export type { FaultStep } from './scripts/faults/fault-step.ts';
-export type { DefinitionSimulateOptions, SimulateOptions, SimulateReport } from './scripts/options.ts';
+export { ApplicationAtFault } from './service-under-faults/errors.ts';
+export type {
+  ApplicationContext,
+  ServiceUnderFaultsOptions,
+  ServiceUnderFaultsReport,
+} from './service-under-faults/options.ts';
+export { serviceUnderFaults } from './service-under-faults/service-under-faults.ts';
+export { ScriptFailed } from './simulate/failure.ts';
+export type { FaultStep } from './simulate/faults/fault-step.ts';
+export type { DefinitionSimulateOptions, SimulateOptions, SimulateReport } from './simulate/options.ts';
 export type {
   InjectedFault,
   ScriptedClient,
   ScriptedCluster,
   ScriptedNode,
-} from './scripts/scripted-cluster.ts';
-export { simulate } from './scripts/simulate.ts';
-export { replicaDirectory } from './state-machines/disk/directories.ts';
-export type { FaultKind } from './state-machines/fault.ts';
-export { StateMachineAtFault } from './state-machines/fault.ts';
+} from './simulate/scripted-cluster.ts';
+export { simulate } from './simulate/simulate.ts';
+export { replicaDirectory } from './under-faults/disk/directories.ts';
+export type { FaultKind } from './under-faults/fault.ts';
+export { StateMachineAtFault } from './under-faults/fault.ts';
 export type {
   AnyStateMachine,
   CommandOf,
@@ -67,7 +67,7 @@ export type {
   ResultOf,
   UnderFaultsOptions,
   UnderFaultsReport,
-} from './state-machines/options.ts';
-export { underFaults } from './state-machines/under-faults.ts';
+} from './under-faults/options.ts';
+export { underFaults } from './under-faults/under-faults.ts';
 export type { KvCall, KvResult, Operation, OperationOutcome } from './workload/history.ts';
 export type { Injection, RunResult } from './world/results/run-result.ts';

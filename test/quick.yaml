@@ -286,7 +286,7 @@ lab:
     - test/lab/scenario/json-schema.test.ts
     - test/lab/scenario/shipped-scenarios.test.ts
     - test/lab/scenario/values
-    - test/lab/state-machines/nondeterminism.test.ts
+    - test/lab/under-faults/nondeterminism.test.ts
     - test/lab/workload
     - test/lab/world/simulated/determinism.test.ts
     - test/lab/world/simulated/disk/disk.test.ts

@@ -15,7 +15,7 @@ export const shortGate: readonly string[] = [
   'test/definition/writes/',
   'test/definition/memory/flat-heap.long.test.ts',
   'test/definition/memory/groups.long.test.ts',
-  'test/lab/state-machines/definitions.long.test.ts',
+  'test/lab/under-faults/definitions.long.test.ts',
   'test/examples/hotel.long.test.ts',
   // These show the guarantees on lost writes, stale reads and locks (docs/reference/guarantees.md).
   'test/examples/kv.e2e.long.test.ts',

@@ -1,6 +1,6 @@
 import { serviceUnderFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { applications, type Example } from '../lab/applications/applications.ts';
+import { applications, type Example } from '../lab/service-under-faults/applications.ts';
 import { SEED } from '../seed.mjs';
 
 const RUNS = Number(process.env.KONTIKI_SIMULATIONS ?? 200);

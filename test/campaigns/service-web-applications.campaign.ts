@@ -1,6 +1,6 @@
 import { serviceUnderFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { type WebExample, webApplications } from '../lab/applications/web-applications.ts';
+import { type WebExample, webApplications } from '../lab/service-under-faults/web-applications.ts';
 import { SEED } from '../seed.mjs';
 
 describe.each(Object.entries<WebExample>(webApplications))('%s', (name, example) => {

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { withoutDefinition } from '../../../lab/state-machines/definition.ts';
-import { StateMachineAtFault } from '../../../lab/state-machines/fault.ts';
-import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/state-machines/options.ts';
-import { fuzzMachine, underFaults } from '../../../lab/state-machines/under-faults.ts';
+import { withoutDefinition } from '../../../lab/under-faults/definition.ts';
+import { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/under-faults/options.ts';
+import { fuzzMachine, underFaults } from '../../../lab/under-faults/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { isDefinition } from '../../../src/node/base/defined-hooks.ts';
 import { printable } from '../../../src/platform/printable.ts';

@@ -2,8 +2,8 @@ import { mkdirSync, realpathSync } from 'node:fs';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { quote } from '../../../lab/report/replay.ts';
-import { replayIn } from '../../../lab/state-machines/describe-failure.ts';
-import type { StateMachineAtFault } from '../../../lab/state-machines/fault.ts';
+import { replayIn } from '../../../lab/under-faults/describe-failure.ts';
+import type { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
 import { type CliEnvironment, messageOf } from '../../environment.ts';
 
 interface Origin {

@@ -7,11 +7,11 @@ import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import {
   resultWithoutCluster,
   type ScenarioPlayOptions,
-} from '../../../lab/state-machines/cluster/scenario-play.ts';
-import { replayIn } from '../../../lab/state-machines/describe-failure.ts';
-import { StateMachineAtFault } from '../../../lab/state-machines/fault.ts';
-import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/state-machines/options.ts';
-import { playOnMachine, type SearchOutcome, underFaults } from '../../../lab/state-machines/under-faults.ts';
+} from '../../../lab/under-faults/cluster/scenario-play.ts';
+import { replayIn } from '../../../lab/under-faults/describe-failure.ts';
+import { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/under-faults/options.ts';
+import { playOnMachine, type SearchOutcome, underFaults } from '../../../lab/under-faults/under-faults.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
 import { programUrl } from '../../../src/platform/system/node-bundle.ts';
 

@@ -1,8 +1,8 @@
-import type { ShownRun } from '../../../lab/applications/scenario/play-on-application.ts';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
 import { describeChanges, parseStateParts } from '../../../lab/report/state-parts.ts';
 import { failedWithoutCluster } from '../../../lab/report/without-cluster.ts';
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
+import type { ShownRun } from '../../../lab/service-under-faults/scenario/play-on-application.ts';
 import { describeObservation } from '../../../lab/world/results/describe-observation.ts';
 import type { Injection, RunResult } from '../../../lab/world/results/run-result.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';

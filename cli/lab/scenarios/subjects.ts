@@ -2,19 +2,19 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
-import type { AnyOptions } from '../../../lab/applications/options.ts';
-import {
-  type PlayedApplication,
-  playOnApplication,
-} from '../../../lab/applications/scenario/play-on-application.ts';
 import { runOnCommand } from '../../../lab/commands/command-run.ts';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { replayCommand } from '../../../lab/report/replay.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import { resultWithoutCluster } from '../../../lab/state-machines/cluster/scenario-play.ts';
-import { StateMachineAtFault } from '../../../lab/state-machines/fault.ts';
-import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/state-machines/options.ts';
-import { playOnMachine } from '../../../lab/state-machines/under-faults.ts';
+import type { AnyOptions } from '../../../lab/service-under-faults/options.ts';
+import {
+  type PlayedApplication,
+  playOnApplication,
+} from '../../../lab/service-under-faults/scenario/play-on-application.ts';
+import { resultWithoutCluster } from '../../../lab/under-faults/cluster/scenario-play.ts';
+import { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/under-faults/options.ts';
+import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
 import { findUnsupported } from '../../../lab/world/subjects/limits.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';

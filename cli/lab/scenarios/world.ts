@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { ShownRun } from '../../../lab/applications/scenario/play-on-application.ts';
 import { replayCommand } from '../../../lab/report/replay.ts';
 import { idsUpTo } from '../../../lab/scenario/checks/membership-checks.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import type { ScenarioPlayOptions } from '../../../lab/state-machines/cluster/scenario-play.ts';
+import type { ShownRun } from '../../../lab/service-under-faults/scenario/play-on-application.ts';
+import type { ScenarioPlayOptions } from '../../../lab/under-faults/cluster/scenario-play.ts';
 import { whyNotRunnable } from '../../../lab/world/processes/unsupported-features.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';

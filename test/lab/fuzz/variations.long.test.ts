@@ -10,7 +10,7 @@ import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import type { ObservedReplicas } from '../../../lab/world/stage.ts';
 import { SteadyMajority } from '../../../lab/world/steady-majority.ts';
 import { sizes } from '../../../src/platform/sizes.ts';
-import { counter } from '../scripts/machines.ts';
+import { counter } from '../simulate/machines.ts';
 
 const random = SimulatedRandom.fromSeed(1);
 const documents = Array.from({ length: 200 }, () => generateScenario(random));

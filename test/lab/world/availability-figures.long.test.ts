@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { playOnApplication } from '../../../lab/applications/scenario/play-on-application.ts';
 import { fc, parseScenario, runScenario, scenarioJsonSchema } from '../../../lab/index.ts';
 import { parseForRun } from '../../../lab/parser/parse.ts';
 import { formatAggregate, formatBriefly } from '../../../lab/report/aggregate.ts';
@@ -9,7 +8,8 @@ import { formatPage } from '../../../lab/report/page/page.ts';
 import { formatPair } from '../../../lab/report/parity.ts';
 import { style } from '../../../lab/report/style.ts';
 import { formatVerdict } from '../../../lab/report/terminal.ts';
-import { playOnMachine } from '../../../lab/state-machines/under-faults.ts';
+import { playOnApplication } from '../../../lab/service-under-faults/scenario/play-on-application.ts';
+import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
 import { checkersOfExpect } from '../../../lab/world/expectations.ts';
 
 const plain = style(false);

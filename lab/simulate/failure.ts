@@ -1,0 +1,93 @@
+import { printableBlock } from '../../src/platform/printable.ts';
+import { ownLineOf } from '../service-under-faults/sandbox/call-site.ts';
+import { printBriefly } from '../under-faults/instance/print.ts';
+import type { Injection } from '../world/results/run-result.ts';
+import { describeShownCall, type ShownCall } from '../world/results/shown-call.ts';
+
+/**
+ * Thrown by `simulate`. The message lists the last calls and faults, and the stack is that of the script.
+ * `cause` is what the script threw, or a `StateMachineAtFault` if a check of the state machine failed.
+ */
+export class ScriptFailed extends Error {
+  override readonly name = 'ScriptFailed';
+  readonly code = 'KONTIKI_SCRIPT_FAILED';
+  /** The value for the option `seed` that repeats the run. */
+  readonly seed: number;
+
+  constructor(message: string, details: { readonly seed: number; readonly cause?: unknown }) {
+    super(printableBlock(message, ''), details.cause === undefined ? {} : { cause: details.cause });
+    this.seed = details.seed;
+  }
+}
+
+/** The reason why a run has failed. */
+export interface Failure {
+  readonly message: string;
+  readonly cause?: unknown;
+  /** An object whose `stack` shows where the script was. */
+  readonly site?: object | undefined;
+}
+
+interface Evidence {
+  readonly seed: number;
+  readonly calls: readonly ShownCall[];
+  readonly faults: readonly Injection[];
+  readonly subscriptionLog: Readonly<Record<'subscriptions' | 'events', readonly ShownCall[]>>;
+}
+
+const [CALLS_SHOWN, LOAD_SHOWN, FAULTS_SHOWN, SUBSCRIPTIONS_SHOWN, EVENTS_SHOWN] = [15, 5, 10, 5, 10];
+
+/** @param note - The last line of the message. */
+export function errorOf({ message, cause, site }: Failure, run: Evidence, note: string): ScriptFailed {
+  const { seed } = run;
+  const events = lastEvents(run);
+  const lines = [
+    `With seed ${seed}, ${message.trimEnd()}`,
+    ...(events.length === 0 ? [] : ['', 'The last calls and faults:', ...events]),
+    '',
+    `To reproduce: ${reproduction(seed)}`,
+    note,
+  ];
+  const error = new ScriptFailed(lines.join('\n'), { seed, cause });
+  const frames = String(Object(site).stack)
+    .split('\n')
+    .filter((stack) => ownLineOf({ stack }) !== null);
+  if (frames.length > 0) error.stack = [`${error.name}: ${error.message}`, ...frames].join('\n');
+  return error;
+}
+
+export function reproduction(seed: number): string {
+  return `simulate({ ...options, seed: ${seed}, runs: 1 }, script)`;
+}
+
+/** An error of Jest's comes from another realm, so `instanceof` would miss it. */
+export function describeThrown(thrown: unknown): string {
+  const { name = 'Error', message } = Object(thrown);
+  return typeof message === 'string' ? `${name}: ${message}` : printBriefly(thrown);
+}
+
+export function isLoad({ caller }: Pick<ShownCall, 'caller'>): boolean {
+  return caller.startsWith('load');
+}
+
+/** The background load and the events have shares of their own, because they would crowd out the script's calls. */
+function lastEvents({ calls, faults, subscriptionLog }: Evidence): string[] {
+  const shown = [
+    ...subscriptionLog.subscriptions.slice(-SUBSCRIPTIONS_SHOWN),
+    ...calls.filter((call) => !isLoad(call)).slice(-CALLS_SHOWN),
+    ...calls.filter(isLoad).slice(-LOAD_SHOWN),
+    ...subscriptionLog.events.slice(-EVENTS_SHOWN),
+  ];
+  const events = [
+    ...faults
+      .filter(({ healedAtMs }, at) => healedAtMs === null || at >= faults.length - FAULTS_SHOWN)
+      .flatMap(({ atMs, healedAtMs, what }) => [
+        { atMs, text: what },
+        ...(healedAtMs === null ? [] : [{ atMs: healedAtMs, text: `end of ${what}` }]),
+      ]),
+    ...shown.map((call) => ({ atMs: call.atMs, text: describeShownCall(call) })),
+  ];
+  return events
+    .sort((a, b) => a.atMs - b.atMs)
+    .map(({ atMs, text }) => `${(atMs / 1000).toFixed(3).padStart(9)} s  ${text.replace(/\p{Cc}+/gu, ' ')}`);
+}

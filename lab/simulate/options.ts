@@ -1,0 +1,81 @@
+import type { Definition } from '../../src/definition/define.ts';
+import { withoutDefinition } from '../under-faults/definition.ts';
+import type {
+  AnyStateMachine,
+  DefinitionUnderFaultsOptions,
+  FaultFamily,
+  UnderFaultsOptions,
+  UnderFaultsReport,
+} from '../under-faults/options.ts';
+import { faultFamilies } from '../under-faults/options.ts';
+import { anArbitrary, integer, validateOptions } from '../under-faults/validate-options.ts';
+
+/** The options that `underFaults` lacks, or for which it has other defaults. */
+interface ScriptOptions<Commands, CallFault> {
+  /** Generates a background load. Default: only the script makes calls. */
+  readonly commands?: Commands;
+  /** The kinds of fault to inject at random, beside those of the script. Default: none. */
+  readonly faults?: readonly (FaultFamily | CallFault)[];
+  /** The number of seeds, each with a new cluster. Default: 5, or as many of those as fit in `timeMs`. */
+  readonly runs?: number;
+  /**
+   * The real time for the test, in milliseconds. A run fails if it alone takes longer and its script seems to
+   * loop forever. Default: 4,000.
+   */
+  readonly timeMs?: number;
+  /** The file for the HTML report of the run that failed, or else of the last one. Default: no report. */
+  readonly html?: string | undefined;
+}
+
+type Replaced = keyof ScriptOptions<unknown, never> | 'replay';
+
+/**
+ * The options of `simulate` for a hand-written state machine. Only `stateMachine` is required.
+ *
+ * @typeParam CallFault - Lets `faults` name `'lost-answer'` or `'late-answer'`. Without it, the faults also suit `underFaults`.
+ */
+export interface SimulateOptions<
+  Machine extends AnyStateMachine,
+  CallFault extends 'lost-answer' | 'late-answer' = never,
+> extends Omit<UnderFaultsOptions<Machine>, Replaced>,
+    ScriptOptions<UnderFaultsOptions<Machine>['commands'], CallFault> {}
+
+/**
+ * The options of `simulate` for the result of `defineStateMachine`.
+ *
+ * @typeParam CallFault - Lets `faults` name `'lost-answer'` or `'late-answer'`. Without it, the faults also suit `underFaults`.
+ */
+export interface DefinitionSimulateOptions<
+  Of extends Definition,
+  CallFault extends 'lost-answer' | 'late-answer' = never,
+> extends Omit<DefinitionUnderFaultsOptions<Of>, Replaced>,
+    ScriptOptions<DefinitionUnderFaultsOptions<Of>['commands'], CallFault> {}
+
+/** Statistics of a `simulate` test that passed. `seed` is that of the first cluster. */
+export interface SimulateReport extends Omit<UnderFaultsReport, 'sequences'> {}
+
+export type AnyOptions = SimulateOptions<AnyStateMachine, 'lost-answer' | 'late-answer'>;
+
+export const TIME_MS = 4_000;
+const FAULTS: readonly string[] = [...faultFamilies, 'lost-answer', 'late-answer'];
+
+/** Returns the kinds of random fault that are drawn for a time, and not for a call. */
+export function timedFaultsOf({ faults = [] }: AnyOptions): FaultFamily[] {
+  return faults.filter((name) => name !== 'lost-answer' && name !== 'late-answer');
+}
+
+/** @throws InvalidOptions listing every problem found. */
+export function checkedOptions(given: object): AnyOptions {
+  const options = withoutDefinition(given, { needsCommands: false });
+  validateOptions(options, {
+    commands: anArbitrary,
+    runs: integer(1),
+    faults: {
+      what: `a list of ${FAULTS.join(', ')}`,
+      isValid: (names) => Array.isArray(names) && names.every((name) => FAULTS.includes(name)),
+    },
+    html: { what: 'a path', isValid: (path) => typeof path === 'string' && path !== '' },
+    replay: { what: 'no value, because `seed` repeats the run of a script', isValid: () => false },
+  });
+  return options;
+}

@@ -1,0 +1,245 @@
+import type { Violation, WorldObservation } from '../checkers/checker.ts';
+import { RunRecording } from '../report/page/run-recording.ts';
+import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
+import { describeStep } from '../under-faults/cluster/rollout.ts';
+import { CONVERGES_WITHIN_MS, WitnessedCluster } from '../under-faults/cluster/witnessed-cluster.ts';
+import { abbreviate } from '../under-faults/describe-failure.ts';
+import { FaultFound, ruleOf, StateMachineAtFault } from '../under-faults/fault.ts';
+import { print, printBriefly, printedAsCall } from '../under-faults/instance/print.ts';
+import type { Subject } from '../under-faults/instance/subject.ts';
+import { blameOutsideState } from '../under-faults/outside-state.ts';
+import { describeWritten } from '../under-faults/written-rows.ts';
+import type { Injection } from '../world/results/run-result.ts';
+import type { ShownCall } from '../world/results/shown-call.ts';
+import { SimulatedClock } from '../world/simulated/engine/clock.ts';
+import { generateBackground } from './background.ts';
+import { Deadlines } from './deadlines.ts';
+import { type Failure, isLoad } from './failure.ts';
+import { LateAnswers } from './faults/late-answers.ts';
+import { LostAnswers } from './faults/lost-answers.ts';
+import { NO_FAULT, ScriptFaults } from './faults/script-faults.ts';
+import { checkCalls } from './final-checks.ts';
+import { type AnyOptions, TIME_MS } from './options.ts';
+import type { PackageTimers } from './package-timers.ts';
+import { ENDED_CLIENT, ScriptCalls, type Untyped } from './script-calls.ts';
+import { ScriptCheckers } from './script-checkers.ts';
+import { ScriptThread } from './script-thread.ts';
+import type { ScriptedCluster, ScriptedNode } from './scripted-cluster.ts';
+import { Skips } from './skips.ts';
+import { SubscriptionLog } from './subscription-log.ts';
+import type { Watchdog } from './watchdog.ts';
+
+export type Script = (cluster: ScriptedCluster<Untyped>) => unknown;
+
+/** The parts of a test that all its runs share. */
+export interface TestContext {
+  readonly watchdog: Watchdog;
+  readonly packageTimers: PackageTimers;
+  readonly onLongSleep: (what: string) => void;
+}
+
+/** Runs a script on one new cluster, heals its faults, and checks the outcome. */
+export class ScriptRun {
+  readonly seed: number;
+  readonly cluster: WitnessedCluster;
+  /** Null unless a report is wanted. A script has effects of its own, so it is not run again for that. */
+  readonly recording: RunRecording | null;
+  /** Says so if the script has returned right after a call, whose result it then cannot have checked. */
+  readonly notAwaited: string[] = [];
+  readonly skips: Skips;
+  readonly lostAnswers: LostAnswers;
+  readonly lateAnswers: LateAnswers;
+  readonly subscriptionLog: SubscriptionLog;
+  readonly #subject: Subject;
+  readonly #scenario: Scenario;
+  readonly #hasLoad: boolean;
+  readonly #thread: ScriptThread;
+  readonly #faults: ScriptFaults;
+  readonly #checkers: ScriptCheckers;
+  readonly #deadlines: Deadlines;
+
+  constructor(subject: Subject, options: AnyOptions, seed: number, context: TestContext) {
+    const { scenario, steps } = generateBackground(subject, options, seed);
+    this.seed = seed;
+    this.recording = options.html === undefined ? null : new RunRecording();
+    this.#subject = subject;
+    this.#scenario = scenario;
+    this.#hasLoad = steps.length > 0;
+    this.cluster = new WitnessedCluster(subject, {
+      scenario,
+      seed,
+      steps,
+      setsDatesBack: true,
+      mayQueriesWait: true,
+      observe: (observation) => this.#observe(observation),
+      onSimulationFailed: ({ during, cause }) => {
+        if (during === 'unhandled rejection')
+          this.#thread.onThrown(cause, 'nothing handled a promise that rejected with');
+      },
+    });
+    this.cluster.world.extensions.push({ servesClients: true });
+    this.#thread = new ScriptThread(this.cluster.simulation, {
+      seed,
+      timeMs: options.timeMs ?? TIME_MS,
+      ...context,
+    });
+    this.#checkers = new ScriptCheckers(scenario, this.cluster);
+    this.#faults = new ScriptFaults(this.cluster, this.#thread, this.#checkers);
+    this.#deadlines = new Deadlines(this.cluster);
+    this.skips = new Skips({
+      cluster: this.cluster,
+      thread: this.#thread,
+      faults: this.#faults,
+      checkers: this.#checkers,
+      deadlines: this.#deadlines,
+      electionMs: scenario.cluster.electionTimeout.toMs,
+    });
+    const { faults = [] } = options;
+    this.lostAnswers = new LostAnswers(this.cluster, this.#thread, faults.includes('lost-answer'));
+    this.lateAnswers = new LateAnswers(this.cluster.simulation, faults.includes('late-answer'));
+    this.subscriptionLog = new SubscriptionLog(this.cluster);
+  }
+
+  get failure(): Failure | null {
+    const { failure } = this.#thread;
+    return failure && this.cluster.clocks.explain(failure);
+  }
+
+  get calls(): ShownCall[] {
+    return this.cluster.shownCalls;
+  }
+
+  /** The faults that have begun, including those without an effect so far. */
+  get faults(): Injection[] {
+    return this.#faults.injections
+      .map((fault) => ({ ...fault, what: describeStep(fault.what) }))
+      .sort((a, b) => a.atMs - b.atMs);
+  }
+
+  /** The steps of the options `scenario` and `faults` that have begun. */
+  get begunSteps(): TimelineStep[] {
+    return this.#scenario.timeline.filter((step) => this.#faults.hasBegun(step));
+  }
+
+  get withoutEffect(): string[] {
+    return this.#faults.timeline.withoutEffect.map(
+      ({ what, why }) => `the fault "${what}" had no effect: ${why}`,
+    );
+  }
+
+  /** Returns whether the script has made this query without an answer. A node can still run a query that has timed out. */
+  hasUnanswered(query: unknown): boolean {
+    const text = print(printedAsCall(query));
+    return this.cluster.clients.calls.some(
+      (call) =>
+        call.kind === 'query' &&
+        !isLoad(call) &&
+        call.response?.kind !== 'answer' &&
+        print(call.value) === text,
+    );
+  }
+
+  async run(script: Script): Promise<void> {
+    try {
+      await this.#play(script);
+    } catch (error) {
+      if (!(error instanceof FaultFound)) throw error;
+      const fault = blameOutsideState(this.#subject, error.fault);
+      const { kind, message } = fault;
+      this.#thread.fail({
+        message: [
+          `this rule was violated: ${ruleOf(fault)}`,
+          `  ${abbreviate(message)}`,
+          ...describeWritten(fault),
+        ].join('\n'),
+        cause: new StateMachineAtFault(abbreviate(message), kind),
+        site: this.#thread.site,
+      });
+    } finally {
+      this.#thread.release();
+      await this.cluster.release();
+    }
+  }
+
+  async #play(script: Script): Promise<void> {
+    const { cluster } = this;
+    const { hasPrevious, versions, logsWrites } = this.#subject;
+    const newClock = (): SimulatedClock =>
+      new SimulatedClock({ simulation: cluster.simulation, name: 'script' });
+    // A timer with a date needs the script's clock to agree with the nodes'. Any other script starts at midnight.
+    const clockOfNodes = logsWrites ? newClock() : null;
+    await cluster.start(hasPrevious ? versions.before : versions.after);
+    const hasAllVoters = (): boolean => cluster.world.replicas.length === this.#scenario.cluster.replicas;
+    await cluster.runUntil(
+      cluster.nowMs + CONVERGES_WITHIN_MS,
+      () => hasAllVoters() && cluster.hasConverged(),
+    );
+    if (this.#hasLoad) cluster.clients.start();
+    this.#faults.start(this.#scenario.timeline);
+    const scripted = this.#scriptedCluster();
+    this.#thread.start(() => script(scripted), clockOfNodes ?? newClock());
+    await cluster.runUntil(Number.POSITIVE_INFINITY, () => this.#thread.isOver(), { isExact: true });
+    if (this.failure !== null) return;
+    this.#noteMissingAwait();
+    for (const failure of this.lostAnswers.unused) this.#thread.fail(failure);
+    this.#faults.healAll();
+    await cluster.converge();
+    this.#report(this.#checkers.finish(cluster.nowMs));
+    if (this.failure === null) await checkCalls(this.#subject, cluster);
+  }
+
+  #noteMissingAwait(): void {
+    if (this.#thread.isSkipping) this.notAwaited.push('the script returned without awaiting skip()');
+    const last = this.calls.findLast((call) => !isLoad(call));
+    if (last?.atMs === this.cluster.nowMs)
+      this.notAwaited.push(`the script returned without awaiting ${last.text}`);
+  }
+
+  #scriptedCluster(): ScriptedCluster<Untyped> {
+    const thread = this.#thread;
+    const { machineIds } = this.cluster.world;
+    const calls = new ScriptCalls({
+      subject: this.#subject,
+      cluster: this.cluster,
+      thread,
+      faults: this.#faults,
+      lostAnswers: this.lostAnswers,
+      lateAnswers: this.lateAnswers,
+      subscriptionLog: this.subscriptionLog,
+    });
+    const nodes = machineIds.map((id) => calls.node(id));
+    const node = (id: string): ScriptedNode<Untyped> => {
+      const found = nodes.find((one) => one.id === id);
+      if (found !== undefined) return found;
+      throw new RangeError(`node: expected one of ${machineIds.join(', ')}, found ${printBriefly(id)}`);
+    };
+    return {
+      nodes: [...nodes],
+      node,
+      leader: () =>
+        thread.wait(
+          () => 'a leader with a quorum',
+          () => calls.leader().then(node),
+        ),
+      client: () => thread.call(() => calls.client(), ENDED_CLIENT),
+      sleep: (ms) => thread.sleep(ms),
+      skip: (ms) => this.skips.skip(ms),
+      inject: (step) => thread.call(() => this.#faults.inject(step), NO_FAULT),
+    };
+  }
+
+  #observe(observation: WorldObservation): void {
+    this.#faults.timeline.observe(observation);
+    this.#deadlines.observe(observation);
+    this.recording?.observe(observation);
+    this.#report(this.#checkers.observe(observation));
+  }
+
+  #report(violation: Violation | null): void {
+    if (violation === null) return;
+    this.#thread.fail({
+      message: `the checker ${violation.checker} failed: ${violation.message}. Unless the faults have destroyed the data of a majority, this is a bug in Kontiki`,
+      site: this.#thread.site,
+    });
+  }
+}
