@@ -6,7 +6,7 @@ import { Effects } from '../faults/effects.ts';
 import { hasFault } from '../scenario/fault-traits.ts';
 import type { DiskOperation, Scenario } from '../scenario/scenario.ts';
 import type { DurationRange } from '../scenario/values/duration-range.ts';
-import { Holds } from '../world/holds.ts';
+import { Holds } from '../world/fault-effects/holds.ts';
 import { ClockSetter } from '../world/processes/faults/clock-setter.ts';
 import { bytesIn } from '../world/processes/faults/disk-faults.ts';
 import { FaultRegistry } from '../world/processes/faults/fault-registry.ts';

@@ -11,18 +11,18 @@ import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import { holdsDurableState } from '../scenario/fault-traits.ts';
 import type { RotPlaces, RotTarget, Scenario } from '../scenario/scenario.ts';
 import type { DurationRange } from '../scenario/values/duration-range.ts';
+import { LATENCIES_PER_TIMEOUT } from './availability/healthy-quorum.ts';
+import { addUntilHealed } from './fault-effects/holds.ts';
+import { GroupView } from './group-view.ts';
+import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
 import {
   type RemoteOperator,
   requestedChange,
   requestLeadershipTransfer,
   requestMembershipChange,
   settledConfiguration,
-} from './admin-calls.ts';
-import { GroupView } from './group-view.ts';
-import { LATENCIES_PER_TIMEOUT } from './healthy-quorum.ts';
-import { addUntilHealed } from './holds.ts';
-import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
-import { Operator } from './operator.ts';
+} from './membership/admin-calls.ts';
+import { Operator } from './membership/operator.ts';
 import { Supervisor } from './supervisor.ts';
 
 /** The network links between the machines. */

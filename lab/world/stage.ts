@@ -5,11 +5,11 @@ import type { CheckerResult } from '../checkers/checker-set.ts';
 import type { Leaders } from '../checkers/liveness/leadership-bounds.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { KvClients } from '../workload/kv-clients.ts';
-import type { ConvergingCluster } from './agreement.ts';
+import type { ConvergingCluster } from './availability/agreement.ts';
+import type { ClusterHealth } from './availability/healthy-quorum.ts';
 import type { Cluster } from './cluster.ts';
 import type { CheckedFeature } from './expectations.ts';
 import type { Leadership } from './group-view.ts';
-import type { ClusterHealth } from './healthy-quorum.ts';
 import type { Machine } from './machine.ts';
 
 /**

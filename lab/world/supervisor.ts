@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import { Holds } from './holds.ts';
+import { Holds } from './fault-effects/holds.ts';
 
 /** A process that was asked to close and must exit by itself. */
 export interface ClosingProcess {

@@ -24,19 +24,19 @@ import type { TransportIdentity } from '../transport/contract.ts';
 import { type Transport, tcpTransport } from '../transport/index.ts';
 import { ALSO_IPV6 } from '../transport/node-hooks.ts';
 import { acceptBackups, acceptOwnBackups, BACKUP_CHANNEL } from './backup/backup-channel.ts';
-import { waitForDirectory } from './directory-wait.ts';
 import { packErrors } from './errors.ts';
+import { groupsOf, tlsOf, withMachineFunction } from './inputs/module.ts';
+import { checkHooks, checkNames } from './inputs/module-exports.ts';
 import type { Answers, FromMember, Opened, ToMember } from './messages.ts';
-import { groupsOf, tlsOf, withMachineFunction } from './module.ts';
-import { checkHooks, checkNames } from './module-exports.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import { warnOfSlowStart } from './monitoring/slow-start.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
 import { PortChannel } from './port-channel.ts';
+import { waitForDirectory } from './replicas/directory-wait.ts';
+import { openOnAnyPort } from './replicas/standalone-port.ts';
+import { StoppedGroups } from './replicas/stopped-groups.ts';
 import type { MemberSettings } from './settings.ts';
-import { openOnAnyPort } from './standalone-port.ts';
-import { StoppedGroups } from './stopped-groups.ts';
 
 const WAS_REMOVED =
   'an operator has removed this member. Stop it. To add it again, first restart it with an empty directory';

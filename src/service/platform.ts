@@ -7,10 +7,10 @@ import type { fileStorage } from '../storage/index.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import type { TlsOptions, Transport } from '../transport/index.ts';
 import type { ALSO_IPV6 } from '../transport/node-hooks.ts';
-import type { DirectoryWaiter } from './directory-wait.ts';
 import type { writeIgnoreFile } from './inputs/ignore-file.ts';
 import type { deleteStandaloneFile, writeStandaloneFile } from './inputs/standalone-file.ts';
 import type { logProcessWarnings } from './monitoring/process-warnings.ts';
+import type { DirectoryWaiter } from './replicas/directory-wait.ts';
 import type { MemberSettings } from './settings.ts';
 
 /** As much of a `MessagePort` as a service uses. */

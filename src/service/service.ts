@@ -25,11 +25,11 @@ import type { Dial } from '../transport/client-channel.ts';
 import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
 import { writeIgnoreFile } from './inputs/ignore-file.ts';
+import { loadModule } from './inputs/module.ts';
+import { checkNames } from './inputs/module-exports.ts';
 import { deleteStandaloneFile, writeStandaloneFile } from './inputs/standalone-file.ts';
-import { MemberThread } from './member-thread.ts';
+import { createTemporaryDirectory } from './inputs/temporary-directory.ts';
 import type { Answers, Opened } from './messages.ts';
-import { loadModule } from './module.ts';
-import { checkNames } from './module-exports.ts';
 import { CallCounter } from './monitoring/call-counter.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
 import { HealthMonitor, type Observed } from './monitoring/health-monitor.ts';
@@ -43,11 +43,11 @@ import {
 } from './options.ts';
 import type { ServicePlatform } from './platform.ts';
 import { realClock } from './real-time.ts';
-import { RemoteMembers } from './remote-members.ts';
-import { RemovedWatches } from './removed-watches.ts';
-import type { AnyClient, AnyClientSettings, Role } from './role.ts';
+import { MemberThread } from './roles/member-thread.ts';
+import { RemoteMembers } from './roles/remote-members.ts';
+import { RemovedWatches } from './roles/removed-watches.ts';
+import type { AnyClient, AnyClientSettings, Role } from './roles/role.ts';
 import { isForDevelopment, type MemberSettings, memberSettings } from './settings.ts';
-import { createTemporaryDirectory } from './temporary-directory.ts';
 
 /** The answer to a probe. Send `status` as the HTTP status, and `reason` as the body. */
 export interface Health {

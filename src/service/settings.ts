@@ -17,9 +17,9 @@ import { DEFAULT_DIRECTORY, dataDirectory, hasData, misplacedData } from './inpu
 import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints.ts';
 import { existingPath } from './inputs/paths.ts';
 import { cleanValue, type Found, SettingsReader, type Variables } from './inputs/reader.ts';
+import { withSourceFallback } from './inputs/tsx.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
 import { ISOLATION_KEEPS_EXIT_CODE, isUrl, type ServiceOptions, serviceOptions } from './options.ts';
-import { withSourceFallback } from './tsx.ts';
 
 /** All that a member needs to start. It is plain data, so that it can reach the worker. */
 export interface MemberSettings {

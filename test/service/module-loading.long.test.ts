@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { cell, defineStateMachine } from 'kontiki';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { loadersFor, withSourceFallback } from '../../src/service/tsx.ts';
+import { loadersFor, withSourceFallback } from '../../src/service/inputs/tsx.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { moduleWith, started } from './support.ts';
 

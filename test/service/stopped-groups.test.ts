@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isStorageFailure } from '../../src/service/stopped-groups.ts';
+import { isStorageFailure } from '../../src/service/replicas/stopped-groups.ts';
 
 it.each([
   ['ENOSPC', true],

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import { members } from '../../../src/raft/membership/configuration.ts';
 import { isQuorumEnough, whyServiceIsNotOwed } from '../../checkers/liveness/service-obligations.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import { findHealthyQuorum } from '../../world/healthy-quorum.ts';
+import { findHealthyQuorum } from '../../world/availability/healthy-quorum.ts';
 import type { Caller } from './caller.ts';
 import { request } from './request-calls.ts';
 

@@ -23,7 +23,7 @@ import type { Dial } from '../../../src/transport/client-channel.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { CallsSpec } from '../../scenario/feature-specs.ts';
 import type { Bursts } from '../../workload/bursts.ts';
-import type { RemoteOperator } from '../../world/admin-calls.ts';
+import type { RemoteOperator } from '../../world/membership/admin-calls.ts';
 import { mayDepose } from './admin-calls.ts';
 import { type Caller, type Contract, type Ending, hadNoEffect } from './caller.ts';
 import { intrude } from './intruder.ts';

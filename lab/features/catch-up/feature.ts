@@ -1,7 +1,7 @@
 import type { ScenarioDocument } from '../../generators/document.ts';
 import { keyword } from '../../scenario/settings.ts';
-import { describeMembers } from '../../world/agreement.ts';
-import { MemberLag } from '../../world/member-lag.ts';
+import { describeMembers } from '../../world/availability/agreement.ts';
+import { MemberLag } from '../../world/availability/member-lag.ts';
 import type { GroupDriver } from '../../world/simulated/checked-group.ts';
 import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
 import { firstGroup } from '../../world/simulated/program.ts';

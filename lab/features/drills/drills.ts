@@ -7,7 +7,7 @@ import { ReplicaEquality } from '../../checkers/raft/replica-equality.ts';
 import { StateMachineSafety } from '../../checkers/raft/state-machine-safety.ts';
 import type { FaultHandle } from '../../faults/active-fault.ts';
 import type { Drill } from '../../scenario/feature-specs.ts';
-import { allAgree, describeMembers } from '../../world/agreement.ts';
+import { allAgree, describeMembers } from '../../world/availability/agreement.ts';
 import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';

@@ -5,9 +5,9 @@ import { effective, type FaultHandle, skipped } from '../../faults/active-fault.
 import { MIN_VOTERS } from '../../faults/legal-change.ts';
 import type { ResolvedChange } from '../../faults/world.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import { requestMembershipChange } from '../../world/admin-calls.ts';
 import { Cluster } from '../../world/cluster.ts';
-import { Operator } from '../../world/operator.ts';
+import { requestMembershipChange } from '../../world/membership/admin-calls.ts';
+import { Operator } from '../../world/membership/operator.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import type { HostedGroup } from './hosted-group.ts';
 

@@ -1,7 +1,7 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
-import { settledConfiguration } from '../../world/admin-calls.ts';
 import { GroupView } from '../../world/group-view.ts';
+import { settledConfiguration } from '../../world/membership/admin-calls.ts';
 import type { SimulatedCluster } from '../../world/simulated/cluster.ts';
 import type { SimulatedMachine } from '../../world/simulated/machine.ts';
 import type { ObservedReplicas } from '../../world/stage.ts';

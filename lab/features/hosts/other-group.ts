@@ -7,7 +7,7 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
-import { Holds } from '../../world/holds.ts';
+import { Holds } from '../../world/fault-effects/holds.ts';
 import type { CheckedGroup } from '../../world/simulated/checked-group.ts';
 import type { AdditionalGroup, SimulatedRun } from '../../world/simulated/extension.ts';
 import type { GroupFaults } from '../../world/simulated/group-faults.ts';

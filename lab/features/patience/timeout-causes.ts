@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { isQuorumEnough } from '../../checkers/liveness/service-obligations.ts';
 import { RECONNECTS_WITHIN_MS, SETTLING_TIMEOUTS } from '../../generators/generate-lasting.ts';
-import { MemberLag } from '../../world/member-lag.ts';
+import { MemberLag } from '../../world/availability/member-lag.ts';
+import { SteadyMajority } from '../../world/availability/steady-majority.ts';
 import type { CheckedGroup } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
-import { SteadyMajority } from '../../world/steady-majority.ts';
 
 export const timeoutsChecker = 'timeouts-have-causes';
 

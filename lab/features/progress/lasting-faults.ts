@@ -4,11 +4,11 @@ import { isQuorum } from '../../../src/raft/membership/quorum.ts';
 import { EveryCallServed } from '../../checkers/liveness/every-call.ts';
 import { isQuorumEnough, serviceChecker } from '../../checkers/liveness/service-obligations.ts';
 import { priorityOfMember, specOfMember } from '../../scenario/member-settings.ts';
+import { SteadyMajority } from '../../world/availability/steady-majority.ts';
 import type { Leadership } from '../../world/group-view.ts';
 import type { CheckedGroup, MajorityHooks, OwedCall } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import type { ObservedReplicas } from '../../world/stage.ts';
-import { SteadyMajority } from '../../world/steady-majority.ts';
 
 /** A violation of this expectation is reported as one of `serviceChecker`. */
 export const majorityServes = 'majority-serves-within';

@@ -5,10 +5,10 @@ import { endsProcess, type WorldObservation } from '../../checkers/checker.ts';
 import { type LedgerCall, QueueLedger } from '../../checkers/liveness/queue-ledger.ts';
 import { refusalsChecker, whySpaceSufficed } from '../../checkers/liveness/refusal-causes.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
+import type { SteadyMajority } from '../../world/availability/steady-majority.ts';
 import type { CheckedGroup, GroupDriver, KvNode } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { followCalls, type OnCallEnded } from '../../world/simulated/follow-calls.ts';
-import type { SteadyMajority } from '../../world/steady-majority.ts';
 
 type Session = Awaited<ReturnType<KvNode['session']>>;
 

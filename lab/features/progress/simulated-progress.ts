@@ -1,7 +1,7 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
+import { SteadyMajority } from '../../world/availability/steady-majority.ts';
 import type { CheckedGroup, GroupDriver, KvNode } from '../../world/simulated/checked-group.ts';
 import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
-import { SteadyMajority } from '../../world/steady-majority.ts';
 import { LastingFaults } from './lasting-faults.ts';
 import { OverloadCauses } from './overload-causes.ts';
 import { OwedKvCalls } from './owed-calls.ts';

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import { programUrl } from '../../../src/platform/system/node-bundle.ts';
-import { Holds } from '../holds.ts';
+import { Holds } from '../fault-effects/holds.ts';
 import type { Guardian } from './guardian.ts';
 import type {
   CalledMethod,

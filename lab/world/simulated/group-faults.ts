@@ -1,5 +1,5 @@
 import { Effects } from '../../faults/effects.ts';
-import { Holds } from '../holds.ts';
+import { Holds } from '../fault-effects/holds.ts';
 
 /**
  * The faults of one group's replica on one machine. They outlive the machine's processes, so a program that

@@ -1,5 +1,5 @@
 import type { StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
-import { splitJump } from '../clock-jumps.ts';
+import { splitJump } from '../fault-effects/clock-jumps.ts';
 import { type DatabasesCopy, SimulatedDatabases } from './database/databases.ts';
 import { SimulatedDevice } from './disk/device.ts';
 import { SimulatedDisk } from './disk/disk.ts';

@@ -6,8 +6,8 @@ import {
 } from '../../../src/node/base/state-machine.ts';
 import type { Effect } from '../../faults/effects.ts';
 import { type KvCommand, KvStateMachine } from '../../workload/kv.ts';
-import { addUntilHealed, Holds } from '../holds.ts';
-import { Slowdowns } from '../slowdowns.ts';
+import { addUntilHealed, Holds } from '../fault-effects/holds.ts';
+import { Slowdowns } from '../fault-effects/slowdowns.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 import { wrappingHooks } from './every-hook.ts';
 

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { FaultableMachine, World } from '../../faults/world.ts';
+import { Holds } from '../fault-effects/holds.ts';
 import { GroupView } from '../group-view.ts';
-import { Holds } from '../holds.ts';
 import type { ProbedCluster } from './probe.ts';
 import type { Answer, Question } from './questions.ts';
 import { MAIN_GROUP } from './subject-run.ts';

@@ -5,10 +5,10 @@ import type { ScenarioDocument } from '../../../lab/generators/document.ts';
 import { withServiceableLimits } from '../../../lab/generators/generate-limits.ts';
 import { parseScenario, runScenario, simulate } from '../../../lab/index.ts';
 import type { Operation } from '../../../lab/workload/history.ts';
+import { SteadyMajority } from '../../../lab/world/availability/steady-majority.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import type { ObservedReplicas } from '../../../lab/world/stage.ts';
-import { SteadyMajority } from '../../../lab/world/steady-majority.ts';
 import { sizes } from '../../../src/platform/sizes.ts';
 import { counter } from '../simulate/machines.ts';
 

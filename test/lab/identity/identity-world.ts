@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
 import { parseScenario } from '../../../lab/parser/parse.ts';
-import { allAgree } from '../../../lab/world/agreement.ts';
+import { allAgree } from '../../../lab/world/availability/agreement.ts';
 import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
 import type { SimulatedCluster } from '../../../lab/world/simulated/cluster.ts';
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ResolvedChange } from '../../../lab/faults/world.ts';
-import { isApplied, Operator } from '../../../lab/world/operator.ts';
+import { isApplied, Operator } from '../../../lab/world/membership/operator.ts';
 import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import { MembershipAborted, MembershipRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';

@@ -39,7 +39,7 @@ export const definitionPart: ServicePart = {
       .describe('Whether the instances watch queries of that ledger. Default: false.'),
   },
   situations: {
-    'src/service/module.js': {
+    'src/service/inputs/module.js': {
       'a service runs a definition': ['const definition = module.machine;', 'isDefinition(module.machine)'],
     },
   },

@@ -7,7 +7,7 @@ import { type FeatureFault, hasFault } from '../../../scenario/fault-traits.ts';
 import type { ServiceLoad } from '../../../scenario/feature-specs.ts';
 import type { Fault } from '../../../scenario/scenario.ts';
 import { duration, integer, section, selector } from '../../../scenario/settings.ts';
-import { addUntilHealed } from '../../../world/holds.ts';
+import { addUntilHealed } from '../../../world/fault-effects/holds.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
 import { RateRecovers } from '../../overload/rate-recovers.ts';

@@ -1,5 +1,5 @@
-import { splitJump } from '../../clock-jumps.ts';
-import { Holds } from '../../holds.ts';
+import { splitJump } from '../../fault-effects/clock-jumps.ts';
+import { Holds } from '../../fault-effects/holds.ts';
 import { ClockFile, type ClockReading, localAt } from './machine-clock.ts';
 
 /** Controls the clock of one machine, whether or not a process is running on it. */

@@ -4,11 +4,11 @@ import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
 import type { Effect } from '../../../faults/effects.ts';
 import type { DiskOperation } from '../../../scenario/scenario.ts';
 import type { DurationRange } from '../../../scenario/values/duration-range.ts';
-import { addUntilHealed, Holds } from '../../holds.ts';
+import { addUntilHealed, Holds } from '../../fault-effects/holds.ts';
+import { Slowdowns } from '../../fault-effects/slowdowns.ts';
 import { deviceError } from '../../simulated/disk/device.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 import { rangeUs } from '../../simulated/machine.ts';
-import { Slowdowns } from '../../slowdowns.ts';
 
 export interface DiskFaultsOptions {
   /** The directory whose files count towards the disk's capacity. */

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import type { ClusterSpec, RotPlaces, RotTarget } from '../../../scenario/scenario.ts';
-import { isRotTarget } from '../../rot-target.ts';
+import { isRotTarget } from '../../fault-effects/rot-target.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 
 /** Matches LevelDB's data files. */

@@ -1,7 +1,7 @@
 import type { DiskSpace } from '../../../../src/platform/disk.ts';
 import type { Effect } from '../../../faults/effects.ts';
-import { addUntilHealed, Holds } from '../../holds.ts';
-import { Slowdowns } from '../../slowdowns.ts';
+import { addUntilHealed, Holds } from '../../fault-effects/holds.ts';
+import { Slowdowns } from '../../fault-effects/slowdowns.ts';
 import type { ScheduledEvent } from '../engine/event-queue.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import { checkRange, type RangeUs, type SimulatedRandom } from '../engine/random.ts';

@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../../../../src/platform/clock.ts';
 import { SLICE_MS } from '../../../../src/platform/slices.ts';
-import { Holds } from '../../holds.ts';
+import { Holds } from '../../fault-effects/holds.ts';
 import type { ScheduledEvent } from './event-queue.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { Simulation } from './simulation.ts';

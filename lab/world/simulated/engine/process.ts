@@ -1,4 +1,4 @@
-import { Holds } from '../../holds.ts';
+import { Holds } from '../../fault-effects/holds.ts';
 import type { ScheduledEvent } from './event-queue.ts';
 import type { Simulation } from './simulation.ts';
 

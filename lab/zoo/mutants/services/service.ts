@@ -107,7 +107,7 @@ export const serviceMutants: readonly Mutant[] = [
       'An instance without a replica treats the last of its endpoints as its own member, and reads from it without a barrier.',
     source: 'docs/reference/service.md: clients',
     testOnly: true,
-    file: 'src/service/remote-members.js',
+    file: 'src/service/roles/remote-members.js',
     edits: [
       { find: 'settings.members ?? [],', plant: "settings.members.slice(-1), readConsistency: 'local'," },
       {
@@ -177,7 +177,7 @@ export const serviceMutants: readonly Mutant[] = [
     description: 'The failure of one group closes a service that should isolate it.',
     source: 'docs/reference/service.md: when a group fails',
     testOnly: true,
-    file: 'src/service/stopped-groups.js',
+    file: 'src/service/replicas/stopped-groups.js',
     edits: [{ find: "!isolates || group === 'default'", plant: 'true' }],
   },
   {

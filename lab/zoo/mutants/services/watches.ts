@@ -72,7 +72,7 @@ export const staleWatchMutants: readonly Mutant[] = [
     ...common,
     name: 'removed-member-keeps-its-watches',
     description: "The watches of a service's removed member stay open.",
-    file: 'src/service/removed-watches.js',
+    file: 'src/service/roles/removed-watches.js',
     edits: [{ find: 'error instanceof Removed', plant: 'false' }],
   },
 ];

@@ -5,7 +5,7 @@ import {
   ServiceObligations,
 } from '../../../../lab/checkers/liveness/service-obligations.ts';
 import { History } from '../../../../lab/workload/history.ts';
-import { type ClusterHealth, findHealthyQuorum } from '../../../../lab/world/healthy-quorum.ts';
+import { type ClusterHealth, findHealthyQuorum } from '../../../../lab/world/availability/healthy-quorum.ts';
 import type { Configuration } from '../../../../src/raft/membership/configuration.ts';
 import { memberOf, threeVoters, votersOf } from '../stream.ts';
 

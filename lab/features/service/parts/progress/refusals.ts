@@ -11,8 +11,8 @@ import {
   refusalsChecker,
   whySpaceSufficed,
 } from '../../../../checkers/liveness/refusal-causes.ts';
+import { SteadyMajority } from '../../../../world/availability/steady-majority.ts';
 import { followCalls } from '../../../../world/simulated/follow-calls.ts';
-import { SteadyMajority } from '../../../../world/steady-majority.ts';
 import type { Running, ServiceRun } from '../contract.ts';
 import { ApplyLags } from './apply-lags.ts';
 import type { Demand, DiskRule } from './disk-rule.ts';

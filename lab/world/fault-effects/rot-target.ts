@@ -1,4 +1,4 @@
-import type { RotTarget } from '../scenario/scenario.ts';
+import type { RotTarget } from '../../scenario/scenario.ts';
 
 const PATHS: Readonly<Record<RotTarget, RegExp>> = {
   blocks: /\.blocks$/,

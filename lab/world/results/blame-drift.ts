@@ -1,7 +1,7 @@
-import type { Violation } from '../checkers/checker.ts';
-import { driftPerMille } from '../scenario/checks/lease-checks.ts';
-import type { Scenario } from '../scenario/scenario.ts';
-import type { Injection } from './results/run-result.ts';
+import type { Violation } from '../../checkers/checker.ts';
+import { driftPerMille } from '../../scenario/checks/lease-checks.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
+import type { Injection } from './run-result.ts';
 
 /**
  * Takes the violation for a stale lease read and, if an injected clock fault exceeded the configured drift

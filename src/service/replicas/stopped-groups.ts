@@ -1,15 +1,15 @@
-import { Retired, StateDamaged, StateMachineFailed } from '../common/errors.ts';
-import type { NodeStatus } from '../common/status/node-status.ts';
-import type { HostControl } from '../host/host-owner.ts';
-import { isFailedCommit } from '../node/state/persistence/persistent-state.ts';
-import { backoffMs } from '../platform/backoff.ts';
-import { codeOf, messageOf } from '../platform/thrown-value.ts';
-import { Timer } from '../platform/timer.ts';
-import { classifyError } from '../sqlite/base/driver.ts';
-import { StorageFailed, StorageRefused } from '../storage/errors.ts';
+import { Retired, StateDamaged, StateMachineFailed } from '../../common/errors.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
+import type { HostControl } from '../../host/host-owner.ts';
+import { isFailedCommit } from '../../node/state/persistence/persistent-state.ts';
+import { backoffMs } from '../../platform/backoff.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
+import { Timer } from '../../platform/timer.ts';
+import { classifyError } from '../../sqlite/base/driver.ts';
+import { StorageFailed, StorageRefused } from '../../storage/errors.ts';
+import type { FromMember } from '../messages.ts';
+import type { ServiceGroup } from '../options.ts';
 import { FailedMembers } from './failed-members.ts';
-import type { FromMember } from './messages.ts';
-import type { ServiceGroup } from './options.ts';
 
 const REOPEN_DELAYS = { fromMs: 500, toMs: 30_000 };
 /** The backoff starts over for a group that has not failed for this long. */

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import type { Clock } from '../platform/clock.ts';
-import type { Disk } from '../platform/disk.ts';
-import { codeOf } from '../platform/thrown-value.ts';
-import { sleep } from '../platform/timer.ts';
-import type { MemberSettings } from './settings.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Disk } from '../../platform/disk.ts';
+import { codeOf } from '../../platform/thrown-value.ts';
+import { sleep } from '../../platform/timer.ts';
+import type { MemberSettings } from '../settings.ts';
 
 const POLL_MS = 100;
 

@@ -1,19 +1,19 @@
-import type { Route } from '../client/client.ts';
-import { clientSettings } from '../client/options.ts';
-import { log } from '../common/plain-logger.ts';
-import type { RequestOptions } from '../common/requests/request.ts';
-import type { Metrics } from '../metrics/catalogue.ts';
-import { earliestExpiries } from '../metrics/certificate-expiries.ts';
-import { messageOf } from '../platform/thrown-value.ts';
-import type { DialledReplica } from '../transport/client-channel.ts';
-import type { CertificateStatus } from '../transport/contract.ts';
-import { type Certificates, certificatesOf } from '../transport/tcp/tls/tls-options.ts';
-import type { Opened } from './messages.ts';
-import { groupsOf, tlsOf } from './module.ts';
-import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
-import type { ServicePlatform } from './platform.ts';
+import type { Route } from '../../client/client.ts';
+import { clientSettings } from '../../client/options.ts';
+import { log } from '../../common/plain-logger.ts';
+import type { RequestOptions } from '../../common/requests/request.ts';
+import type { Metrics } from '../../metrics/catalogue.ts';
+import { earliestExpiries } from '../../metrics/certificate-expiries.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import type { DialledReplica } from '../../transport/client-channel.ts';
+import type { CertificateStatus } from '../../transport/contract.ts';
+import { type Certificates, certificatesOf } from '../../transport/tcp/tls/tls-options.ts';
+import { groupsOf, tlsOf } from '../inputs/module.ts';
+import type { Opened } from '../messages.ts';
+import type { MemberModule, ServiceGroup, ServiceOptions } from '../options.ts';
+import type { ServicePlatform } from '../platform.ts';
+import type { MemberSettings } from '../settings.ts';
 import type { AnyClient, AnyClientSettings, Role } from './role.ts';
-import type { MemberSettings } from './settings.ts';
 
 interface ClientInstance {
   readonly settings: MemberSettings;

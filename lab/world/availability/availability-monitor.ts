@@ -1,7 +1,7 @@
-import type { Violation } from '../checkers/checker.ts';
-import { LeadershipBounds } from '../checkers/liveness/leadership-bounds.ts';
-import { findOverloadNotRefused } from '../checkers/liveness/overload-refused.ts';
-import { recoveryAfter, unansweredSince } from '../checkers/liveness/recovery.ts';
+import type { Violation } from '../../checkers/checker.ts';
+import { LeadershipBounds } from '../../checkers/liveness/leadership-bounds.ts';
+import { findOverloadNotRefused } from '../../checkers/liveness/overload-refused.ts';
+import { recoveryAfter, unansweredSince } from '../../checkers/liveness/recovery.ts';
 import {
   findUnserved,
   findUnstableLeadership,
@@ -12,24 +12,24 @@ import {
   ServiceObligations,
   serviceChecker,
   whyServiceIsNotOwed,
-} from '../checkers/liveness/service-obligations.ts';
-import { findUnsettled, settledPeriods, settlingChecker } from '../checkers/liveness/settling.ts';
-import type { BegunStep, FiredStep } from '../scenario/scenario.ts';
-import { longestOutage, outages } from '../workload/availability.ts';
+} from '../../checkers/liveness/service-obligations.ts';
+import { findUnsettled, settledPeriods, settlingChecker } from '../../checkers/liveness/settling.ts';
+import type { BegunStep, FiredStep } from '../../scenario/scenario.ts';
+import { longestOutage, outages } from '../../workload/availability.ts';
 import {
   hasExternalClients,
   isExternal,
   machinesOfClients,
   noticesWithinMs,
-} from '../workload/external-clients.ts';
-import type { Operation } from '../workload/history.ts';
-import { endedWithTimeout, TIMEOUT_ADVICE } from '../workload/plain-clients.ts';
+} from '../../workload/external-clients.ts';
+import type { Operation } from '../../workload/history.ts';
+import { endedWithTimeout, TIMEOUT_ADVICE } from '../../workload/plain-clients.ts';
+import { excuseOutage, LONG_OUTAGE_MS } from '../results/excused-outages.ts';
+import type { ExcusedOutage, Injection } from '../results/run-result.ts';
+import type { Driver, GroupUnderTest } from '../stage.ts';
 import { allAgree, describeMembers } from './agreement.ts';
 import { findHealthyQuorum } from './healthy-quorum.ts';
-import { excuseOutage, LONG_OUTAGE_MS } from './results/excused-outages.ts';
-import type { ExcusedOutage, Injection } from './results/run-result.ts';
 import { blameLinks, SlowLinks } from './slow-links.ts';
-import type { Driver, GroupUnderTest } from './stage.ts';
 
 /** When the faults of a run started and ended. These times are the same for all Raft groups in the run. */
 export interface FaultTimes {

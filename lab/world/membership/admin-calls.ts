@@ -1,9 +1,9 @@
-import { Closed, OutcomeUnknown, TransferFailed } from '../../src/common/errors.ts';
-import type { RequestedChange } from '../../src/common/requests/membership.ts';
-import type { NodeId } from '../../src/raft/identity.ts';
-import type { Configuration, ConfigurationId } from '../../src/raft/membership/configuration.ts';
-import type { ResolvedChange } from '../faults/world.ts';
-import type { Machine } from './machine.ts';
+import { Closed, OutcomeUnknown, TransferFailed } from '../../../src/common/errors.ts';
+import type { RequestedChange } from '../../../src/common/requests/membership.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Configuration, ConfigurationId } from '../../../src/raft/membership/configuration.ts';
+import type { ResolvedChange } from '../../faults/world.ts';
+import type { Machine } from '../machine.ts';
 
 /**
  * Sends a membership change request to one replica, over a connection that breaks if the replica dies.

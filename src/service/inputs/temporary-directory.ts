@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs';
-import { messageOf } from '../platform/thrown-value.ts';
-import { emitWarning } from '../platform/warning.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import { emitWarning } from '../../platform/warning.ts';
 
 const directories = new Set<string>();
 

@@ -1,14 +1,14 @@
-import type { Client, Route } from '../client/client.ts';
-import type { ClientSettings } from '../client/options.ts';
-import type { Anything } from '../common/requests/read-options.ts';
-import type { RequestOptions } from '../common/requests/request.ts';
-import type { Metrics } from '../metrics/catalogue.ts';
-import type { DialChild } from '../platform/processes.ts';
-import type { DialledReplica } from '../transport/client-channel.ts';
-import type { CertificateStatus } from '../transport/contract.ts';
-import type { Answers, Opened } from './messages.ts';
-import type { ServiceOptions } from './options.ts';
-import type { MemberSettings } from './settings.ts';
+import type { Client, Route } from '../../client/client.ts';
+import type { ClientSettings } from '../../client/options.ts';
+import type { Anything } from '../../common/requests/read-options.ts';
+import type { RequestOptions } from '../../common/requests/request.ts';
+import type { Metrics } from '../../metrics/catalogue.ts';
+import type { DialChild } from '../../platform/processes.ts';
+import type { DialledReplica } from '../../transport/client-channel.ts';
+import type { CertificateStatus } from '../../transport/contract.ts';
+import type { Answers, Opened } from '../messages.ts';
+import type { ServiceOptions } from '../options.ts';
+import type { MemberSettings } from '../settings.ts';
 
 export type AnyClient = Client<Anything, Anything, Anything, Anything>;
 export type AnyClientSettings = ClientSettings<Anything, Anything, Anything, Anything>;

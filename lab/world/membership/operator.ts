@@ -5,12 +5,12 @@ import {
   MembershipRefused,
   NotLeader,
   OutcomeUnknown,
-} from '../../src/common/errors.ts';
-import type { NodeId } from '../../src/raft/identity.ts';
-import type { Index } from '../../src/raft/log/entry.ts';
-import { type Configuration, members } from '../../src/raft/membership/configuration.ts';
-import { describeChange, namedIn, newcomersOf } from '../faults/membership.ts';
-import type { ResolvedChange } from '../faults/world.ts';
+} from '../../../src/common/errors.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
+import { type Configuration, members } from '../../../src/raft/membership/configuration.ts';
+import { describeChange, namedIn, newcomersOf } from '../../faults/membership.ts';
+import type { ResolvedChange } from '../../faults/world.ts';
 
 /**
  * The methods of a cluster that `Operator` uses to request membership changes and to verify their results.

@@ -1,22 +1,22 @@
 import { type MessagePort, Worker } from 'node:worker_threads';
-import { clientSettings } from '../client/options.ts';
-import { Closed } from '../common/errors.ts';
-import type { Clock } from '../platform/clock.ts';
-import { codeOf, messageOf } from '../platform/thrown-value.ts';
-import { Timer } from '../platform/timer.ts';
-import { StorageRefused } from '../storage/errors.ts';
-import type { Dial } from '../transport/client-channel.ts';
-import { MemberFailed, unpackErrors } from './errors.ts';
-import type { Answers, FromMember, Opened, ToMember } from './messages.ts';
-import { loadModule, moduleFailed } from './module.ts';
-import { runsOnMain, type ServiceGroup, type ServiceOptions } from './options.ts';
-import type { Port, ServicePlatform } from './platform.ts';
-import { PortChannel } from './port-channel.ts';
+import { clientSettings } from '../../client/options.ts';
+import { Closed } from '../../common/errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
+import { Timer } from '../../platform/timer.ts';
+import { StorageRefused } from '../../storage/errors.ts';
+import type { Dial } from '../../transport/client-channel.ts';
+import { MemberFailed, unpackErrors } from '../errors.ts';
+import { loadModule, moduleFailed } from '../inputs/module.ts';
+import { loadersFor } from '../inputs/tsx.ts';
+import type { Answers, FromMember, Opened, ToMember } from '../messages.ts';
+import { runsOnMain, type ServiceGroup, type ServiceOptions } from '../options.ts';
+import type { Port, ServicePlatform } from '../platform.ts';
+import { PortChannel } from '../port-channel.ts';
+import { serveMember } from '../serve-member.ts';
+import type { MemberSettings } from '../settings.ts';
+import { installedEntries, MODULE_FAILED, WORKER_SCRIPT } from '../worker-script.ts';
 import type { AnyClientSettings, Role } from './role.ts';
-import { serveMember } from './serve-member.ts';
-import type { MemberSettings } from './settings.ts';
-import { loadersFor } from './tsx.ts';
-import { installedEntries, MODULE_FAILED, WORKER_SCRIPT } from './worker-script.ts';
 
 export interface MemberOwner {
   onReport(report: Extract<FromMember, { kind: 'log' | 'event' }>): void;
@@ -68,7 +68,7 @@ export class MemberThread implements Role {
       serveMember(port as MessagePort, settings, module);
     } else {
       const entries = installedEntries(settings);
-      const script = entries === null ? (await import('./embedded.ts')).memberScript : null;
+      const script = entries === null ? (await import('../embedded.ts')).memberScript : null;
       if (this.#isClosed) throw new Closed();
       this.#startWorker(
         { port, settings, entries, script, loaders: loadersFor(settings.module) },

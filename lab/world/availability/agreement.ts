@@ -1,6 +1,6 @@
-import type { NodeId } from '../../src/raft/identity.ts';
-import { type Configuration, members } from '../../src/raft/membership/configuration.ts';
-import type { Machine } from './machine.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { type Configuration, members } from '../../../src/raft/membership/configuration.ts';
+import type { Machine } from '../machine.ts';
 
 /** A cluster whose members are expected to converge on the same log and applied index. */
 export interface ConvergingCluster {

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../src/raft/identity.ts';
-import type { Index } from '../../src/raft/log/entry.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
 import type { ConvergingCluster } from './agreement.ts';
 
 /**

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { TransportFailed } from '../transport/errors.ts';
-import { addressIn, readStandaloneFile } from './inputs/standalone-file.ts';
-import { isForDevelopment, type MemberSettings } from './settings.ts';
+import { TransportFailed } from '../../transport/errors.ts';
+import { addressIn, readStandaloneFile } from '../inputs/standalone-file.ts';
+import { isForDevelopment, type MemberSettings } from '../settings.ts';
 
 const ATTEMPTS_MAX = 4;
 

@@ -1,5 +1,5 @@
-import type { RemoteStreams } from '../client/streams/remote-streams.ts';
-import { Closed, Removed } from '../common/errors.ts';
+import type { RemoteStreams } from '../../client/streams/remote-streams.ts';
+import { Closed, Removed } from '../../common/errors.ts';
 
 /**
  * Ends the watches of a definition's queries once the member is removed, with the error that a removed node gives. The member's

@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import { InvalidOptions } from '../common/errors.ts';
-import type { Definition } from '../definition/define.ts';
-import { isDefinition } from '../node/base/defined-hooks.ts';
-import { codeOf, messageOf } from '../platform/thrown-value.ts';
-import { formatValue } from '../raft/option-validation.ts';
-import type { TlsOptions } from '../transport/index.ts';
-import { encryptedKeyProblem } from './inputs/certificate-files.ts';
-import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
-import type { MemberSettings } from './settings.ts';
+import { InvalidOptions } from '../../common/errors.ts';
+import type { Definition } from '../../definition/define.ts';
+import { isDefinition } from '../../node/base/defined-hooks.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
+import { formatValue } from '../../raft/option-validation.ts';
+import type { TlsOptions } from '../../transport/index.ts';
+import type { MemberModule, ServiceGroup, ServiceOptions } from '../options.ts';
+import type { MemberSettings } from '../settings.ts';
+import { encryptedKeyProblem } from './certificate-files.ts';
 
 /** Loads the application's module on this thread. */
 export async function loadModule(settings: MemberSettings, options: ServiceOptions): Promise<MemberModule> {

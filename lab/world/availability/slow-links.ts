@@ -1,10 +1,10 @@
-import type { NodeId } from '../../src/raft/identity.ts';
-import { formatDuration } from '../../src/tooling/durations.ts';
-import type { Violation } from '../checkers/checker.ts';
-import { ServiceObligations } from '../checkers/liveness/service-obligations.ts';
-import { idsUpTo } from '../scenario/checks/membership-checks.ts';
-import { baselineOf, baselinesOf } from '../scenario/link-settings.ts';
-import type { BegunStep, Scenario, TimelineStep } from '../scenario/scenario.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { formatDuration } from '../../../src/tooling/durations.ts';
+import type { Violation } from '../../checkers/checker.ts';
+import { ServiceObligations } from '../../checkers/liveness/service-obligations.ts';
+import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
+import { baselineOf, baselinesOf } from '../../scenario/link-settings.ts';
+import type { BegunStep, Scenario, TimelineStep } from '../../scenario/scenario.ts';
 import {
   type ClusterHealth,
   describeQuorum,

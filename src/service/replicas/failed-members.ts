@@ -1,8 +1,8 @@
-import type { HostControl } from '../host/host-owner.ts';
-import { Timer } from '../platform/timer.ts';
-import type { NodeId } from '../raft/identity.ts';
-import { type Configuration, members } from '../raft/membership/configuration.ts';
-import { isQuorum } from '../raft/membership/quorum.ts';
+import type { HostControl } from '../../host/host-owner.ts';
+import { Timer } from '../../platform/timer.ts';
+import type { NodeId } from '../../raft/identity.ts';
+import { type Configuration, members } from '../../raft/membership/configuration.ts';
+import { isQuorum } from '../../raft/membership/quorum.ts';
 
 const ANNOUNCE_EVERY_MS = 500;
 /** An announcement counts for this long, so that a few can be lost. */

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../src/raft/identity.ts';
-import type { Configuration, Member } from '../../src/raft/membership/configuration.ts';
-import { identityKey, isQuorum } from '../checkers/raft/quorums.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
+import { identityKey, isQuorum } from '../../checkers/raft/quorums.ts';
 
 /** A link counts as connected only if its one-way latency fits this often into the shortest election timeout. */
 export const LATENCIES_PER_TIMEOUT = 4;

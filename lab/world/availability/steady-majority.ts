@@ -1,6 +1,6 @@
-import type { NodeId } from '../../src/raft/identity.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { ObservedReplicas } from '../stage.ts';
 import { findHealthyMembers } from './healthy-quorum.ts';
-import type { ObservedReplicas } from './stage.ts';
 
 export interface SteadyMajorityOptions {
   readonly nowMs: () => number;
