@@ -2,7 +2,7 @@ const FRAMES_MAX = 12;
 
 /** The folders of Kontiki's own code, as URLs and as paths. Stack traces can have either. */
 const ownFolders = [import.meta.url, decodeURI(import.meta.url).replace(/^file:\/+/, '')].flatMap((file) => {
-  const root = file.replace(/(lab\/state-machines\/nondeterminism\/)?[^/]*$/, '');
+  const root = file.replace(/(lab\/under-faults\/nondeterminism\/)?[^/]*$/, '');
   return ['src', 'lab', 'cjs'].map((folder) => `${root}${folder}/`);
 });
 
