@@ -97,31 +97,35 @@ async function run(file: string, block: Block, folder: string, page: string): Pr
 }
 
 /** Returns the files that a setup block copies from the package, as if the page had printed them. */
-export function copiedBy(block: Block): Block[] {
+export function copiedBy(block: Block, from = root): Block[] {
   if (!block.isSetup) return [];
   return [...block.code.matchAll(/^cp node_modules\/kontiki\/(\S+) \.$/gm)].map(([, file = '']) => ({
     ...block,
     name: basename(file),
     language: extname(file).slice(1),
-    code: readFileSync(join(root, file), 'utf8'),
+    code: readFileSync(join(from, file), 'utf8'),
   }));
 }
 
-function setUp(block: Block, folder: string): void {
-  const copies = copiedBy(block);
+function setUp(block: Block, folder: string, from: string): void {
+  const copies = copiedBy(block, from);
   for (const copy of copies) save(folder, copy);
   if (copies.length > 0) return;
   const args = block.code.trim().replace('npx kontiki ', '').split(' ');
   execFileSync(process.execPath, [join(root, 'dist/cli/main.js'), ...args], { cwd: folder });
 }
 
-/** Runs the programs of a page in their order, and in one folder. */
-export async function runPrograms(page: string): Promise<void> {
-  const blocks = blocksOf(readFileSync(join(root, page), 'utf8'));
+/**
+ * Runs the programs of a page in their order, and in one folder.
+ *
+ * @param from - The release that has the page and the files that it copies. The programs always run on this build.
+ */
+export async function runPrograms(page: string, from = root): Promise<void> {
+  const blocks = blocksOf(readFileSync(join(from, page), 'utf8'));
   expect(blocks.some(isProgram), `${page} has a program`).toBe(true);
   // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
   const folder = temporaryFolder(join(root, 'dist'));
-  for (const block of blocks.filter(({ isSetup }) => isSetup)) setUp(block, folder);
+  for (const block of blocks.filter(({ isSetup }) => isSetup)) setUp(block, folder, from);
   for (const block of blocks.filter((block) => block.name !== undefined || isProgram(block))) {
     const file = save(folder, block);
     if (isProgram(block)) await run(file, block, folder, page);
