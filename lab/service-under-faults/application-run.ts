@@ -2,6 +2,7 @@ import { InvalidOptions } from '../../src/common/errors.ts';
 import { parseRecord } from '../../src/coordination/jobs/job-record.ts';
 import { scheduleOf } from '../../src/coordination/jobs/schedule.ts';
 import type { Service } from '../../src/service/service.ts';
+import { NotSimulated } from '../sandbox/application/refusal.ts';
 import { SimulationFailed } from '../world/simulated/engine/simulation.ts';
 import type { Running } from '../world/simulated/service/instance.ts';
 import { placeOf } from './calls.ts';
@@ -9,7 +10,6 @@ import { FaultInjector, formatDuration } from './faults.ts';
 import { type AnyOptions, DURATION_MS } from './options.ts';
 import type { RunPlan } from './plan.ts';
 import { type Observer, RunContext } from './run-context.ts';
-import { NotSimulated } from './sandbox/refusal.ts';
 import { ScenarioFaults } from './scenario/scenario-faults.ts';
 import { UserProgram } from './user-program.ts';
 
@@ -86,10 +86,10 @@ export class ApplicationRun {
     const isOver = (): boolean => this.#hasEnded || run.failure !== null;
     while (!isOver() && !this.#isCancelled()) {
       await run.simulation.run({
-        when: () => isOver() || run.realWork.length > 0,
+        when: () => isOver() || run.realWork.isBusy,
         eventsMax: EVENTS_PER_SLICE,
       });
-      for (const work of run.realWork.splice(0)) await work();
+      await run.realWork.drain();
     }
   }
 

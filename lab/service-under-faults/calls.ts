@@ -3,8 +3,8 @@ import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../src/service/options.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
+import { ownLineOf } from '../sandbox/call-site.ts';
 import { mayHaveArrived } from './outside/network-errors.ts';
-import { ownLineOf } from './sandbox/call-site.ts';
 
 /** A call as the application wrote it. */
 export interface Invocation {

@@ -4,6 +4,10 @@ import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../src/service/options.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
+import { type FetchArguments, fetchRoutes, providerThreads } from '../sandbox/application/fetch.ts';
+import { type Exports, importAfresh } from '../sandbox/application/fresh-modules.ts';
+import { callbackContext, enterThread } from '../sandbox/application/thread-environment.ts';
+import { RealWork } from '../sandbox/real-work.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../world/simulated/engine/process.ts';
@@ -16,9 +20,6 @@ import type { AnyOptions, ServiceFaultKind } from './options.ts';
 import { prepareRequest } from './outside/fetch-handler.ts';
 import type { NetworkCode } from './outside/network-errors.ts';
 import type { Edge, PlannedFault, RunPlan } from './plan.ts';
-import { callbackContext, enterThread, realWorkOf } from './sandbox/context.ts';
-import { type FetchArguments, fetchRoutes, providerThreads } from './sandbox/fetch.ts';
-import { type Exports, importAfresh } from './sandbox/fresh-modules.ts';
 import { legacyFormOf } from './tracing/invocations.ts';
 
 /** The date at which a simulated clock starts by default. */
@@ -86,7 +87,7 @@ export class RunContext {
   /** The jobs, with the time at which each was first scheduled. */
   readonly jobs = new Map<string, { readonly schedule: Schedule; readonly atMs: number }>();
   /** The loading of modules and the computations that must end before the simulation continues. */
-  readonly realWork: (() => Promise<void>)[];
+  readonly realWork: RealWork;
   faultAt: FaultFinder = () => null;
   world: unknown;
   failure: Failure | null = null;
@@ -111,7 +112,7 @@ export class RunContext {
       new SimulatedThread(new SimulatedProcess(simulation, name), 'app', clock, enterThread);
     this.worldThread = threadOf('world');
     this.providerThread = threadOf('provider');
-    this.realWork = realWorkOf(simulation);
+    this.realWork = RealWork.of(simulation);
     this.latestModule = options.module;
     this.#fetch = options.fetch;
     providerThreads.add(this.providerThread);
@@ -175,7 +176,7 @@ export class RunContext {
   /** Loads the module of an option in real time, between two events. */
   load(option: string, path: string | URL, thread: SimulatedThread): Promise<Exports> {
     return new Promise((resolve) => {
-      this.realWork.push(async () => {
+      this.realWork.add(async () => {
         const exports = await importAfresh(path, thread).catch((error) => {
           throw new InvalidOptions([`${option}: cannot load ${path}: ${messageOf(error)}`]);
         });

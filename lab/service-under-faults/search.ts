@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { formatCounted } from '../../src/tooling/quantities.ts';
+import { lineOf } from '../sandbox/call-site.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
 import { type Call, describeCall } from './calls.ts';
@@ -16,7 +17,6 @@ import {
 } from './plan.ts';
 import type { Replay } from './replay-string.ts';
 import { EPOCH_MS, type RunContext } from './run-context.ts';
-import { lineOf } from './sandbox/call-site.ts';
 
 /** A failure with at most this many faults is simple enough to report. */
 const FEW_FAULTS = 2;
@@ -190,7 +190,7 @@ export class Search {
     const paths = { app, module, 'previous.app': previous?.app, 'previous.module': previous?.module };
     for (const [option, path] of Object.entries(paths))
       if (isPath(path)) void context.load(option, path, context.worldThread);
-    for (const load of context.realWork) await load();
+    await context.realWork.drain();
   }
 
   #learnFrom(run: RunContext): RunContext | null {

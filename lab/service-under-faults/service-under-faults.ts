@@ -1,6 +1,8 @@
 import { uptime } from 'node:process';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
+import { NotSimulated } from '../sandbox/application/refusal.ts';
+import { withApplicationSandbox } from '../sandbox/application/thread-environment.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { defaultSeed } from '../support/default-seed.ts';
 import { ApplicationAtFault } from './errors.ts';
@@ -14,8 +16,6 @@ import {
 } from './options.ts';
 import { formatReplay, parseReplay, type Replay } from './replay-string.ts';
 import type { RunContext } from './run-context.ts';
-import { NotSimulated } from './sandbox/refusal.ts';
-import { withSandbox } from './sandbox/sandbox.ts';
 import { timelinePlans, withScenario } from './scenario/scenario-options.ts';
 import { differenceBetween, Search, signatureOf } from './search.ts';
 
@@ -34,7 +34,9 @@ export async function serviceUnderFaults<World = undefined, Value = unknown>(
   options: ServiceUnderFaultsOptions<World, Value>,
 ): Promise<ServiceUnderFaultsReport> {
   validate(options as AnyOptions);
-  const report = await withSandbox(() => new ApplicationTest(withScenario(options as AnyOptions)).run());
+  const report = await withApplicationSandbox(() =>
+    new ApplicationTest(withScenario(options as AnyOptions)).run(),
+  );
   if (report.warnings !== undefined)
     process.emitWarning(`serviceUnderFaults: ${report.warnings.join('; ')}`, {
       type: 'KontikiWarning',

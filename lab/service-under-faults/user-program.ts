@@ -2,6 +2,8 @@ import { InvalidOptions } from '../../src/common/errors.ts';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { MemberModule } from '../../src/service/options.ts';
+import { fetchRoutes } from '../sandbox/application/fetch.ts';
+import { enterThread } from '../sandbox/application/thread-environment.ts';
 import { Hardware } from '../world/simulated/hardware.ts';
 import {
   type Boot,
@@ -17,8 +19,6 @@ import { lacksTimer, watchHandlers } from './handler-failures.ts';
 import { type AnyRelease, type Application, isPath } from './options.ts';
 import { OutsideWorld } from './outside/outside-world.ts';
 import type { RunContext } from './run-context.ts';
-import { enterThread } from './sandbox/context.ts';
-import { fetchRoutes } from './sandbox/fetch.ts';
 import { CallTracer } from './tracing/call-tracer.ts';
 import { tracedService } from './tracing/traced-service.ts';
 

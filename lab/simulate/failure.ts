@@ -1,5 +1,5 @@
 import { printableBlock } from '../../src/platform/printable.ts';
-import { ownLineOf } from '../service-under-faults/sandbox/call-site.ts';
+import { ownLineOf } from '../sandbox/call-site.ts';
 import { printBriefly } from '../under-faults/instance/print.ts';
 import type { Injection } from '../world/results/run-result.ts';
 import { describeShownCall, type ShownCall } from '../world/results/shown-call.ts';

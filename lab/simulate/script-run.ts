@@ -1,5 +1,6 @@
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
 import { RunRecording } from '../report/page/run-recording.ts';
+import type { PackageTimers } from '../sandbox/script/package-timers.ts';
 import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
 import { describeStep } from '../under-faults/cluster/rollout.ts';
 import { CONVERGES_WITHIN_MS, WitnessedCluster } from '../under-faults/cluster/witnessed-cluster.ts';
@@ -20,7 +21,6 @@ import { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, ScriptFaults } from './faults/script-faults.ts';
 import { checkCalls } from './final-checks.ts';
 import { type AnyOptions, TIME_MS } from './options.ts';
-import type { PackageTimers } from './package-timers.ts';
 import { ENDED_CLIENT, ScriptCalls, type Untyped } from './script-calls.ts';
 import { ScriptCheckers } from './script-checkers.ts';
 import { ScriptThread } from './script-thread.ts';

@@ -9,17 +9,17 @@
 // - `Watchdog` finds a loop that calls nothing that could count its steps, such as `while (!done);`.
 import { AsyncResource } from 'node:async_hooks';
 import type { TimerHandle } from '../../src/platform/clock.ts';
-import { atLineOf, captureStack, lineOf, ownLineOf } from '../service-under-faults/sandbox/call-site.ts';
-import { exitFromLoop, StepLimit, silence } from '../service-under-faults/sandbox/step-limit.ts';
-import type { TimerClock } from '../service-under-faults/sandbox/timers.ts';
-import { isInEndedEnvironment, randomFraction } from '../under-faults/instance/environment.ts';
-import { seededSources } from '../under-faults/nondeterminism/seeded-sources.ts';
-import { realNow } from '../under-faults/real-clock.ts';
+import { atLineOf, captureStack, lineOf, ownLineOf } from '../sandbox/call-site.ts';
+import { COMPUTATION_US } from '../sandbox/computation.ts';
+import { isInEndedEnvironment, type TimerClock } from '../sandbox/environment.ts';
+import { realNow } from '../sandbox/real-clock.ts';
+import { RealWork } from '../sandbox/real-work.ts';
+import type { PackageTimers } from '../sandbox/script/package-timers.ts';
+import { ScriptEnvironment } from '../sandbox/script/script-environment.ts';
+import { exitFromLoop, StepLimit, silence } from '../sandbox/step-limit.ts';
 import type { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import type { Simulation } from '../world/simulated/engine/simulation.ts';
 import { describeThrown, type Failure } from './failure.ts';
-import type { PackageTimers } from './package-timers.ts';
-import { RealWork } from './real-work.ts';
 import type { Watchdog } from './watchdog.ts';
 
 /** A script is stuck after this long without an answer, a sleep or a planned change of the faults. */
@@ -32,8 +32,6 @@ const ACTIVE_MAX_MS = 60_000;
 const COUNTED_GAP_MS = 1_000;
 /** A wait counts as at least this much, because a minute of instant retries would outlast the test's timeout. */
 const COUNTED_WAIT_MS = 10;
-/** Code that waits for the clock in a loop would otherwise never end. */
-const CLOCK_READ_MS = 0.001;
 /** A call to the cluster counts as this many steps of a busy loop, because it costs more than a promise. */
 const STEPS_PER_CALL = 20;
 /** The watchdog interrupts a blocked script every second, and this many stacks are searched for the loop's line. */
@@ -72,9 +70,11 @@ export class ScriptThread {
   readonly #simulation: Simulation;
   readonly #timeMs: number;
   readonly #beganAt = realNow();
-  readonly #realWork = new RealWork({
+  readonly #environment = new ScriptEnvironment({
     isAnswered: () => this.#isAnswered,
     timerClock: () => this.#packageTimers.clockFor(this.#timerClock),
+    computer: (work, next) => this.#compute(work, next),
+    onClockRead: () => this.throwIfBusy(1),
     beforeIoEnds: () => {
       // Quick I/O can end before the next event. The verdict must not depend on that.
       this.#wokenInEvent = -1;
@@ -95,6 +95,8 @@ export class ScriptThread {
   /** The async context of the lab. A replica that a call starts must not inherit that of the script. */
   readonly #lab = new AsyncResource('KontikiLab');
   readonly #waits = new Set<Wait>();
+  /** Each function finishes one pending computation in real time. These are no waits, because a logger's must change no run. */
+  readonly #computations = new Set<() => void>();
   /** The script's stack for each error of a call. The error's own stack shows only the replica. */
   readonly #sites = new WeakMap<object, object>();
   #state: 'new' | 'running' | 'ended' = 'new';
@@ -116,7 +118,7 @@ export class ScriptThread {
     this.#watchdog = watchdog;
     let interruptions = 0;
     watchdog.onBlocked = () => {
-      if (!this.#realWork.isInScript) return;
+      if (!this.#environment.isInScript) return;
       interruptions += 1;
       // A loop of promises can be interrupted between two of its steps, where the stack has none of its lines.
       if (lineOf(captureStack()) === null && interruptions < INTERRUPTIONS_MAX) return;
@@ -146,22 +148,12 @@ export class ScriptThread {
   }
 
   start(script: () => unknown, clock: SimulatedClock): void {
-    const simulation = this.#simulation;
-    const random = simulation.random.stream('script');
-    let readMs = 0;
-    const now = (): number => {
-      this.throwIfBusy(1);
-      readMs = Math.max(readMs + CLOCK_READ_MS, clock.wallMs);
-      return readMs;
-    };
-    const startedAt = clock.wallMs;
-    // With a stream of its own, `node:crypto` does not change the values that a seed gives to `Math.random`.
-    const substitute = seededSources(random.stream('crypto'), () => now() - startedAt);
-    simulation.schedule(0, 'the script starts', () => {
+    const random = this.#simulation.random.stream('script');
+    this.#simulation.schedule(0, 'the script starts', () => {
       this.#state = 'running';
       this.#wake();
-      this.#realWork
-        .watch({ now, random: () => randomFraction(random), substitute }, async () => script())
+      this.#environment
+        .run(clock, random, async () => script())
         .then(
           () => {
             if (this.#checkWoken()) this.#state = 'ended';
@@ -176,7 +168,7 @@ export class ScriptThread {
     this.#isReleased = true;
     this.isSkipping = false;
     this.#state = 'ended';
-    this.#realWork.stop();
+    this.#endEnvironment();
   }
 
   /** Only the first failure is kept. */
@@ -192,11 +184,11 @@ export class ScriptThread {
   /** Returns whether the script has ended, has failed or is stuck. Call it after every event. */
   isOver(): boolean {
     if (this.isRunning) {
-      if (this.#waits.size === 0) this.#failOutside();
-      else this.#checkPatience();
+      if (this.#waits.size > 0) this.#checkPatience();
+      else if (this.#computations.size === 0) this.#failOutside();
     }
     // A loop that the script has started can outlast its return, so it is watched until that event is over.
-    if (this.#state === 'ended') this.#realWork.stop();
+    if (this.#state === 'ended') this.#endEnvironment();
     return this.#state === 'ended' || this.failure !== null;
   }
 
@@ -291,21 +283,44 @@ export class ScriptThread {
 
   #setTimer(delayMs: number, callback: () => void): TimerHandle {
     const wait = this.#newWait('timer', () => `a timer of ${delayMs} ms`, delayMs);
-    // A timer that repeats beside a sleep is no sign of a loop, because the sleep will end.
-    const isSleeping = (): boolean => this.waits.some(({ kind }) => kind === 'sleep');
     this.#waits.add(wait);
     this.#simulation.schedule(Math.max(0, Math.round(delayMs * 1000)), 'a timer of the script', () => {
-      if (!this.isRunning || !this.#waits.delete(wait)) return;
-      this.#lastWait = wait;
-      this.#wake(!isSleeping());
-      this.#checkLoop(this.waits.find(({ kind }) => kind !== 'timer') ?? wait);
-      try {
-        callback();
-      } catch (error) {
-        this.onThrown(error, 'a timer of the script threw');
-      }
+      if (this.isRunning && this.#waits.delete(wait)) this.#callBack(wait, callback, 'a timer');
     });
     return { timer: wait };
+  }
+
+  #compute(work: Promise<unknown>, callback: () => void): void {
+    const wait = this.#newWait('timer', () => 'a computation', 0);
+    const finishInRealTime = (): void => void work.then(() => process.nextTick(callback));
+    const deliver = (): void => {
+      if (this.isRunning && this.#computations.delete(finishInRealTime))
+        this.#callBack(wait, callback, 'a callback');
+    };
+    this.#computations.add(finishInRealTime);
+    RealWork.of(this.#simulation).add(async () => {
+      await work;
+      this.#simulation.schedule(COMPUTATION_US, 'a computation of the script ends', deliver);
+    });
+  }
+
+  #callBack(wait: Wait, callback: () => void, what: string): void {
+    this.#lastWait = wait;
+    // A timer that repeats beside a sleep is no sign of a loop, because the sleep will end.
+    this.#wake(!this.waits.some(({ kind }) => kind === 'sleep'));
+    this.#checkLoop(this.waits.find(({ kind }) => kind !== 'timer') ?? wait);
+    try {
+      callback();
+    } catch (error) {
+      this.onThrown(error, `${what} of the script threw`);
+    }
+  }
+
+  /** A stream or a pool of random bytes can outlive the test, and would be stuck if its pending computation never ended. */
+  #endEnvironment(): void {
+    this.#environment.end();
+    for (const finishInRealTime of this.#computations) finishInRealTime();
+    this.#computations.clear();
   }
 
   #answer(wait: Wait, settle: () => void): void {
@@ -334,11 +349,11 @@ export class ScriptThread {
   }
 
   #failOutside(): void {
-    const { latest } = this.#realWork;
+    const { latest } = this.#environment;
     const what =
       latest === null ? 'such as I/O or a promise that is never settled' : `probably ${latest.what}`;
     this.fail({
-      message: `the script waits for something outside the simulation, ${what}. Await only the cluster and timers, and do other work before simulate()`,
+      message: `the script waits for something outside the simulation, ${what}. Await only the cluster, timers and computations, and do other work before simulate()`,
       site: latest?.site ?? this.site,
     });
   }

@@ -3,13 +3,16 @@ import { emitWarning } from 'node:process';
 import { InvalidOptions } from '../../src/common/errors.ts';
 import type { Definition } from '../../src/definition/define.ts';
 import { printable } from '../../src/platform/printable.ts';
-import { captureStack } from '../service-under-faults/sandbox/call-site.ts';
+import { captureStack } from '../sandbox/call-site.ts';
+import { watchResources } from '../sandbox/computation.ts';
+import { realNow } from '../sandbox/real-clock.ts';
+import { withSandbox } from '../sandbox/sandbox.ts';
+import { PackageTimers } from '../sandbox/script/package-timers.ts';
+import { observeSources } from '../sandbox/state-machine/observe-sources.ts';
 import { defaultSeed, SEEDS } from '../support/default-seed.ts';
-import { interceptTimeAndRandomness } from '../under-faults/instance/environment.ts';
 import { examineNewInstances } from '../under-faults/instance/new-instances.ts';
 import { Subject } from '../under-faults/instance/subject.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../under-faults/options.ts';
-import { realNow } from '../under-faults/real-clock.ts';
 import { describeThrown, errorOf } from './failure.ts';
 import { Omissions } from './omissions.ts';
 import {
@@ -20,7 +23,6 @@ import {
   type SimulateReport,
   TIME_MS,
 } from './options.ts';
-import { PackageTimers } from './package-timers.ts';
 import { writePage } from './script-page.ts';
 import { type Script, ScriptRun, type TestContext } from './script-run.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
@@ -127,19 +129,19 @@ async function runSeed(
   context: TestContext,
 ): Promise<ScriptRun> {
   const subject = new Subject(options as UnderFaultsOptions<AnyStateMachine>);
-  const restoreGlobals = interceptTimeAndRandomness();
-  try {
-    examineNewInstances(subject);
-    const run = new ScriptRun(subject, options, seed, context);
-    untested.watchQueries(subject, run);
-    await run.run(script);
-    for (const use of subject.uses.describe()) uses.add(use);
-    for (const slip of subject.slips) slips.add(slip);
-    return run;
-  } finally {
-    await subject.releaseAll();
-    restoreGlobals();
-  }
+  return withSandbox([observeSources, watchResources], async () => {
+    try {
+      examineNewInstances(subject);
+      const run = new ScriptRun(subject, options, seed, context);
+      untested.watchQueries(subject, run);
+      await run.run(script);
+      for (const use of subject.uses.describe()) uses.add(use);
+      for (const slip of subject.slips) slips.add(slip);
+      return run;
+    } finally {
+      await subject.releaseAll();
+    }
+  });
 }
 
 function writeReport(run: ScriptRun, { html }: AnyOptions): void {

@@ -1,4 +1,4 @@
-import { captureStack } from '../service-under-faults/sandbox/call-site.ts';
+import { captureStack } from '../sandbox/call-site.ts';
 import type { WitnessedCluster } from '../under-faults/cluster/witnessed-cluster.ts';
 import { printBriefly } from '../under-faults/instance/print.ts';
 import type { Deadlines } from './deadlines.ts';

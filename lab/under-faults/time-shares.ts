@@ -1,4 +1,4 @@
-import { realNow } from './real-clock.ts';
+import { realNow } from '../sandbox/real-clock.ts';
 
 /**
  * The fraction of the time budget after which the random sequences stop. The other `_UNTIL` constants are the

@@ -3,6 +3,9 @@ import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
 import { printable } from '../../src/platform/printable.ts';
 import { withFailoverByTimeout } from '../features/failover/settings.ts';
+import { realNow } from '../sandbox/real-clock.ts';
+import { withSandbox } from '../sandbox/sandbox.ts';
+import { observeSources } from '../sandbox/state-machine/observe-sources.ts';
 import { defaultSeed, SEEDS } from '../support/default-seed.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { QueryErrors } from './calls/query-errors.ts';
@@ -20,7 +23,6 @@ import { generatorsOf, withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { type Fault, StateMachineAtFault } from './fault.ts';
 import { fingerprintOf } from './fingerprint.ts';
-import { interceptTimeAndRandomness } from './instance/environment.ts';
 import { examineNewInstances } from './instance/new-instances.ts';
 import { QueryWaits, Subject, type Traits } from './instance/subject.ts';
 import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
@@ -33,7 +35,6 @@ import {
 } from './options.ts';
 import { blameOutsideState } from './outside-state.ts';
 import { proposable } from './proposable-commands.ts';
-import { realNow } from './real-clock.ts';
 import {
   type ClusterReplay,
   clusterReplay,
@@ -128,13 +129,13 @@ async function withTrials<Result>(given: object, work: (trials: Trials) => Promi
   const options = withoutDefinition(given);
   validateOptions(options);
   const subject = new Subject(options);
-  const restoreGlobals = interceptTimeAndRandomness();
-  try {
-    return await work(new Trials(subject, options));
-  } finally {
-    await subject.releaseAll();
-    restoreGlobals();
-  }
+  return withSandbox([observeSources], async () => {
+    try {
+      return await work(new Trials(subject, options));
+    } finally {
+      await subject.releaseAll();
+    }
+  });
 }
 
 class Trials {

@@ -1,8 +1,8 @@
 import { formatCount, formatMoment } from '../../../src/tooling/quantities.ts';
 import { element, escapeHtml } from '../../report/page/markup.ts';
+import { ownLineOf } from '../../sandbox/call-site.ts';
 import { type Call, endOf } from '../calls.ts';
 import type { RunContext } from '../run-context.ts';
-import { ownLineOf } from '../sandbox/call-site.ts';
 import { describeDeadlock } from './deadlock.ts';
 import { eventsOf } from './describe-failure.ts';
 import { relatedCalls } from './related-calls.ts';

@@ -1,9 +1,9 @@
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import { formatMoment } from '../../../src/tooling/quantities.ts';
+import { NotSimulated } from '../../sandbox/application/refusal.ts';
+import { atLineOf } from '../../sandbox/call-site.ts';
 import { type Call, describeCall, endOf } from '../calls.ts';
 import type { Failure, RunContext } from '../run-context.ts';
-import { atLineOf } from '../sandbox/call-site.ts';
-import { NotSimulated } from '../sandbox/refusal.ts';
 import { describeDeadlock } from './deadlock.ts';
 import { relatedCalls } from './related-calls.ts';
 

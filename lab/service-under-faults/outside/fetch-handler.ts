@@ -1,6 +1,6 @@
+import type { FetchArguments } from '../../sandbox/application/fetch.ts';
 import { isBug } from '../errors.ts';
 import type { AnyOptions } from '../options.ts';
-import type { FetchArguments } from '../sandbox/fetch.ts';
 
 /**
  * Builds the request at once, as `fetch` does, and returns the function that passes it to the option `fetch`.

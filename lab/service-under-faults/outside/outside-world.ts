@@ -1,12 +1,12 @@
 import { STATUS_CODES } from 'node:http';
 import { onAbort } from '../../../src/platform/on-abort.ts';
 import { sleep } from '../../../src/platform/timer.ts';
+import type { FetchRoute } from '../../sandbox/application/fetch.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { type Call, isInJobRetry, placeOf } from '../calls.ts';
 import { isBug } from '../errors.ts';
 import type { ApplicationContext } from '../options.ts';
 import type { Disturbance, RunContext } from '../run-context.ts';
-import type { FetchRoute } from '../sandbox/fetch.ts';
 import type { CallTracer } from '../tracing/call-tracer.ts';
 import { invocationOf, invocationOfFetch } from '../tracing/invocations.ts';
 import { networkError, withBrokenBody } from './network-errors.ts';

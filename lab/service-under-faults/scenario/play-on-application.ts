@@ -1,6 +1,8 @@
 import { uptime } from 'node:process';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { RecordedRun } from '../../report/page/page.ts';
+import { NotSimulated } from '../../sandbox/application/refusal.ts';
+import { withApplicationSandbox } from '../../sandbox/application/thread-environment.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { originOf, type RunResult } from '../../world/results/run-result.ts';
 import type { PlayOptions } from '../../world/scenario-run.ts';
@@ -10,8 +12,6 @@ import { FailurePage } from '../explanation/failure-page.ts';
 import { type AnyOptions, validate } from '../options.ts';
 import type { RunPlan } from '../plan.ts';
 import type { RunContext } from '../run-context.ts';
-import { NotSimulated } from '../sandbox/refusal.ts';
-import { withSandbox } from '../sandbox/sandbox.ts';
 import { Search } from '../search.ts';
 import { APPLICATION_CHECKER, APPLICATION_PROPERTY, type ScenarioFaults } from './scenario-faults.ts';
 import { timelinePlans, withScenario } from './scenario-options.ts';
@@ -46,7 +46,7 @@ export function playOnApplication(
 ): Promise<PlayedApplication> {
   validate(given);
   const options = withScenario({ ...given, rounds: given.rounds ?? 1, scenario });
-  return withSandbox(() => new ApplicationPlay(options, scenario, playOptions).run());
+  return withApplicationSandbox(() => new ApplicationPlay(options, scenario, playOptions).run());
 }
 
 class ApplicationPlay {
@@ -192,7 +192,7 @@ function repeaterOf(options: AnyOptions, first: PlayedRun): () => Promise<ShownR
   return async () => {
     const repeat = (): Promise<ApplicationRun> =>
       new ApplicationRun(options, plan, { observe: page.observe }).execute();
-    const { context, scenarioFaults } = unrepeatable ?? (await withSandbox(repeat));
+    const { context, scenarioFaults } = unrepeatable ?? (await withApplicationSandbox(repeat));
     const recorded = page.recorded(context);
     // The charts show what the result counts. The application's calls have a table of their own.
     if (scenarioFaults) recorded.recording.operations = scenarioFaults.subjectRun.probe.history.operations;

@@ -1,12 +1,12 @@
 import type { Schedule } from '../../../src/coordination/jobs/schedule.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import { callbackContext } from '../../sandbox/application/thread-environment.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { type Call, failureOf, type Invocation, outcomeOf, placeOf } from '../calls.ts';
 import { isBug } from '../errors.ts';
 import type { Sighting } from '../explanation/key-sightings.ts';
 import type { Edge } from '../plan.ts';
 import type { RunContext } from '../run-context.ts';
-import { callbackContext } from '../sandbox/context.ts';
 import type { Tracer } from './traced-service.ts';
 
 /** A fault during a call occurs within this time, which is about as long as a commit takes. */

@@ -1,7 +1,7 @@
 import { roleOf } from '../../../src/sqlite/database/protocol/statements.ts';
+import type { FetchArguments } from '../../sandbox/application/fetch.ts';
+import { applicationFrames, captureStack } from '../../sandbox/call-site.ts';
 import { brief, type Invocation } from '../calls.ts';
-import { applicationFrames, captureStack } from '../sandbox/call-site.ts';
-import type { FetchArguments } from '../sandbox/fetch.ts';
 
 const SHAPE_WORDS = 3;
 const NAME_LENGTH_MAX = 70;

@@ -1,4 +1,4 @@
-import { throwIfBusy } from '../sandbox/busy-loops.ts';
+import { throwIfBusy } from '../../sandbox/application/busy-loops.ts';
 
 /** Returns a view of `target` with some members replaced. The other methods are bound, because they use private fields. */
 export function overlay<Target extends object>(target: Target, members: object): Target {

@@ -2,10 +2,10 @@ import type { JobHandler, JobOptions, Jobs, Mirror } from '../../../src/coordina
 import type { Schedule } from '../../../src/coordination/jobs/schedule.ts';
 import { readSchedule } from '../../../src/coordination/jobs/schedule-spelling.ts';
 import type { Service } from '../../../src/service/service.ts';
+import { refuse } from '../../sandbox/application/refusal.ts';
+import { currentThread } from '../../sandbox/application/threads.ts';
 import type { Invocation } from '../calls.ts';
 import type { Sighting } from '../explanation/key-sightings.ts';
-import { threadContext } from '../sandbox/context.ts';
-import { refuse } from '../sandbox/refusal.ts';
 import { callbackOf, invocationOf } from './invocations.ts';
 import { overlay } from './overlay.ts';
 import { sightedMirror, sightedWatch } from './sighted-keys.ts';
@@ -52,7 +52,7 @@ export function tracedService(service: Service, tracer: Tracer): Service {
     },
     // The sandbox would notice the file only once it exists, among the application's real backups.
     async backup(...given: Parameters<Service['backup']>) {
-      const thread = threadContext.getStore();
+      const thread = currentThread();
       if (typeof given[0] !== 'function' && thread !== undefined)
         throw refuse(thread, 'cluster.backup() to a file', 'Pass a function that reads the chunks');
       return service.backup(...given);

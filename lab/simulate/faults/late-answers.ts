@@ -1,5 +1,5 @@
+import { randomFraction } from '../../sandbox/randomness.ts';
 import type { Call } from '../../under-faults/cluster/calls.ts';
-import { randomFraction } from '../../under-faults/instance/environment.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 

@@ -1,5 +1,5 @@
 import { CommandRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
-import { captureStack } from '../../service-under-faults/sandbox/call-site.ts';
+import { captureStack } from '../../sandbox/call-site.ts';
 import type { Call } from '../../under-faults/cluster/calls.ts';
 import type { WitnessedCluster } from '../../under-faults/cluster/witnessed-cluster.ts';
 import { print } from '../../under-faults/instance/print.ts';

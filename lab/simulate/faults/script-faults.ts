@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { healAll } from '../../faults/active-fault.ts';
 import type { Link } from '../../faults/world.ts';
+import { captureStack } from '../../sandbox/call-site.ts';
 import type { TimelineStep } from '../../scenario/scenario.ts';
-import { captureStack } from '../../service-under-faults/sandbox/call-site.ts';
 import { CONVERGES_WITHIN_MS, type WitnessedCluster } from '../../under-faults/cluster/witnessed-cluster.ts';
 import { printBriefly } from '../../under-faults/instance/print.ts';
 import type { Injection } from '../../world/results/run-result.ts';

@@ -3,11 +3,11 @@
 import { CommandRefused, InvalidOptions } from '../../../src/common/errors.ts';
 import type { Database } from '../../../src/definition/tables/database.ts';
 import { digestOf } from '../../../src/definition/tables/snapshot.ts';
+import { atSiteOf } from '../../sandbox/call-site.ts';
 import { atDate } from '../instance/handler-date.ts';
 import { printedAs } from '../instance/print.ts';
 import { PENDING, settledWithin } from '../instance/settle.ts';
 import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machine.ts';
-import { atSiteOf } from '../nondeterminism/call-site.ts';
 
 /** Takes the place of a call that is not to be made. */
 export const SKIPPED: unique symbol = Symbol('skipped');

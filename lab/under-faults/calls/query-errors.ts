@@ -1,8 +1,8 @@
 import type { Outcome as Answer, Envelope } from '../../../src/definition/envelope.ts';
+import { atSiteOf } from '../../sandbox/call-site.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import type { Fault } from '../fault.ts';
 import { printBriefly, printedAsCall } from '../instance/print.ts';
-import { atSiteOf } from '../nondeterminism/call-site.ts';
 
 /** The errors are recognized by name, because a test runner may give the user's code its own classes. */
 const NEVER_INTENDED = ['TypeError', 'ReferenceError'];

@@ -1,4 +1,5 @@
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { RealWork } from '../../sandbox/real-work.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin } from '../instance/settle.ts';
@@ -21,33 +22,15 @@ const PAUSE_POLL_US = 10_000;
  * A call must therefore not wait for a later event. `restore` would, for its chunks, so they are read beforehand.
  */
 export class RealCalls {
+  /** The calls in progress, and a script's computations. Its `drain` throws `FaultFound` if a call is stuck. */
+  readonly work: RealWork;
   readonly #simulation: Simulation;
   readonly #random: SimulatedRandom;
-  #started: Promise<unknown>[] = [];
 
   constructor(simulation: Simulation) {
+    this.work = RealWork.of(simulation);
     this.#simulation = simulation;
     this.#random = simulation.random.stream('real calls');
-  }
-
-  /** True if the simulation must stop for `drain`. That does not depend on how fast the calls are. */
-  get isBusy(): boolean {
-    return this.#started.length > 0;
-  }
-
-  /** @throws FaultFound if a call is stuck. */
-  async drain(): Promise<void> {
-    while (this.isBusy) await Promise.all(this.#started.splice(0));
-  }
-
-  /** Runs `work` once the calls in progress have ended, and stops the simulation for it. */
-  afterCalls(work: () => Promise<unknown>): void {
-    this.#waitFor(Promise.allSettled(this.#started).then(work));
-  }
-
-  #waitFor(work: Promise<unknown>): void {
-    work.catch(() => {});
-    this.#started.push(work);
   }
 
   /**
@@ -67,11 +50,11 @@ export class RealCalls {
         if (hasEnded) arrive();
         else void ended.then(() => this.#simulation.schedule(0, 'a waiting query ends', arrive));
       });
-      this.#waitFor(
-        awaited.then((result) => {
-          hasEnded = result !== PENDING;
-        }),
-      );
+      const noted = awaited.then((result) => {
+        hasEnded = result !== PENDING;
+      });
+      noted.catch(() => {});
+      this.work.add(() => noted);
     });
   }
 

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { forwardOnly, type WallClock } from '../nondeterminism/advancing-clock.ts';
+import { forwardOnly, type WallClock } from '../../sandbox/advancing-clock.ts';
 
 /**
  * Gives the user's code the wall clocks of the replicas, and notes which of them it has read after they went back.

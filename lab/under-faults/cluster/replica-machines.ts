@@ -2,17 +2,18 @@ import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
+import { advancingClocks } from '../../sandbox/advancing-clock.ts';
+import { atSiteOf } from '../../sandbox/call-site.ts';
+import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
+import { randomFraction } from '../../sandbox/randomness.ts';
+import { limitedYields } from '../../sandbox/state-machine/held-timers.ts';
 import type { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { type Fault, failWaiting } from '../fault.ts';
-import { type Environment, randomFraction, withEnvironment } from '../instance/environment.ts';
 import { type OnDate, watchedStamp } from '../instance/handler-date.ts';
 import { printBriefly, printedAsCall } from '../instance/print.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
-import { limitedYields } from '../instance/yields.ts';
-import { advancingClocks } from '../nondeterminism/advancing-clock.ts';
-import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { handlerEnvironment } from '../writes/handler-environment.ts';
 import type { LeaderSurroundings } from '../writes/leader-hooks.ts';
 import type { HandlerStep } from './handler-dates.ts';
@@ -178,9 +179,7 @@ export class ReplicaMachines {
     if (!replica.isAlive) return;
     replica.isAlive = false;
     if (replica.created.directory === null) return;
-    this.#realCalls.afterCalls(() =>
-      replica.endSnapshots().then(() => this.#subject.release(replica.created)),
-    );
+    this.#realCalls.work.add(() => replica.endSnapshots().then(() => this.#subject.release(replica.created)));
   }
 
   #filesOf(name: NodeId): ReplicaFiles {
@@ -215,7 +214,6 @@ export class ReplicaMachines {
     return {
       ...advancingClocks(this.#clocks.shown(clock), { readMs: CLOCK_READ_MS, fromMs: 0, onRead }),
       random: () => randomFraction(random),
-      onUse: () => {},
     };
   }
 

@@ -1,4 +1,5 @@
 import type { WorldObservation } from '../../checkers/checker.ts';
+import { realNow } from '../../sandbox/real-clock.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { latenciesOf } from '../../workload/latencies.ts';
 import { originOf, type RunResult } from '../../world/results/run-result.ts';
@@ -10,7 +11,6 @@ import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { askNode } from '../../world/subjects/questions.ts';
 import { MAIN_GROUP, SubjectRun } from '../../world/subjects/subject-run.ts';
 import { type Fault, RULE_HEADING, ruleOf } from '../fault.ts';
-import { realNow } from '../real-clock.ts';
 import type { SentCommand } from './sent-command.ts';
 
 export interface ScenarioPlayOptions extends PlayOptions {

@@ -4,6 +4,7 @@ import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
 import { chooseSizes } from '../../features/sizes/feature.ts';
 import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
+import { atSiteOf } from '../../sandbox/call-site.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { ShownCall } from '../../world/results/shown-call.ts';
 import { SimulatedCluster } from '../../world/simulated/cluster.ts';
@@ -14,7 +15,6 @@ import { fromCurrentCaller, resolveCall, SKIPPED } from '../calls/drawn-call.ts'
 import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
 import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
-import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { failInvariant, NO_ROWS, type WrittenRows, watchRows } from '../written-rows.ts';
 import { type Call, shownCall } from './calls.ts';
 import { Clients, type Step } from './clients.ts';
@@ -134,7 +134,7 @@ export class WitnessedCluster {
     const name = this.world.leader() ?? [...running.keys()][0] ?? '';
     const replica = running.get(name);
     const endRun = (error: unknown): unknown => {
-      this.#realCalls.afterCalls(() => Promise.reject(error));
+      this.#realCalls.work.add(() => Promise.reject(error));
       return SKIPPED;
     };
     if (replica === undefined) return SKIPPED;
@@ -263,7 +263,7 @@ export class WitnessedCluster {
   /** Closes the state machines, after the calls in progress have ended. */
   async release(): Promise<void> {
     this.#machines.endAll();
-    await this.#realCalls.drain().catch(() => {});
+    while (this.#realCalls.work.isBusy) await this.#realCalls.work.drain().catch(() => {});
     await this.#subject.releaseAll();
   }
 
@@ -330,7 +330,7 @@ export class WitnessedCluster {
     const isOver = (): boolean =>
       this.#found !== null ||
       this.#machines.pendingCalls.size > 0 ||
-      this.#realCalls.isBusy ||
+      this.#realCalls.work.isBusy ||
       (isExact && when());
     while (this.nowMs < atMs && !when()) {
       const sliceEndMs = Math.min(atMs, this.nowMs + (isExact ? EXACT_SLICE_MS : SLICE_MS));
@@ -341,7 +341,7 @@ export class WitnessedCluster {
         this.#options.onSimulationFailed?.(error);
         this.#recordFault({ kind: 'stopped', message: error.message });
       }
-      await this.#realCalls.drain();
+      await this.#realCalls.work.drain();
       this.#options.afterSlice?.();
       if (this.#found !== null) throw new FaultFound(this.#found);
       this.#machines.checkNothingWaits();

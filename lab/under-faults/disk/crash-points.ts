@@ -1,8 +1,6 @@
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import fs from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
-import timers from 'node:timers';
-import { namedImports } from '../../support/named-imports.ts';
+import { type Layer, withSandbox } from '../../sandbox/sandbox.ts';
 import { captureImage, type DirectoryImage, isSameImage } from './directory-image.ts';
 
 /**
@@ -39,14 +37,12 @@ export async function imagesDuring(
       if (calls.has(id)) capture();
     },
   }).enable();
-  const release = interceptSynchronousWrites();
   try {
-    await watched.run(capture, operation);
+    await withSandbox([markSynchronousWrites], () => watched.run(capture, operation));
     capture();
   } finally {
     isOver = true;
     hook.disable();
-    release();
   }
   if (failures.length > 0) throw failures[0];
   return images;
@@ -72,32 +68,13 @@ const WRITES = [
   'writevSync',
 ] as const;
 
-let users = 0;
-let originals: (readonly [string, unknown])[] = [];
-
-/** Calls may overlap: the last release restores the functions. */
-function interceptSynchronousWrites(): () => void {
-  if (users === 0) {
-    originals = WRITES.map((name) => [name, fs[name]]);
-    for (const name of WRITES)
-      Reflect.set(fs, name, new Proxy<() => unknown>(fs[name] as never, { apply: markAndApply }));
-    updateNamedImports();
+const markSynchronousWrites: Layer = (patches) => {
+  for (const name of WRITES) {
+    patches
+      .for(() => watched.getStore())
+      .substitute(fs, name, (capture, { real }) => {
+        capture();
+        return real();
+      });
   }
-  users += 1;
-  return () => {
-    users -= 1;
-    if (users > 0) return;
-    for (const [name, original] of originals) Reflect.set(fs, name, original);
-    updateNamedImports();
-  };
-}
-
-function markAndApply(write: () => unknown, self: unknown, given: unknown[]): unknown {
-  markCrashPoint();
-  return Reflect.apply(write, self, given);
-}
-
-/** Node updates all built-in modules at once, which would hand a test runner's fake timers to the simulation. */
-function updateNamedImports(): void {
-  if (timers.setImmediate === namedImports.timers.setImmediate) syncBuiltinESMExports();
-}
+};

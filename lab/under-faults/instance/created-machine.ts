@@ -1,6 +1,6 @@
 import { hooks } from '../../../src/node/base/state-machine.ts';
+import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
 import { removeDirectory } from '../disk/directories.ts';
-import { type Environment, withEnvironment } from './environment.ts';
 import { settled } from './settle.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 

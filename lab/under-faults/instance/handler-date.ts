@@ -1,7 +1,7 @@
 // A definition's handlers see simulated dates, and store them in rows. The test's own functions compare those rows with
 // the clock, so they must see the same date. Otherwise the verdict would depend on the day of the test.
 import type { Stamp } from '../../../src/storage/library-format.ts';
-import { withEnvironment } from './environment.ts';
+import { withEnvironment } from '../../sandbox/environment.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 
 /** A state machine, as the invariant sees it. */
@@ -24,7 +24,7 @@ export function atDate<T>(dateMs: number | null, call: () => T, onRead?: OnDate)
     onRead?.(dateMs);
     return dateMs;
   };
-  return withEnvironment({ now, random, onUse: () => {} }, call);
+  return withEnvironment({ now, random }, call);
 }
 
 /** Returns a stamp that reports each read of its time, which is the only clock of a replayed command. */

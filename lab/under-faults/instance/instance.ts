@@ -6,15 +6,15 @@ import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import type { Activation, Stamp } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
+import { atSiteOf } from '../../sandbox/call-site.ts';
+import { type CapturedTimer, type Environment, withEnvironment } from '../../sandbox/environment.ts';
+import { randomFraction } from '../../sandbox/randomness.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { resolveCall, SKIPPED } from '../calls/drawn-call.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import { type DirectoryImage, emptyImage } from '../disk/directory-image.ts';
 import { FaultFound, fail } from '../fault.ts';
-import { atSiteOf } from '../nondeterminism/call-site.ts';
-import { InstanceUses } from '../nondeterminism/uses.ts';
 import type { CreatedMachine } from './created-machine.ts';
-import { type CapturedTimer, type Environment, randomFraction, withEnvironment } from './environment.ts';
 import { type OnDate, watchedStamp } from './handler-date.ts';
 import { printBriefly } from './print.ts';
 import { QueryDriver } from './query-driver.ts';
@@ -25,6 +25,7 @@ import { StoreDriver, type Stored } from './store-driver.ts';
 import type { Code, Subject } from './subject.ts';
 import { type Tables, TimedDriver } from './timed-driver.ts';
 import { internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
+import { InstanceUses } from './uses.ts';
 
 /** The part of a state that Kontiki would keep in its records, and load after a restart. */
 export interface Checkpoint {

@@ -2,14 +2,14 @@ import { CommandRefused } from '../../../src/common/errors.ts';
 import { copyData } from '../../../src/definition/data.ts';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
+import { limitedYields } from '../../sandbox/state-machine/held-timers.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
 import { failWaiting } from '../fault.ts';
 import type { CreatedMachine } from './created-machine.ts';
-import { type Environment, withEnvironment } from './environment.ts';
 import { copyQuery, describeQuery } from './print.ts';
 import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin, settledWithoutIo } from './settle.ts';
 import type { Subject } from './subject.ts';
-import { limitedYields } from './yields.ts';
 
 /** Makes the queries of one instance, and gives up on those that wait for a later command. */
 export class QueryDriver {

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
 import { FaultFound, fail } from '../fault.ts';
-import { type Environment, withEnvironment } from './environment.ts';
 import { printBriefly } from './print.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 

@@ -2,9 +2,9 @@ import { types } from 'node:util';
 import { StateDamaged } from '../../../src/common/errors.ts';
 import type { Persistence, StateCommit, StatePosition } from '../../../src/node/base/persistence.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
+import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
 import { markCrashPoint } from '../disk/crash-points.ts';
 import { FaultFound, fail } from '../fault.ts';
-import { type Environment, withEnvironment } from './environment.ts';
 import { settled } from './settle.ts';
 
 /** The result of `open`. */

@@ -7,21 +7,21 @@ import { pluginOf } from '../../../src/node/runtime/plugin.ts';
 import { validateVersioning } from '../../../src/node/state/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
+import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
 import { AnswerTexts } from '../calls/answer-texts.ts';
 import type { QueryErrors } from '../calls/query-errors.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
 import { Directories } from '../disk/directories.ts';
 import type { DirectoryImage } from '../disk/directory-image.ts';
-import { UseLog } from '../nondeterminism/uses.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';
 import type { Coverage } from '../warnings.ts';
 import { CreatedMachine } from './created-machine.ts';
-import { type Environment, withEnvironment } from './environment.ts';
 import { ExternalState } from './external-state.ts';
 import { atDate, type DatedMachine, describeInvariantDate } from './handler-date.ts';
 import { print, printedAsCall } from './print.ts';
 import { settled } from './settle.ts';
 import { internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
+import { UseLog } from './uses.ts';
 
 /** Which of the user's state machines an instance runs: the option `previous`, or `stateMachine`. */
 export type Code = 'previous' | 'new';

@@ -13,9 +13,9 @@ import { runAtOnce } from '../../../src/platform/steps.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
+import { atSiteOf } from '../../sandbox/call-site.ts';
 import { everyHook } from '../../world/simulated/every-hook.ts';
 import { fail } from '../fault.ts';
-import { atSiteOf } from '../nondeterminism/call-site.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 
 /**

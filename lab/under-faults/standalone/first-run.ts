@@ -1,10 +1,10 @@
 import { AsyncResource } from 'node:async_hooks';
+import { atSiteOf } from '../../sandbox/call-site.ts';
 import { SKIPPED } from '../calls/drawn-call.ts';
 import { FaultFound, fail } from '../fault.ts';
 import { Instance } from '../instance/instance.ts';
 import { describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
-import { atSiteOf } from '../nondeterminism/call-site.ts';
 import { StepList } from '../step-list.ts';
 import { failInvariant } from '../written-rows.ts';
 import { encode } from './trial.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
+import { realNow } from '../../sandbox/real-clock.ts';
 import { type Fault, FaultFound, type FaultKind } from '../fault.ts';
 import { QueryWaits, type Subject } from '../instance/subject.ts';
-import { realNow } from '../real-clock.ts';
 import type { ShrunkCommands } from '../replay.ts';
 import { runWritesTrial } from '../writes/writes-trial.ts';
 import { runStandaloneTrial } from './standalone-trial.ts';

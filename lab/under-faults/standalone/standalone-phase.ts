@@ -1,7 +1,7 @@
+import { realNow } from '../../sandbox/real-clock.ts';
 import { describeStandaloneFailure } from '../describe-failure.ts';
 import { type Fault, StateMachineAtFault } from '../fault.ts';
 import { blameOutsideState } from '../outside-state.ts';
-import { realNow } from '../real-clock.ts';
 import { type ShrunkCommands, type StandaloneReplay, withShrunkCommands } from '../replay.ts';
 import { RESUMED_UNTIL, SHRINK_UNTIL, STANDALONE_UNTIL, type TimeShares } from '../time-shares.ts';
 import { SEQUENCES } from '../warnings.ts';

@@ -2,11 +2,11 @@
 import type { Plan } from '../../../src/definition/plan.ts';
 import type { Evaluated } from '../../../src/node/base/evaluation.ts';
 import type { Migration } from '../../../src/node/base/state-machine.ts';
+import { atSiteOf } from '../../sandbox/call-site.ts';
 import { type Fault, FaultFound } from '../fault.ts';
 import type { Instance } from '../instance/instance.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
-import { atSiteOf } from '../nondeterminism/call-site.ts';
 
 /** Returns null if the handler has succeeded or refused, or if the leader lacks the command. */
 export function handlerFault({ failure }: Pick<Evaluated, 'failure'>, code: Code): Fault | null {

@@ -1,8 +1,9 @@
+import { advancingClocks, type WallClock } from '../../sandbox/advancing-clock.ts';
+import type { Environment } from '../../sandbox/environment.ts';
+import { randomFraction } from '../../sandbox/randomness.ts';
+import { seededSources } from '../../sandbox/seeded-sources.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import { type Environment, randomFraction } from '../instance/environment.ts';
 import type { OnDate } from '../instance/handler-date.ts';
-import { advancingClocks, type WallClock } from '../nondeterminism/advancing-clock.ts';
-import { seededSources } from '../nondeterminism/seeded-sources.ts';
 
 const CLOCK_READ_MS = 0.001;
 
@@ -16,8 +17,7 @@ export function handlerEnvironment(random: SimulatedRandom, wall: WallClock, onD
   return {
     ...clocks,
     random: () => randomFraction(random),
-    onUse: () => {},
     captureTimers: () => () => {},
-    substitute: seededSources(random, () => clocks.monotonicNow() - startedAt),
+    seeded: seededSources(random, () => clocks.monotonicNow() - startedAt),
   };
 }

@@ -5,6 +5,7 @@ import type { Draft, Evaluated, EvaluationHooks } from '../../../src/node/base/e
 import type { Migration, StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';
+import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
 import type { HandlerStep } from '../cluster/handler-dates.ts';
 import {
   operationOf,
@@ -14,7 +15,6 @@ import {
   withOperation,
 } from '../cluster/sent-command.ts';
 import type { Fault } from '../fault.ts';
-import { type Environment, withEnvironment } from '../instance/environment.ts';
 import type { OnDate } from '../instance/handler-date.ts';
 import type { Code } from '../instance/subject.ts';
 import { handlerFault, migrationFault, timerFault } from './faults.ts';

@@ -1,15 +1,15 @@
 import { asError } from '../../../src/platform/thrown-value.ts';
 import type { Index, Position } from '../../../src/raft/log/entry.ts';
+import { forwardOnly } from '../../sandbox/advancing-clock.ts';
+import type { Environment } from '../../sandbox/environment.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { SKIPPED } from '../calls/drawn-call.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import { describeDivergence, type Fault, FaultFound, fail } from '../fault.ts';
-import type { Environment } from '../instance/environment.ts';
 import { Instance, NEW_YEAR_2026 } from '../instance/instance.ts';
 import { findQueryDifference } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { STEPS_MS } from '../instance/timed-driver.ts';
-import { forwardOnly } from '../nondeterminism/advancing-clock.ts';
 import { encode } from '../standalone/trial.ts';
 import { StepList } from '../step-list.ts';
 import { failInvariant } from '../written-rows.ts';

@@ -4,7 +4,6 @@
  * real work, although it cannot prevent it. This guards against mistakes, and is not a security boundary.
  */
 
-import { type AsyncHook, createHook } from 'node:async_hooks';
 import childProcess from 'node:child_process';
 import dgram from 'node:dgram';
 import dns from 'node:dns';
@@ -14,11 +13,12 @@ import https from 'node:https';
 import net from 'node:net';
 import workerThreads from 'node:worker_threads';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
-import { countContinuation } from './busy-loops.ts';
-import { captureStack } from './call-site.ts';
-import { adoptCryptoJob, adoptImmediate, CRYPTO_JOB } from './computation.ts';
-import { enterThread, loadingThreads, type Patches, threadContext } from './context.ts';
+import { captureStack } from '../call-site.ts';
+import { continueAfter } from '../computation.ts';
+import { type Computer, withEnvironment } from '../environment.ts';
+import type { Patches } from '../patches.ts';
 import { refuse, USE_OUTSIDE } from './refusal.ts';
+import { loadingThreads } from './threads.ts';
 
 const FILE_CHANGES = [
   'writeFile',
@@ -42,7 +42,7 @@ const PROCESS_EVENTS = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandle
 const REAL_WORK =
   /^(FSREQ|FSEVENT|FILEHANDLE|STATWATCHER|TCP|UDP|PIPECONNECT|PROCESS|GET\w+INFO|QUERYWRAP$|WORKER$|[A-Z\d]+REQUEST$)/;
 
-export function refuseRealEffects(patches: Patches): void {
+export function refuseRealEffects(patches: Patches<SimulatedThread>): void {
   const forbid = (prefix: string, object: object, names: readonly string[], advice?: string): void => {
     for (const name of names) {
       patches.substitute(object, name, (thread) => {
@@ -67,7 +67,7 @@ export function refuseRealEffects(patches: Patches): void {
   forbid('fs.', fs, [...FILE_CHANGES, 'createWriteStream']);
   forbid('fs.', fs.promises, FILE_CHANGES);
   for (const name of FILE_CHANGES) {
-    patches.substitute(fs, `${name}Sync`, (thread, _given, real) => {
+    patches.substitute(fs, `${name}Sync`, (thread, { real }) => {
       if (mayChangeFiles(thread)) return real();
       throw refuse(thread, `fs.${name}Sync()`);
     });
@@ -82,9 +82,9 @@ function mayChangeFiles(thread: SimulatedThread): boolean {
   return !thread.name.endsWith(' app') || loadingThreads.has(thread);
 }
 
-function refuseOpeningToWrite(patches: Patches, object: object, name: string): void {
+function refuseOpeningToWrite(patches: Patches<SimulatedThread>, object: object, name: string): void {
   const { O_WRONLY, O_RDWR, O_CREAT, O_TRUNC } = fs.constants;
-  patches.substitute(object, name, (thread, [, flags], real) => {
+  patches.substitute(object, name, (thread, { given: [, flags], real }) => {
     const writes =
       typeof flags === 'string'
         ? /[wa+]/.test(flags)
@@ -95,44 +95,39 @@ function refuseOpeningToWrite(patches: Patches, object: object, name: string): v
 }
 
 /** The signals and the end of the real process do not concern a simulated one, whose listeners would disable Ctrl-C. */
-export function ignoreProcessListeners(patches: Patches): void {
+export function ignoreProcessListeners(patches: Patches<SimulatedThread>): void {
   for (const name of ['on', 'addListener', 'prependListener'])
-    patches.substitute(process, name, (_thread, [event], real) =>
+    patches.substitute(process, name, (_thread, { given: [event], real }) =>
       PROCESS_EVENTS.test(String(event)) ? process : real(),
     );
 }
 
 /** Lets the application print. A test runner or a logger may use real timers and I/O for that. */
-export function allowOutput(patches: Patches): void {
+export function allowOutput(patches: Patches<SimulatedThread>): void {
   for (const name of ['log', 'info', 'warn', 'error', 'debug', 'trace', 'table', 'dir'])
-    patches.substitute(console, name, (_thread, _given, real) => enterThread(undefined, real));
+    patches.substitute(console, name, (_thread, { real }) => withEnvironment(undefined, real));
   for (const stream of [process.stdout, process.stderr])
-    patches.substitute(stream, 'write', (_thread, _given, real) => enterThread(undefined, real));
-  patches.substitute(fs, 'write', (_thread, [fd], real) =>
-    fd === 1 || fd === 2 ? enterThread(undefined, real) : real(),
+    patches.substitute(stream, 'write', (_thread, { real }) => withEnvironment(undefined, real));
+  patches.substitute(fs, 'write', (_thread, { given: [fd], real }) =>
+    fd === 1 || fd === 2 ? withEnvironment(undefined, real) : real(),
   );
 }
 
-export function watchForRealWork(): AsyncHook {
-  return createHook({
-    init(_id, type, _trigger, resource) {
-      if (type === 'PROMISE' || type === 'TickObject' || type === 'Microtask')
-        return countContinuation(resource);
-      const thread = threadContext.getStore();
-      if (thread === undefined || loadingThreads.has(thread)) return;
-      if (CRYPTO_JOB.test(type)) adoptCryptoJob(thread, resource);
-      else checkResource(thread, type, resource);
-    },
-  }).enable();
-}
-
-function checkResource(thread: SimulatedThread, type: string, resource: object): void {
+/** Fails the run if a new async resource would complete in real time. */
+export function checkResource(
+  thread: SimulatedThread,
+  type: string,
+  resource: object,
+  computer: Computer,
+): void {
+  if (loadingThreads.has(thread)) return;
   const isTimer = type === 'Timeout' || type === 'Immediate';
   if (!isTimer && type !== 'MESSAGEPORT' && !REAL_WORK.test(type)) return;
   const { stack } = Object(captureStack());
   // The synchronous functions of crypto create resources too, and `node:http` caches its date with a timer.
   if (/(Sync|utcDate)\b.*\(node:/.test(stack)) return;
-  if (type === 'Immediate' && stack.includes('node:internal/blob')) adoptImmediate(thread, Object(resource));
+  if (type === 'Immediate' && stack.includes('node:internal/blob'))
+    adoptImmediate(computer, Object(resource));
   else if (isTimer)
     refuse(
       thread,
@@ -144,4 +139,10 @@ function checkResource(thread: SimulatedThread, type: string, resource: object):
     refuse(thread, 'a dynamic import()', 'Use a static import instead');
   else if (type !== 'MESSAGEPORT')
     refuse(thread, `real asynchronous work (${type})`, `${USE_OUTSIDE}, or call the synchronous function`);
+}
+
+/** Moves the callback of a real immediate into the simulation. Node 24 yields with one between the chunks of a `Blob`. */
+function adoptImmediate(computer: Computer, immediate: { _onImmediate(): void }): void {
+  continueAfter(computer, null, immediate._onImmediate);
+  immediate._onImmediate = () => {};
 }

@@ -1,7 +1,7 @@
 import nodeCrypto from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
-import type { Use } from './uses.ts';
+import type { Use } from '../environment.ts';
 
 /** Functions or values of one object that can differ between two servers. */
 export interface Source {
@@ -17,15 +17,8 @@ export interface Source {
 export function observedSources(): Source[] {
   const units = ['FullYear', 'Year', 'Month', 'Date', 'Day', 'Hours', 'Minutes'];
   return [
-    source(
-      nodeCrypto,
-      'crypto.',
-      'time or chance',
-      'randomBytes randomInt randomUUID randomFill randomFillSync generateKeySync generateKeyPairSync generatePrimeSync',
-    ),
-    source(crypto, 'crypto.', 'time or chance', 'getRandomValues'),
-    source(process.hrtime, 'process.hrtime.', 'time or chance', 'bigint'),
-    source(process, 'process.', 'time or chance', 'hrtime uptime memoryUsage cpuUsage resourceUsage'),
+    source(nodeCrypto, 'crypto.', 'time or chance', 'generateKeySync generateKeyPairSync generatePrimeSync'),
+    source(process, 'process.', 'time or chance', 'memoryUsage cpuUsage resourceUsage'),
     source(os, 'os.', 'time or chance', 'uptime freemem loadavg'),
     source(WeakRef.prototype, 'WeakRef#', 'the host', 'deref'),
     source(performance, 'performance.', 'the host', 'timeOrigin'),

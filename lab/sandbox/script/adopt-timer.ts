@@ -1,29 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
-import { Timer } from '../../src/platform/timer.ts';
-import { Patches } from '../service-under-faults/sandbox/context.ts';
-import { IMMEDIATE_MS, simulateTimers, type TimerClock } from '../service-under-faults/sandbox/timers.ts';
-
-/** If a script is executing, returns the object whose `clock` creates the clock for one new timer. */
-type ClockFinder = () => { readonly clock: TimerClock } | undefined;
-
-const finders = new Set<ClockFinder>();
-const patches = new Patches(() => {
-  for (const find of finders) {
-    const found = find();
-    if (found !== undefined) return found;
-  }
-  return undefined;
-});
-
-/** Replaces Node's timer functions, or the fake ones, until the returned function is called. Calls may overlap. */
-export function interceptTimers(find: ClockFinder): () => void {
-  if (finders.size === 0) simulateTimers(patches);
-  finders.add(find);
-  return () => {
-    finders.delete(find);
-    if (finders.size === 0) patches.restore();
-  };
-}
+import { Timer } from '../../../src/platform/timer.ts';
+import type { TimerClock } from '../environment.ts';
+import { IMMEDIATE_MS } from '../timers.ts';
 
 /** The fields of Node's `Timeout` and `Immediate`. */
 interface NodeTimer {
@@ -37,8 +15,8 @@ interface NodeTimer {
 }
 
 /**
- * Moves the callback of a real timer that is being constructed to a simulated clock. This covers the functions that
- * cannot be replaced, such as a named import or `const sleep = promisify(setTimeout)`.
+ * Moves the callback of a real timer that is being constructed to a simulated clock. This covers the named imports,
+ * and the functions that cannot be replaced, such as `const sleep = promisify(setTimeout)`.
  */
 export function adoptTimer(resource: object, clock: TimerClock): void {
   const real = resource as NodeTimer;

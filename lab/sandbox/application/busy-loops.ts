@@ -1,8 +1,10 @@
 // Fails the run of an application whose loop never yields to the event loop, and then ends the loop.
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
-import { enterThread, loadingThreads, type Patches, threadContext } from './context.ts';
+import { withEnvironment } from '../environment.ts';
+import type { Patches } from '../patches.ts';
+import { exitFromLoop, StepLimit, silence } from '../step-limit.ts';
 import { refuse } from './refusal.ts';
-import { exitFromLoop, StepLimit, silence } from './step-limit.ts';
+import { currentThread, loadingThreads } from './threads.ts';
 
 const LOOP = 'a loop that never yields to the event loop';
 const ADVICE = 'It would block a real instance too: wait with a timer, or for an event';
@@ -11,17 +13,23 @@ const limits = new WeakMap<object, StepLimit>();
 
 /** Counts a step of the code that is executing. @throws NotSimulated once the event has taken too many. */
 export function throwIfBusy(what = LOOP, advice = ADVICE): void {
-  const error = countStep(threadContext.getStore(), what, advice);
+  const error = countStep(currentThread(), what, advice);
   if (error !== null) throw error;
 }
 
 /** Counts a new promise, microtask or `nextTick`. */
 export function countContinuation(resource: object): void {
-  if (countStep(threadContext.getStore(), LOOP, ADVICE) !== null) silence(resource);
+  if (countStep(currentThread(), LOOP, ADVICE) !== null) silence(resource);
 }
 
-export function countLooksAtSignals(patches: Patches): void {
-  patches.beforeGet(AbortSignal.prototype, 'aborted', throwIfBusy);
+export function countLooksAtSignals(patches: Patches<SimulatedThread>): void {
+  const { get } = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted') as PropertyDescriptor;
+  patches.define(AbortSignal.prototype, 'aborted', {
+    get() {
+      throwIfBusy();
+      return get?.call(this);
+    },
+  });
 }
 
 /** Returns the failure of the run if the thread is in a busy loop. */
@@ -37,5 +45,5 @@ function countStep(thread: SimulatedThread | undefined, what: string, advice: st
 }
 
 function exitWith({ message }: Error): void {
-  enterThread(undefined, () => exitFromLoop(`serviceUnderFaults: ${message}`));
+  withEnvironment(undefined, () => exitFromLoop(`serviceUnderFaults: ${message}`));
 }

@@ -1,13 +1,5 @@
+import type { Use } from '../../sandbox/environment.ts';
 import { fail } from '../fault.ts';
-
-/** A use of something that can differ between two servers. */
-export interface Use {
-  readonly what: string;
-  /** Only time and chance differ between the instances of a test. The others differ between real servers. */
-  readonly source: 'time or chance' | 'the time zone' | 'the locale' | 'the host' | 'local files';
-  /** Returns the caller's source location, or null if the caller is Node or Kontiki. Call it during the use. */
-  readonly locate: () => string | null;
-}
 
 export interface LocatedUse extends Omit<Use, 'locate'> {
   readonly where: string;

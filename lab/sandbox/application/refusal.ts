@@ -1,5 +1,5 @@
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
-import { atLineOf, captureStack } from './call-site.ts';
+import { atLineOf, captureStack } from '../call-site.ts';
 
 /** The application did something that cannot be simulated. */
 export class NotSimulated extends Error {

@@ -1,7 +1,8 @@
 import net from 'node:net';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
-import { loadingThreads, type Patches } from './context.ts';
+import type { Patches } from '../patches.ts';
 import { refuse } from './refusal.ts';
+import { loadingThreads } from './threads.ts';
 
 export type FetchArguments = Parameters<typeof fetch>;
 
@@ -16,13 +17,13 @@ export const providerThreads = new WeakSet<SimulatedThread>();
 
 const DO_NOT_FORWARD = 'A handler or a stub of fetch must make the response itself';
 
-export function routeFetch(patches: Patches): void {
+export function routeFetch(patches: Patches<SimulatedThread>): void {
   const isStub = !String(globalThis.fetch).includes('internal/deps/undici');
-  patches.substitute<FetchArguments>(globalThis, 'fetch', (thread, given, real) => {
+  patches.substitute<FetchArguments>(globalThis, 'fetch', (thread, { given, real }) => {
     if (providerThreads.has(thread)) throw refuse(thread, 'fetch()', DO_NOT_FORWARD);
     if (loadingThreads.has(thread))
       throw refuse(thread, 'fetch()', 'Call it in `app`, and not while the module loads');
-    const response = fetchRoutes.get(thread)?.(given, isStub ? real : null);
+    const response = fetchRoutes.get(thread)?.(given, isStub ? () => real() : null);
     if (!response) throw refuse(thread, 'fetch()', 'Pass a handler as the option `fetch`');
     return response;
   });
@@ -36,7 +37,7 @@ export function routeFetch(patches: Patches): void {
       throw refuse(thread, 'the real fetch()', advice);
     });
   }
-  patches.substitute(net.Socket.prototype, 'write', (thread, _given, real) => {
+  patches.substitute(net.Socket.prototype, 'write', (thread, { real }) => {
     if (providerThreads.has(thread)) throw refuse(thread, 'socket.write()', DO_NOT_FORWARD);
     return real();
   });

@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
-import { enterThread, loadingThreads } from './context.ts';
+import { enterThread } from './thread-environment.ts';
+import { loadingThreads } from './threads.ts';
 
 export type Exports = Readonly<Record<string, unknown>>;
 

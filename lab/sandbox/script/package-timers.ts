@@ -1,8 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import timers from 'node:timers';
-import { captureStack, isCalledByPackage } from '../service-under-faults/sandbox/call-site.ts';
-import type { TimerClock } from '../service-under-faults/sandbox/timers.ts';
-import { realNow } from '../under-faults/real-clock.ts';
+import { captureStack, isCalledByPackage } from '../call-site.ts';
+import type { TimerClock } from '../environment.ts';
+import { realNow } from '../real-clock.ts';
 
 /** Fake timers, and the scripts of other tests, replace these functions later. */
 const real = { setTimeout: timers.setTimeout, clearTimeout: timers.clearTimeout };

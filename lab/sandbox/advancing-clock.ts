@@ -1,4 +1,4 @@
-import type { SimulatedClock } from '../../world/simulated/engine/clock.ts';
+import type { SimulatedClock } from '../world/simulated/engine/clock.ts';
 
 /** The wall clock of a computer. */
 export type WallClock = Pick<SimulatedClock, 'wallMs' | 'setBackMs'>;
