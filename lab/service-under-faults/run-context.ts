@@ -16,6 +16,7 @@ import { SimulatedNetwork } from '../world/simulated/network/network.ts';
 import { SimulatedThread } from '../world/simulated/service/thread.ts';
 import type { Call, Invocation } from './calls.ts';
 import { KeySightings } from './explanation/key-sightings.ts';
+import { WorkNotDone } from './explanation/work-not-done.ts';
 import type { AnyOptions, ServiceFaultKind } from './options.ts';
 import { prepareRequest } from './outside/fetch-handler.ts';
 import type { NetworkCode } from './outside/network-errors.ts';
@@ -82,6 +83,7 @@ export class RunContext {
   readonly outages = new Map<string | undefined, number>();
   readonly calls: Call[] = [];
   readonly sightings = new KeySightings();
+  readonly notDone = new WorkNotDone();
   readonly faults: InjectedFault[] = [];
   readonly notes: { readonly atMs: number; readonly text: string }[] = [];
   /** The jobs, with the time at which each was first scheduled. */

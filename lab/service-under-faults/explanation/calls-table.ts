@@ -29,8 +29,12 @@ export function renderCalls(run: RunContext): string {
       ? [across(healedAtMs, 'note', `Fault ${position + 1} ended`)]
       : []),
   ]);
+  const notDone = run.notDone
+    .describe()
+    .slice(0, CALLS_MAX)
+    .map(({ atMs, text }) => across(atMs, 'note', text()));
   const headings = ['ended at', ...run.ids].map((id) => element('th', { scope: 'col' }, id));
-  const rows = [...events, ...faults].sort((a, b) => a.atMs - b.atMs).map(({ html }) => html);
+  const rows = [...events, ...faults, ...notDone].sort((a, b) => a.atMs - b.atMs).map(({ html }) => html);
   const deadlock = describeDeadlock(run.calls);
   const share = `${included.size < run.calls.length ? `${formatCount(included.size)} of` : 'all'} ${formatCount(run.calls.length)}`;
   return element(

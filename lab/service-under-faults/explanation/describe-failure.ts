@@ -1,5 +1,5 @@
 import { messageOf } from '../../../src/platform/thrown-value.ts';
-import { formatMoment } from '../../../src/tooling/quantities.ts';
+import { formatCount, formatMoment } from '../../../src/tooling/quantities.ts';
 import { NotSimulated } from '../../sandbox/application/refusal.ts';
 import { atLineOf } from '../../sandbox/call-site.ts';
 import { type Call, describeCall, endOf } from '../calls.ts';
@@ -8,6 +8,7 @@ import { describeDeadlock } from './deadlock.ts';
 import { relatedCalls } from './related-calls.ts';
 
 const NOTES_MAX = 4;
+const NOT_DONE_MAX = 8;
 
 export function headlineOf({ heading, error }: Failure): string {
   return `${heading}${error instanceof NotSimulated ? '' : atLineOf(error)}: ${messageOf(error).trim()}`;
@@ -31,8 +32,20 @@ export function describeFailure(run: RunContext): string[] {
     headlineOf(run.failure as Failure),
     ...(deadlock.length === 0 ? [] : [['Deadlock:', ...deadlock].join('\n  ')]),
     faults.length === 0 ? 'No fault is needed.' : ['Faults:', ...faults].join('\n'),
+    ...describeNotDone(run),
     ...(calls.length === 0 ? [] : [['Calls, in the order in which they ended:', ...calls].join('\n')]),
   ];
+}
+
+/** Prefers the records that reach past the first fault, because the earlier ones are part of the application's ordinary life. */
+function describeNotDone({ notDone, faults }: RunContext): string[] {
+  const all = notDone.describe();
+  const firstFaultMs = faults[0]?.atMs ?? 0;
+  const later = all.filter(({ lastAtMs }) => lastAtMs >= firstFaultMs);
+  const shown = new Set([...new Set([...later, ...all])].slice(0, NOT_DONE_MAX));
+  const lines = all.filter((one) => shown.has(one)).map(({ atMs, text }) => lineAt(atMs, text()));
+  if (all.length > shown.size) lines.push(`  ... and ${formatCount(all.length - shown.size)} more`);
+  return lines.length === 0 ? [] : [['Skipped occurrences and refused locks:', ...lines].join('\n')];
 }
 
 interface Event {

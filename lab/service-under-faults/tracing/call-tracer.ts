@@ -81,6 +81,14 @@ export class CallTracer implements Tracer {
     if (!jobs.has(name)) jobs.set(name, { schedule, atMs: nowMs });
   }
 
+  onSkip(message: string): void {
+    this.#run.notDone.onSkip(this.#instance, message, this.#run.nowMs);
+  }
+
+  onLockAnswer(request: Invocation, isGranted: boolean): void {
+    this.#run.notDone.onLockAnswer(this.#instance, request, isGranted, this.#run.nowMs);
+  }
+
   onSighting(sighting: Sighting): void {
     this.#run.sightings.record(this.#instance, sighting, this.#run.nowMs);
   }

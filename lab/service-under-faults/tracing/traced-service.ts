@@ -14,6 +14,10 @@ export interface Tracer {
   /** Records a call, and lets faults occur around it. */
   trace<Result>(invocation: Invocation, call: () => Result | PromiseLike<Result>): Promise<Result>;
   onSchedule(name: string, schedule: Schedule): void;
+  /** Called with the message of each occurrence that a job skips or gives up. */
+  onSkip(message: string): void;
+  /** Called before the callback of a request for a lock. */
+  onLockAnswer(request: Invocation, isGranted: boolean): void;
   /** Called with each key that the application reads from a mirror, or that a watch delivers. */
   onSighting(sighting: Sighting): void;
   /** Called with each time to live that the application asks for. */
@@ -29,6 +33,7 @@ type Method = (...given: unknown[]) => Promise<unknown>;
 /** A lock request counts as a read, because its effects are those of its callback. */
 const READS = ['request', 'get', 'range', 'list', 'mirror', 'query', 'remainingMs', 'leader', 'read'];
 const WRITES = ['put', 'update', 'delete', 'transaction', 'grant', 'revoke', 'campaign', 'propose'];
+const SKIPS = ['missed', 'overlapped', 'abandoned'];
 const SQL = ['execute', 'batch', 'migrate', 'executeMultiple', 'commit', 'rollback'];
 
 /** Returns a view of the service that passes the application's calls through `tracer`, but not Kontiki's own. */
@@ -88,7 +93,10 @@ function traced<Target extends object>(prefix: string, target: Target, tracer: T
       const invocation = invocationOf(method, READS.includes(name) ? 'read' : 'write', given);
       const last = given.at(-1);
       if (method === 'locks.request' && typeof last === 'function')
-        given[given.length - 1] = (lock: unknown) => tracer.trace(callbackOf(invocation), () => last(lock));
+        given[given.length - 1] = (lock: unknown) => {
+          tracer.onLockAnswer(invocation, lock !== null);
+          return tracer.trace(callbackOf(invocation), () => last(lock));
+        };
       if (prefix !== 'kv') reportLeases(given, tracer);
       const result = await tracer.trace(invocation, () =>
         (Reflect.get(target, name) as Method).apply(target, given),
@@ -124,9 +132,13 @@ function tracedJobs(jobs: Jobs, tracer: Tracer): Jobs {
         : tracer.trace({ ...invocation, attempt: run.attempt }, () => handler(run));
     // Faults interrupt jobs all the time, and the default would print a warning for each.
     const { onError = () => {}, timeZone } = options;
+    const tracedOnError: JobOptions['onError'] = (problem) => {
+      if (SKIPS.includes(problem.reason)) tracer.onSkip(problem.message);
+      return onError(problem);
+    };
     const job = jobs.schedule(name, when, typeof handler === 'function' ? tracedHandler : handler, {
       ...options,
-      onError,
+      onError: typeof onError === 'function' ? tracedOnError : onError,
     });
     tracer.onSchedule(name, readSchedule(when, timeZone));
     return job;

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serviceUnderFaults } from 'kontiki/lab';
@@ -43,6 +44,32 @@ it('the message shows the cycle of a deadlock, without those that only wait for 
     "n1 holds 'a' and waits in locks.request('b')",
     "n2 holds 'b' and waits in locks.request('a')",
   ]);
+});
+
+it('the message and the report list skipped occurrences and refused requests for locks', async () => {
+  const html = join(temporaryFolder(), 'failure.html');
+  const problems: string[] = [];
+  const { message } = await serviceUnderFaults({
+    ...SMALL,
+    html,
+    durationMs: 5000,
+    async app({ jobs, locks }) {
+      const onError = ({ reason }) => problems.push(reason);
+      jobs.schedule('digest', 1000, () => sleep(1500), { overlap: 'skip', onError });
+      await locks.request('<mail>', async () => {
+        for (let count = 0; count < 5; count += 1)
+          await locks.request('<mail>', { ifAvailable: true }, () => {});
+      });
+      await locks.request('<mail>', { ifAvailable: true }, () => {});
+    },
+    check: () => false,
+  }).catch((thrown) => thrown);
+  expect(problems).toContain('overlapped');
+  expect(message).toMatch(/on n1, job "digest" skips the occurrence of \S+ due during a run/);
+  expect(message.match(/.*was refused.*/g)).toEqual([
+    expect.stringMatching(/n1 locks.request\('<mail>'\) at \S+ was refused, .*, and 4 more times until/),
+  ]);
+  expect(readFileSync(html, 'utf8')).toMatch(/&lt;mail&gt;[^<]* was refused.*skips the occurrence/s);
 });
 
 itInBrowser("the report opens on the application's related calls, which lead to Raft", async (open) => {
