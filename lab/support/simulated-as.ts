@@ -11,7 +11,7 @@
 export type SimulatedAs = '0.9.0' | '0.10.0' | 'current';
 
 /**
- * Ends the string of a test that can activate a version while timers are pending. Up to 0.10.0, that made them late, and so
- * changed the times of all later entries. Other tests run as they did in that release, and print the same strings.
+ * Ends the string of a test whose timers were late up to 0.10.0. An activation delayed them, which changed the times of all later
+ * entries, and `underFaults` jumped over their deadlines without a cluster. Other tests run as they did in that release, and print the same strings.
  */
 export const VERSIONS_MARK = 'v';

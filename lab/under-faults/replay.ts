@@ -5,9 +5,10 @@
 // - `/t1f`: the hexadecimal digits have one bit for each command that was trimmed.
 // - `/p0:4:2.t1f`: before that, fast-check followed this path from the drawn commands.
 // - `/c0:2`: a cluster was shrunk by these choices.
+// - `/c0:2.t1f`: the commands that this cluster has committed then failed without it, and were trimmed.
 //
-// The string ends with `#` and the fingerprint of the drawn case (fingerprint.ts). Those of 0.9.0 and earlier have none. That of
-// a cluster that activates a version is followed by `VERSIONS_MARK`.
+// The string ends with `#` and the fingerprint of the drawn case (fingerprint.ts). Those of 0.9.0 and earlier have none. It is
+// followed by `VERSIONS_MARK` if the state machine has timers, or if a cluster activates a version.
 import { type SimulatedAs, VERSIONS_MARK } from '../support/simulated-as.ts';
 import type { ClusterTrial } from './cluster/cluster-trial.ts';
 
@@ -30,9 +31,9 @@ export type StandaloneReplay = Origin & { readonly shrunk: ShrunkCommands | null
 export interface ClusterReplay extends Origin {
   readonly kind: 'cluster';
   readonly endsAfterMs: number | null;
-  /** Set if the cluster's commands also failed without it. */
+  /** Set if the cluster's commands also failed without it. With `choices`, they have kept their times and random values. */
   readonly shrunk: ShrunkCommands | null;
-  /** Set if they did not. See `shrinkTrial`. */
+  /** Set if the cluster was shrunk. See `shrinkTrial`. */
   readonly choices: readonly number[] | null;
 }
 
@@ -52,18 +53,19 @@ export function withShrunkCommands(drawn: string, { path, trimmed }: ShrunkComma
   return `${drawn}/${path === '' ? '' : `p${path}.`}t${trimmed.toString(16)}`;
 }
 
-export function withChoices(drawn: string, choices: readonly number[]): string {
-  return `${drawn}/c${choices.join(':')}`;
+/** @param trimmed - Set if the commands of the shrunk cluster have failed without it. */
+export function withChoices(drawn: string, choices: readonly number[], trimmed?: bigint): string {
+  return `${drawn}/c${choices.join(':')}${trimmed === undefined ? '' : `.t${trimmed.toString(16)}`}`;
 }
 
-export function withFingerprint(replay: string, fingerprint: string, activatesVersion: boolean): string {
-  return `${replay}#${fingerprint}${activatesVersion ? VERSIONS_MARK : ''}`;
+export function withFingerprint(replay: string, fingerprint: string, isMarked: boolean): string {
+  return `${replay}#${fingerprint}${isMarked ? VERSIONS_MARK : ''}`;
 }
 
 export const FINGERPRINT_LENGTH = 8;
 
 const REPLAY =
-  /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?:c([\d:]*)|(?:p([\d:]+)\.)?t([\da-f]+)))?(?:#([\da-f]{8})v?)?$/;
+  /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?=[cpt])(?:c([\d:]*)(?:\.(?=t)|(?![pt]))|p([\d:]+)\.(?=t))?(?:t([\da-f]+))?)?(?:#([\da-f]{8})v?)?$/;
 
 /**
  * Parses the `replay` option.

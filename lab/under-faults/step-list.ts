@@ -1,13 +1,19 @@
-import { parseTimerName } from '../../src/definition/handler-meta.ts';
-import { EXPIRY_TIMER } from '../../src/definition/idempotency.ts';
+import { formatCounted } from '../../src/tooling/quantities.ts';
 import { FaultFound } from './fault.ts';
 import { describeDate } from './instance/handler-date.ts';
 import { printBriefly } from './instance/print.ts';
 import type { Subject } from './instance/subject.ts';
 import type { UntypedStateMachine } from './instance/untyped-machine.ts';
+import { describeTimer } from './timers/late-timer.ts';
 import { NO_ROWS, type WrittenRows, watchRows } from './written-rows.ts';
 
 const UNNUMBERED = '  ';
+
+interface Step {
+  readonly label: string;
+  readonly describe: () => string;
+  dateMs?: number | undefined;
+}
 
 /** The commands, timers and activations of one run, as its failure lists them. Only the commands have numbers. */
 export class StepList {
@@ -17,11 +23,7 @@ export class StepList {
   readonly #machine: (() => UntypedStateMachine) | undefined;
   readonly #isDefined: boolean;
   /** Printing a step costs more than taking it, and only a failure needs the text. */
-  readonly #steps: {
-    readonly label: string;
-    readonly describe: () => string;
-    dateMs?: number | undefined;
-  }[] = [];
+  readonly #steps: Step[] = [];
 
   /** @param machine - Returns the state machine that takes the steps, if each is added just before it is taken. */
   constructor(
@@ -38,7 +40,12 @@ export class StepList {
   }
 
   get lines(): string[] {
-    return this.#steps.map(({ label, describe, dateMs }) => `${label} ${describe()}${describeDate(dateMs)}`);
+    const groups: Step[][] = [[]];
+    for (const step of this.#steps) {
+      if (step.label === UNNUMBERED) groups.at(-1)?.push(step);
+      else groups.push([step]);
+    }
+    return groups.flatMap(withoutRepeats);
   }
 
   get last(): string {
@@ -51,7 +58,7 @@ export class StepList {
   }
 
   addTimer(name: string, suffix = ''): void {
-    this.#add(UNNUMBERED, () => this.#describeTimer(name) + suffix);
+    this.#add(UNNUMBERED, () => describeTimer(name, this.#isDefined) + suffix);
   }
 
   addActivation(version: number): void {
@@ -79,11 +86,22 @@ export class StepList {
       throw new FaultFound({ steps: this.lines, ...error.fault });
     }
   }
+}
 
-  #describeTimer(name: string): string {
-    if (!this.#isDefined) return `the timer ${printBriefly(name)}`;
-    if (name === EXPIRY_TIMER) return 'the expiry of idempotency keys';
-    const [timer, id] = parseTimerName(name);
-    return `the timer ${timer}(${printBriefly(id)})`;
-  }
+/** Returns the lines of a command and of the steps up to the next. A repeating timer has lines only for its first and last time. */
+function withoutRepeats(steps: readonly Step[]): string[] {
+  const spans = new Map<string, { first: Step; last: Step; count: number }>();
+  const texts = steps.map((step) => {
+    const text = `${step.label} ${step.describe()}`;
+    const span = spans.get(text) ?? { first: step, last: step, count: 0 };
+    spans.set(text, { ...span, last: step, count: span.count + 1 });
+    return text;
+  });
+  return steps.flatMap((step, at) => {
+    const text = texts[at] as string;
+    const { first, last, count = 0 } = spans.get(text) ?? {};
+    if (step !== first && step !== last) return [];
+    const more = step === last && count > 2 ? ` (after ${formatCounted(count - 2, 'more time')})` : '';
+    return `${text}${describeDate(step.dateMs)}${more}`;
+  });
 }

@@ -45,7 +45,14 @@ import {
   withFingerprint,
   withShrunkCommands,
 } from './replay.ts';
-import { faultOf, firstTrial, repeatShrunk, searchStandalone } from './standalone/search-standalone.ts';
+import { repeatCommitted, shrinkCommitted } from './standalone/committed-calls.ts';
+import {
+  faultOf,
+  firstTrial,
+  repeatShrunk,
+  type StandaloneFailure,
+  searchStandalone,
+} from './standalone/search-standalone.ts';
 import { StandalonePhase } from './standalone/standalone-phase.ts';
 import { CLUSTERS_UNTIL, FIRST_CLUSTER_UNTIL, SHRINK_UNTIL, TimeShares } from './time-shares.ts';
 import { validateOptions } from './validate-options.ts';
@@ -59,11 +66,6 @@ import {
 } from './warnings.ts';
 
 const TIME_MS = 4_000;
-/**
- * The number of the clients' queries to reuse when trying to reproduce a cluster's failure on a single state
- * machine.
- */
-const QUERIES_REPLAYED = 5;
 
 /**
  * Tests a state machine in two phases. It first runs standalone on random command sequences, which exposes
@@ -154,6 +156,8 @@ class Trials {
     this.#subject = subject;
     this.#replay = options.replay === undefined ? null : parseReplay(options.replay);
     const machine = examineNewInstances(subject);
+    const isCurrent = (this.#replay?.simulatedAs ?? 'current') === 'current';
+    subject.stopsAtTimers &&= isCurrent;
     subject.queryErrors = new QueryErrors(subject);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = machine.query.length === 0 ? fc.constant(undefined) : null;
@@ -168,7 +172,7 @@ class Trials {
       scenario: scenario && isOldReplay ? withFailoverByTimeout(scenario) : scenario,
       setsDatesBack: hasOwnFaults && !isOldReplay,
       announcesCommits: !isOldReplay,
-      activationsDropTime: this.#replay !== null && this.#replay.simulatedAs !== 'current',
+      activationsDropTime: !isCurrent,
     };
     this.#standalone = new StandalonePhase(this.#search, this.#time, (replay) => this.#completed(replay));
     this.#seed = options.seed ?? defaultSeed();
@@ -259,7 +263,8 @@ class Trials {
     if (this.#replay?.simulatedAs === '0.9.0') return replay;
     const parsed = parseReplay(replay);
     const { before, after } = this.#subject.versions;
-    const isMarked = parsed.kind === 'cluster' && before < after && !this.#search.activationsDropTime;
+    const keepsTime = parsed.kind === 'cluster' && before < after && !this.#search.activationsDropTime;
+    const isMarked = keepsTime || this.#subject.stopsAtTimers;
     return withFingerprint(replay, fingerprintOf(this.#search, parsed), isMarked);
   }
 
@@ -304,10 +309,13 @@ class Trials {
       const outcome = await this.#outcomeOf(trial);
       if (outcome.fault !== null) {
         this.#inClusters.clusters += 1;
-        this.#throwForCluster(outcome, choices);
+        if (shrunk === null) this.#throwForCluster(outcome, choices);
+        const found = await repeatCommitted(this.#subject, outcome, shrunk.trimmed);
+        if (found !== null) this.#throwForCommitted(found, outcome, choices);
+        this.#inClusters.clusters -= 1;
       }
     }
-    await this.#runCluster(seed, endsAfterMs, shrunk);
+    await this.#runCluster(seed, endsAfterMs, choices === null ? shrunk : null);
   }
 
   async #runCluster(
@@ -352,9 +360,7 @@ class Trials {
    * @param shrunk - How an earlier test has shrunk those commands, if this is its replay.
    */
   async #shrinkAndThrow(first: ClusterOutcome, shrunk: ShrunkCommands | null): Promise<never> {
-    const { commands } = first;
-    const sentQueries = first.trial.steps.filter(({ kind }) => kind === 'query').map(({ value }) => value);
-    const queries = sentQueries.slice(0, QUERIES_REPLAYED);
+    const { commands, queries } = first;
     const snapshotPositions = [commands.length, Math.floor(commands.length / 2)];
     const examples = snapshotPositions.map((snapshotAfter) => ({ commands, snapshotAfter, queries }));
     const { seed } = first.trial;
@@ -362,22 +368,34 @@ class Trials {
     const found =
       (shrunk && (await repeatShrunk(this.#search, { ...shrunk, seed, examples }))) ??
       (await searchStandalone(this.#search, { seed, runsMax: examples.length, timeMs, examples })).found;
-    if (found !== null) {
-      // The failure was reproduced without a cluster, but with commands taken from a cluster run. Only that
-      // run can regenerate them, so the `replay` string in the report must refer to it.
-      const replay = this.#completed(withShrunkCommands(clusterReplay(first.trial), found));
-      const fault = blameOutsideState(this.#subject, found.fault);
-      throw new StateMachineAtFault(
-        describeStandaloneFailure({ ...found, fault }, this.#tried, replay),
-        fault.kind,
-      );
-    }
-    const { smallest, choices } = await shrinkTrial(
-      this.#subject,
-      first,
-      () => this.#time.remainingMs(SHRINK_UNTIL) > 0,
-    );
+    // Only the cluster can regenerate these commands, so the `replay` string must refer to it.
+    if (found !== null)
+      this.#throwForStandalone(found, withShrunkCommands(clusterReplay(first.trial), found));
+    await this.#throwIfCommandsSuffice(first, []);
+    const { smallest, choices } = await shrinkTrial(this.#subject, first, this.#mayShrink);
+    if (smallest !== first) await this.#throwIfCommandsSuffice(smallest, choices);
     this.#throwForCluster(smallest, choices);
+  }
+
+  readonly #mayShrink = (): boolean => this.#time.remainingMs(SHRINK_UNTIL) > 0;
+
+  /** A string without a fingerprint may not record its shrinking, and must still lead to the failure that it was printed with. */
+  async #throwIfCommandsSuffice(outcome: ClusterOutcome, choices: readonly number[]): Promise<void> {
+    if (this.#replay?.simulatedAs === '0.9.0') return;
+    const found = await shrinkCommitted(this.#subject, outcome, this.#mayShrink);
+    if (found !== null) this.#throwForCommitted(found, outcome, choices);
+  }
+
+  #throwForCommitted(found: StandaloneFailure, { trial }: ClusterOutcome, choices: readonly number[]): never {
+    this.#throwForStandalone(found, withChoices(clusterReplay(trial), choices, found.trimmed));
+  }
+
+  #throwForStandalone(found: StandaloneFailure, replay: string): never {
+    const fault = blameOutsideState(this.#subject, found.fault);
+    throw new StateMachineAtFault(
+      describeStandaloneFailure({ ...found, fault }, this.#tried, this.#completed(replay)),
+      fault.kind,
+    );
   }
 
   #throwForCluster(smallest: ClusterOutcome, choices: readonly number[]): never {

@@ -33,9 +33,9 @@ export function watchRows(machine: UntypedStateMachine): WrittenRows {
   };
 }
 
-/** Reports a broken invariant with the rows that `step` has written. */
-export function failInvariant(message: string, step: string, rows: readonly string[]): never {
-  throw new FaultFound({ kind: 'invariant', message, ...(rows.length > 0 && { written: { step, rows } }) });
+/** Returns the error for a broken invariant, with the rows that `step` has written. */
+export function brokenInvariant(message: string, step: string, rows: readonly string[]): FaultFound {
+  return new FaultFound({ kind: 'invariant', message, ...(rows.length > 0 && { written: { step, rows } }) });
 }
 
 /** Returns the paragraph of a failure's message that shows the rows, or no lines. */

@@ -2,6 +2,7 @@ import { vacuousRunChecker } from '../../checkers/liveness/vacuous-run.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { Injection, RunResult } from '../../world/results/run-result.ts';
 import { Timeline } from '../../world/timeline.ts';
+import type { Committed } from '../committed.ts';
 import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
 import { blameOutsideState } from '../outside-state.ts';
@@ -42,6 +43,9 @@ export interface ClusterOutcome {
   readonly fault: Fault | null;
   /** The applied commands, in log order. */
   readonly commands: readonly unknown[];
+  readonly committed: Committed;
+  /** The first queries of the clients. */
+  readonly queries: readonly unknown[];
   /** The lines that list the commands, timers and activations. They are empty unless the run has failed. */
   readonly steps: readonly string[];
   readonly injections: readonly Injection[];
@@ -66,6 +70,8 @@ class OutOfTime extends Error {}
 const RUN_MIN_MS = 500;
 /** The number of commands that a cluster applies under the new version before its clients stop. */
 const COMMANDS_AFTER_ACTIVATION = 4;
+/** The number of the clients' queries that a test without the cluster repeats. */
+const QUERIES_REPEATED = 5;
 
 /**
  * Runs the user's state machine in one simulated cluster with clients and faults, from the first election
@@ -82,7 +88,7 @@ export async function runClusterTrial(
   try {
     await run.run();
   } catch (error) {
-    if (error instanceof FaultFound) fault = run.cluster.clocks.explain(error.fault);
+    if (error instanceof FaultFound) fault = await run.explain(error.fault);
     else if (error instanceof OutOfTime) isAborted = true;
     else throw error;
   } finally {
@@ -90,9 +96,22 @@ export async function runClusterTrial(
   }
   if (fault !== null) subject.externalState.onFault();
   const { injections, endsAfterMs } = run;
-  const { commands } = run.cluster;
+  const { commands, committed } = run.cluster;
+  const queries = trial.steps
+    .filter(({ kind }) => kind === 'query')
+    .slice(0, QUERIES_REPEATED)
+    .map(({ value }) => value);
   const steps = fault === null ? [] : run.cluster.steps;
-  return { fault, commands, steps, injections, trial: { ...trial, endsAfterMs }, isAborted };
+  return {
+    fault,
+    commands,
+    committed,
+    queries,
+    steps,
+    injections,
+    trial: { ...trial, endsAfterMs },
+    isAborted,
+  };
 }
 
 /** Like `runClusterTrial`, but runs the whole scenario however long that takes, and checks its `expect` too. */
@@ -109,7 +128,7 @@ export async function playClusterTrial(
     return result.violation !== null || run.cluster.witness.hasAccepted ? result : asUndecided(result);
   } catch (error) {
     if (!(error instanceof FaultFound)) throw error;
-    return play.resultOf(run.cluster.clocks.explain(blameOutsideState(subject, error.fault)));
+    return play.resultOf(await run.explain(blameOutsideState(subject, error.fault)));
   } finally {
     options.onCalls?.(run.cluster.shownCalls);
     await run.cluster.release();
@@ -188,6 +207,11 @@ class ClusterRun {
 
   get injections(): readonly Injection[] {
     return this.#timeline.injections;
+  }
+
+  /** Adds what the clocks and the timers did to a failure. */
+  async explain(fault: Fault): Promise<Fault> {
+    return this.cluster.clocks.explain(await this.cluster.explainLateTimers(fault));
   }
 
   /** @throws FaultFound */

@@ -35,6 +35,11 @@ export class HandlerDates {
     return this.#seen.get(keyOf(step, index));
   }
 
+  /** Returns the latest date of the handlers that ran for one entry, if any did. */
+  at(index: Index): number | undefined {
+    return this.#latest.get(index);
+  }
+
   /** Returns the latest date up to an entry, or null if there is none. The leaders' clocks can disagree, but no row then lies in the future. */
   upTo(last: Index): number | null {
     let latestMs: number | null = null;

@@ -13,6 +13,7 @@ import {
 } from '../../../src/storage/library-format.ts';
 import { parseTimeRecord, type TimeRecord } from '../../../src/storage/time-record.ts';
 import { commandIn } from '../../checkers/applied-command.ts';
+import type { Chance, CommittedCall } from '../committed.ts';
 import { fail } from '../fault.ts';
 import type { DatedMachine } from '../instance/handler-date.ts';
 import { BLANK, Instance, NEW_YEAR_2026 } from '../instance/instance.ts';
@@ -21,11 +22,13 @@ import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { StepList } from '../step-list.ts';
+import type { LateTimer } from '../timers/late-timer.ts';
+import { Lateness } from '../timers/lateness.ts';
 import { checkTables } from '../writes/faults.ts';
 import { invariantVersion } from '../writes/invariant-version.ts';
-import { failInvariant, type WrittenRows, watchRows } from '../written-rows.ts';
-import { type Call, hasReceived, textOf } from './calls.ts';
-import { HandlerDates } from './handler-dates.ts';
+import { brokenInvariant, type WrittenRows, watchRows } from '../written-rows.ts';
+import { type Call, hasReceived, type Outcome, textOf } from './calls.ts';
+import { HandlerDates, type HandlerStep } from './handler-dates.ts';
 import { operationOf, TIMER_OPERATION, userBytes } from './sent-command.ts';
 
 /**
@@ -46,7 +49,7 @@ export class LogWitness {
   readonly #subject: Subject;
   /** The entries that any replica has written. An index and a term identify an entry (Raft paper, section 5.3). */
   readonly #written = new Map<`${Index}/${Term}`, Entry>();
-  readonly #committed = new Map<Index, Committed>();
+  readonly #committed = new Map<Index, CommittedEntry>();
   readonly #activations = new Map<Index, AppliedActivation>();
   readonly #stamps = new Map<Index, AppliedStamp>();
   #active: Activation = initialVersions;
@@ -54,6 +57,8 @@ export class LogWitness {
   readonly #migrationParts = new Map<Index, AppliedPart>();
   /** The names of the timers that each time record has fired on the replicas. */
   readonly #timers = new Map<Index, Set<string>>();
+  /** The sources of ids that each command had in its latest run, by operation. */
+  readonly #chances = new Map<number, Chance>();
   readonly #sent: (operation: number) => unknown;
 
   /** @param sent - Returns the command of a call. An entry that holds a handler's writes does not have it. */
@@ -67,6 +72,21 @@ export class LogWitness {
     return this.#inOrder()
       .filter(hasCaller)
       .map((entry) => this.#commandOf(entry));
+  }
+
+  /** The circumstances of `commands`. */
+  get committedCalls(): CommittedCall[] {
+    return this.#inOrder()
+      .filter(hasCaller)
+      .map(({ bytes, index, atMs }) => this.circumstancesOf(operationOf(bytes), index, atMs));
+  }
+
+  circumstancesOf(operation: number, index: Index, atMs: number): CommittedCall {
+    return { ...this.#chances.get(operation), atMs, version: this.versionAt(index) };
+  }
+
+  noteChance(step: HandlerStep, chance: Chance): void {
+    if ('operation' in step) this.#chances.set(step.operation, chance);
   }
 
   /** Lists the commands, timers and activations in log order. */
@@ -217,30 +237,13 @@ export class LogWitness {
       .sort((a, b) => a.call.calledAtMs - b.call.calledAtMs);
     let position = 0;
     await instance.ready;
-    const entries = [
-      ...log,
-      ...this.#activations.values(),
-      ...this.#timeRecords.values(),
-      ...this.#stamps.values(),
-      ...this.#migrationParts.values(),
-    ];
-    for (const entry of entries.sort((a, b) => a.index - b.index)) {
-      if ('stamp' in entry) {
-        instance.stamps.follow(entry.stamp);
-        continue;
-      }
-      if ('part' in entry) {
-        internalsOf(instance.machine)?.evaluation?.storePart(entry.part);
-        continue;
-      }
+    for (const entry of this.#entriesFor(instance)) {
       await this.#matchQueries(instance, queries, position, entry.atMs);
       const writtenRows = watchRows(instance.machine);
-      if ('activation' in entry)
-        await instance.activate(entry.activation, { index: entry.index, term: entry.term });
-      else if ('record' in entry) await instance.applyTimeRecord(entry, entry.record);
-      else {
-        const text = await this.#replayEntry(instance, entry, calls);
-        checkAgainstModel?.(userBytes(entry.bytes), text);
+      const outcome = await applyEntry(instance, entry);
+      if (outcome !== null && 'bytes' in entry) {
+        this.#checkOutcome(entry, outcome, calls);
+        checkAgainstModel?.(userBytes(entry.bytes), outcome.text);
         position += 1;
       }
       await this.#checkState(instance, entry.index, writtenRows);
@@ -248,6 +251,38 @@ export class LogWitness {
     await this.#matchQueries(instance, queries, position, Number.POSITIVE_INFINITY);
     this.#subject.uses.endCase();
     return instance;
+  }
+
+  /** Replays the log, and returns the timer that was furthest behind its deadline, if any. */
+  async findLateTimer(): Promise<LateTimer | null> {
+    const instance = new Instance(this.#subject, 9, { version: BLANK });
+    const lateness = new Lateness();
+    let dateMs = 0;
+    await instance.ready;
+    const hasDates = this.dates.upTo(Number.POSITIVE_INFINITY) !== null;
+    for (const entry of this.#entriesFor(instance)) {
+      dateMs = Math.max(dateMs, hasDates ? (this.dates.at(entry.index) ?? 0) : entry.atMs);
+      lateness.before(instance, dateMs);
+      await applyEntry(instance, entry);
+      lateness.after(instance, dateMs);
+    }
+    return lateness.latest;
+  }
+
+  /** Yields the entries that can change the state, and gives `instance` the stamps and the parts of migrations between them. */
+  *#entriesFor(instance: Instance): Generator<StateEntry> {
+    const entries = [
+      ...this.#committed.values(),
+      ...this.#activations.values(),
+      ...this.#timeRecords.values(),
+      ...this.#stamps.values(),
+      ...this.#migrationParts.values(),
+    ];
+    for (const entry of entries.sort((a, b) => a.index - b.index)) {
+      if ('stamp' in entry) instance.stamps.follow(entry.stamp);
+      else if ('part' in entry) internalsOf(instance.machine)?.evaluation?.storePart(entry.part);
+      else yield entry;
+    }
   }
 
   /**
@@ -262,7 +297,7 @@ export class LogWitness {
     const broken = await this.#subject.awaitInvariant(this.dated(instance.machine, index));
     if (broken === null) return;
     const step = this.stepsUpTo(index).last;
-    failInvariant(`${broken}, after ${step}, at entry ${index}`, step, writtenRows());
+    throw brokenInvariant(`${broken}, after ${step}, at entry ${index}`, step, writtenRows());
   }
 
   /**
@@ -301,17 +336,16 @@ export class LogWitness {
     }
   }
 
-  #failBetweenCodes(known: Committed, first: Reported, text: string, code: Code): never {
+  #failBetweenCodes(known: CommittedEntry, first: Reported, text: string, code: Code): never {
     fail(
       'upgrade-differs',
       `apply(${this.#describeCommand(known)}) returned ${first.text} in the ${first.code} code, but ${text} in the ${code} code`,
     );
   }
 
-  /** Returns the result as text. */
-  async #replayEntry(instance: Instance, entry: Committed, calls: readonly Call[]): Promise<string> {
-    const { index, term, first } = entry;
-    const outcome = await instance.apply(userBytes(entry.bytes), { index, term });
+  /** Compares the outcome of an entry's replay with those of the replicas and the caller. */
+  #checkOutcome(entry: CommittedEntry, outcome: Outcome, calls: readonly Call[]): void {
+    const { first } = entry;
     const { text } = outcome;
     this.hasAccepted ||= outcome.kind === 'result' && hasCaller(entry);
     const call = `apply(${this.#describeCommand(entry)})`;
@@ -326,14 +360,13 @@ export class LogWitness {
     if (made?.response?.kind === 'answer' && !hasReceived(made, outcome)) {
       fail('replicas-differ', `${call} returned ${text}, but its caller received ${made.response.text}`);
     }
-    return text;
   }
 
   /**
    * Returns the 1-based position of each command in the log, by operation number, and checks those positions
    * against the clients' responses.
    */
-  #positionsOf(log: readonly Committed[], calls: readonly Call[]): ReadonlyMap<number, number> {
+  #positionsOf(log: readonly CommittedEntry[], calls: readonly Call[]): ReadonlyMap<number, number> {
     const positions = new Map<number, number>();
     for (const [at, entry] of log.entries()) {
       if (!hasCaller(entry)) continue;
@@ -362,17 +395,28 @@ export class LogWitness {
     return positions;
   }
 
-  #inOrder(): Committed[] {
+  #inOrder(): CommittedEntry[] {
     return [...this.#committed.values()].sort((a, b) => a.index - b.index);
   }
 
-  #describeCommand(entry: Committed): string {
+  #describeCommand(entry: CommittedEntry): string {
     return hasCaller(entry) ? printBriefly(this.#commandOf(entry)) : 'a timer';
   }
 
-  #commandOf({ bytes }: Committed): unknown {
+  #commandOf({ bytes }: CommittedEntry): unknown {
     return this.#subject.isDefined ? this.#sent(operationOf(bytes)) : this.#subject.decode(userBytes(bytes));
   }
+}
+
+type StateEntry = CommittedEntry | AppliedActivation | AppliedTimeRecord;
+
+/** Returns null unless the entry holds a command or its writes. */
+async function applyEntry(instance: Instance, entry: StateEntry): Promise<Outcome | null> {
+  const position = { index: entry.index, term: entry.term };
+  if ('bytes' in entry) return instance.apply(userBytes(entry.bytes), position);
+  if ('record' in entry) await instance.applyTimeRecord(position, entry.record);
+  else await instance.activate(entry.activation, position);
+  return null;
 }
 
 /** The first change of a timer's entry cancels that timer, or sets it again. */
@@ -380,7 +424,7 @@ function timerOf([, handler, , , , changes]: WritesEntry): string {
   return changes[0]?.[0] ?? handler;
 }
 
-function hasCaller({ bytes }: Committed): boolean {
+function hasCaller({ bytes }: CommittedEntry): boolean {
   return operationOf(bytes) !== TIMER_OPERATION;
 }
 
@@ -409,7 +453,7 @@ interface Reported {
   readonly code: Code;
 }
 
-interface Committed {
+interface CommittedEntry {
   readonly index: Index;
   readonly term: Term;
   /**
@@ -423,15 +467,15 @@ interface Committed {
   readonly atMs: number;
 }
 
-interface AppliedActivation extends Pick<Committed, 'index' | 'term' | 'atMs'> {
+interface AppliedActivation extends Pick<CommittedEntry, 'index' | 'term' | 'atMs'> {
   readonly activation: Activation;
 }
 
-interface AppliedStamp extends Pick<Committed, 'index'> {
+interface AppliedStamp extends Pick<CommittedEntry, 'index'> {
   readonly stamp: Stamp;
 }
 
-interface AppliedPart extends Pick<Committed, 'index'> {
+interface AppliedPart extends Pick<CommittedEntry, 'index'> {
   readonly part: ContentPart;
 }
 
@@ -444,7 +488,7 @@ function isAdvance(wanted: Activation, active: Activation): boolean {
   );
 }
 
-interface AppliedTimeRecord extends Pick<Committed, 'index' | 'term' | 'atMs'> {
+interface AppliedTimeRecord extends Pick<CommittedEntry, 'index' | 'term' | 'atMs'> {
   readonly record: TimeRecord;
 }
 

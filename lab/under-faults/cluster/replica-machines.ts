@@ -9,6 +9,7 @@ import { randomFraction } from '../../sandbox/randomness.ts';
 import { limitedYields } from '../../sandbox/state-machine/held-timers.ts';
 import type { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
+import type { Chance } from '../committed.ts';
 import { type Fault, failWaiting } from '../fault.ts';
 import { type OnDate, watchedStamp } from '../instance/handler-date.ts';
 import { printBriefly, printedAsCall } from '../instance/print.ts';
@@ -96,6 +97,8 @@ export class ReplicaMachines {
         this.#onFailed({ kind: 'throws', message }, { operation });
       },
       watchStamp: (step, meta) => {
+        if (internalsOf(created.machine)?.evaluation?.isActive() !== true)
+          this.#witness.noteChance(step, { index: meta.index, stamp: meta.stamp });
         if (!this.#subject.isDefined || meta.stamp === undefined) return meta;
         const onDate = this.#witness.dates.begin(step, meta.index, meta.stamp.time);
         const stamp = watchedStamp(meta.stamp, (dateMs) => {
@@ -193,6 +196,7 @@ export class ReplicaMachines {
     const random = this.#simulation.random.stream(`handlers of ${name} at ${this.#simulation.nowUs}`);
     const { dates } = this.#witness;
     let onDateOfStep: OnDate = () => {};
+    let chance: Chance = { index: 0 };
     const onDate: OnDate = (dateMs) => {
       this.#clocks.onRead(name, clock);
       onDateOfStep(dateMs);
@@ -202,8 +206,13 @@ export class ReplicaMachines {
       environment: handlerEnvironment(random, this.#clocks.shown(clock), onDate),
       onStep: (step, index) => {
         onDateOfStep = dates.begin(step, index, clock.wallMs);
+        chance = { index, random: random.copy() };
+        this.#witness.noteChance(step, chance);
       },
-      onDate,
+      onStamp: (stamp) => {
+        chance.stamp = stamp;
+        onDate(stamp.time);
+      },
       onFault: (fault, step) => this.#onFailed(fault, step),
     };
   }

@@ -12,10 +12,12 @@ import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import { Simulation, SimulationFailed } from '../../world/simulated/engine/simulation.ts';
 import { fromCurrentCaller, resolveCall, SKIPPED } from '../calls/drawn-call.ts';
+import type { Committed } from '../committed.ts';
 import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
-import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
-import { failInvariant, NO_ROWS, type WrittenRows, watchRows } from '../written-rows.ts';
+import { hasTimers, type UntypedStateMachine } from '../instance/untyped-machine.ts';
+import { describeLateTimer } from '../timers/late-timer.ts';
+import { brokenInvariant, NO_ROWS, type WrittenRows, watchRows } from '../written-rows.ts';
 import { type Call, shownCall } from './calls.ts';
 import { Clients, type Step } from './clients.ts';
 import { checkFinalState } from './final-state.ts';
@@ -49,6 +51,8 @@ export interface WitnessedClusterOptions {
 
 /** The process of the lab's clients suffers no fault. */
 const CLIENTS: Caller = { isAlive: () => true, isPaused: () => false };
+/** Every timer is some milliseconds late, which can matter only to an invariant that reads the date. */
+const NOTABLY_LATE_MS = 100;
 const SLICE_MS = 50;
 const EXACT_SLICE_MS = 10_000;
 const FIRST_LEADER_WITHIN_MS = 30_000;
@@ -200,6 +204,27 @@ export class WitnessedCluster {
     return [...this.witness.commands, ...last];
   }
 
+  /** The circumstances of `commands`. */
+  get committed(): Committed {
+    const { failed } = this.#machines;
+    const calls = this.witness.committedCalls;
+    if (failed !== null && 'operation' in failed)
+      calls.push(this.witness.circumstancesOf(failed.operation, Number.POSITIVE_INFINITY, this.nowMs));
+    return { calls, endMs: this.nowMs };
+  }
+
+  /** Adds a sentence to a broken invariant if a timer was late, because the invariant may then demand too much. */
+  async explainLateTimers(fault: Fault): Promise<Fault> {
+    const { isDefined, hasInvariantReadDate } = this.#subject;
+    const machines = [...this.#machines.running.values()];
+    if (fault.kind !== 'invariant' || !machines.some(({ machine }) => hasTimers(machine))) return fault;
+    // The replay can meet another bug of the state machine, which must not hide this one.
+    const late = await this.witness.findLateTimer().catch(() => null);
+    if (late === null || (late.lateMs < NOTABLY_LATE_MS && !hasInvariantReadDate)) return fault;
+    const note = `In this run, ${describeLateTimer(late, isDefined)}. A timer can be late in production too, above all while there is no leader.`;
+    return { ...fault, message: `${fault.message.trimEnd()}\n  ${note}` };
+  }
+
   /** Like `commands`, as the lines of a failure, and with the timers and activations. */
   get steps(): string[] {
     const steps = this.witness.stepsUpTo(Number.POSITIVE_INFINITY);
@@ -314,7 +339,7 @@ export class WitnessedCluster {
     const broken = this.#subject.checkInvariant(this.witness.dated(machine, index));
     if (broken === null) return;
     const step = this.witness.stepsUpTo(index).last;
-    failInvariant(`${broken}, on ${replica}, after ${step}`, step, writtenRows());
+    throw brokenInvariant(`${broken}, on ${replica}, after ${step}`, step, writtenRows());
   }
 
   /** Records a failure. Only the first one is kept. */

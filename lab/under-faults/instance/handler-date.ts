@@ -2,6 +2,7 @@
 // the clock, so they must see the same date. Otherwise the verdict would depend on the day of the test.
 import type { Stamp } from '../../../src/storage/library-format.ts';
 import { withEnvironment } from '../../sandbox/environment.ts';
+import type { LateTimer } from '../timers/late-timer.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 
 /** A state machine, as the invariant sees it. */
@@ -9,6 +10,8 @@ export interface DatedMachine {
   readonly machine: UntypedStateMachine;
   /** The handlers' date. Null while replayed commands get their dates only from arbitraries, which see the real clock. */
   readonly dateMs: number | null;
+  /** The timer that a standalone run has delayed most, if any. */
+  readonly lateTimer?: LateTimer | null;
 }
 
 /** Called with each date that a handler reads. */

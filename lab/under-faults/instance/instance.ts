@@ -12,8 +12,12 @@ import { randomFraction } from '../../sandbox/randomness.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { resolveCall, SKIPPED } from '../calls/drawn-call.ts';
 import type { Outcome } from '../cluster/calls.ts';
+import { type CommittedCall, timeAfter } from '../committed.ts';
 import { type DirectoryImage, emptyImage } from '../disk/directory-image.ts';
 import { FaultFound, fail } from '../fault.ts';
+import { type LateTimer, laterOf } from '../timers/late-timer.ts';
+import { datesOf, delaysOf } from '../timers/pending-timers.ts';
+import { stepsBetweenTimers } from '../timers/timer-stops.ts';
 import type { CreatedMachine } from './created-machine.ts';
 import { type OnDate, watchedStamp } from './handler-date.ts';
 import { printBriefly } from './print.ts';
@@ -70,6 +74,10 @@ export class Instance {
   sharesLog = false;
   /** Returns the date of the leader that runs handlers on this state, if they replicate writes. */
   leaderDateMs: (() => number) | null = null;
+  /** See `DatedMachine`. */
+  lateTimer: LateTimer | null = null;
+  /** The circumstances that the last command had in a cluster. The timers that follow it share its index. */
+  #repeated: CommittedCall | undefined;
   readonly #onDate: OnDate;
   #version: number;
   readonly #created: CreatedMachine;
@@ -119,7 +127,7 @@ export class Instance {
         this.uses.phase !== 'setup' && this.#store === null ? (timer) => this.timers.push(timer) : null,
     };
     this.#subject = subject;
-    this.stamps = new StampDriver({ isLazy: subject.isDefined });
+    this.stamps = new StampDriver((index) => this.#stampAt(index), { isLazy: subject.isDefined });
     this.#onDate = (dateMs) => {
       subject.onSimulatedDate();
       start.onDate?.(dateMs);
@@ -132,10 +140,10 @@ export class Instance {
     this.#store = persistence === undefined ? null : new StoreDriver(persistence, this.#environment);
     this.#index = subject.startIndex;
     this.#timed = new TimedDriver(this.machine, !subject.hasModel, ({ index, term }) => ({
-      index,
+      index: (subject.isDefined ? this.#repeated?.index : undefined) ?? index,
       term,
       ...this.#versionMeta[0],
-      ...this.#withWatchedStamp(this.stamps.next(index).stamp),
+      ...this.#withWatchedStamp(this.#nextStamp(index)),
     }));
     this.#timed.onTimer = start.onTimer;
     const { min, max } = versionsOf(this.machine);
@@ -144,6 +152,19 @@ export class Instance {
     this.#created.opening = this.ready;
     // The first call reports a failure.
     this.ready.catch(() => {});
+  }
+
+  /** A definition's date follows the time of its timers. Otherwise they would be days early or late by that date. */
+  #stampAt(index: number): Stamp {
+    const stamp = standaloneStamp(index);
+    if (!(this.#subject.isDefined && this.#subject.stopsAtTimers)) return stamp;
+    return { ...stamp, time: NEW_YEAR_2026 + this.timedTables.timers.timeMs + index };
+  }
+
+  #nextStamp(index: number): Stamp | undefined {
+    const { stamp } = this.stamps.next(index);
+    const seed = this.#repeated?.stamp?.seed;
+    return stamp === undefined || seed === undefined ? stamp : { time: stamp.time, seed };
   }
 
   #withWatchedStamp(stamp: Stamp | undefined): { readonly stamp?: Stamp } {
@@ -155,7 +176,7 @@ export class Instance {
   get dateMs(): number | null {
     const leaderMs = this.leaderDateMs?.() ?? null;
     if (!this.#subject.hasSimulatedDates) return leaderMs;
-    return Math.max(standaloneStamp(this.#index).time, leaderMs ?? 0);
+    return Math.max(this.#stampAt(this.#index).time, leaderMs ?? 0);
   }
 
   async #open(version: number, isRestart: boolean): Promise<void> {
@@ -301,7 +322,7 @@ export class Instance {
     const isWanted = this.#startsWithStamps
       ? mode !== 'off'
       : mode === 'required' && version > this.#subject.versions.before;
-    return isWanted || this.stamps.isActive ? standaloneStamp(this.#index) : undefined;
+    return isWanted || this.stamps.isActive ? this.#stampAt(this.#index) : undefined;
   }
 
   /** Calls `tryMigrate` as a leader does, and returns what it threw as text, or null if it succeeded. */
@@ -414,12 +435,36 @@ export class Instance {
     this.#index = meta.index;
     if (this.#store !== null && this.#uncommitted !== null) await this.#store.stage(this.#uncommitted);
     this.#uncommitted = meta;
-    const outcome = await this.#applyCommand(this.#subject.codec.decode(Buffer.from(bytes)), meta);
+    const { codec, committed, startIndex } = this.#subject;
+    const count = meta.index - startIndex;
+    this.#repeated = position === undefined ? committed?.calls[count - 1] : undefined;
+    const outcome = await this.#applyCommand(codec.decode(Buffer.from(bytes)), meta);
     const record =
-      position === undefined && outcome.kind === 'result' ? this.#timed.recordAfter(meta.index) : null;
-    if (record !== null) await this.applyTimeRecord(meta, record);
-    else if (this.#store !== null && !this.defersCommits) await this.commit(meta);
+      position === undefined && outcome.kind === 'result'
+        ? this.#timed.recordAfter(meta.index, committed ? timeAfter(committed, count) : undefined)
+        : null;
+    if (record !== null) await this.#passTime(meta, record);
+    if (this.#store !== null && !this.defersCommits) await this.commit(meta);
     return outcome;
+  }
+
+  async #passTime(position: Position, { elapsedMs, settings }: TimeRecord): Promise<void> {
+    for (const stepMs of this.stepsOf(elapsedMs))
+      await this.#advance(position, { elapsedMs: stepMs, settings });
+  }
+
+  /** Divides a time of a standalone run into the steps of its time records. */
+  stepsOf(elapsedMs: number, wallMs?: () => number): Iterable<number> {
+    if (!this.#subject.stopsAtTimers) return [elapsedMs];
+    return stepsBetweenTimers(elapsedMs, {
+      deadlinesWithin: (withinMs) => [
+        ...delaysOf(this.timedTables.timers, withinMs),
+        ...(wallMs === undefined ? [] : datesOf(this.machine, wallMs(), withinMs)),
+      ],
+      onLate: (timer) => {
+        this.lateTimer = laterOf(this.lateTimer, timer);
+      },
+    });
   }
 
   async #applyCommand(command: unknown, position: Position): Promise<Outcome> {
@@ -436,6 +481,7 @@ export class Instance {
       if (refusal === null) throw error;
       return { kind: 'refusal', text: this.#subject.textOf(refusal), value: refusal.details };
     } finally {
+      if (this.#repeated !== undefined) this.#repeated = { ...this.#repeated, stamp: undefined };
       this.uses.phase = 'setup';
     }
   }
@@ -447,13 +493,17 @@ export class Instance {
    */
   async applyTimeRecord(position: Position, record: TimeRecord): Promise<void> {
     await this.ready;
+    await this.#advance(position, record);
+    if (!this.defersCommits) await this.commit(position);
+  }
+
+  async #advance(position: Position, record: TimeRecord): Promise<void> {
     this.uses.phase = 'apply';
     try {
       await this.#call('timers.fire() or clusterChanged()', () => this.#timed.applyRecord(position, record));
     } finally {
       this.uses.phase = 'setup';
     }
-    if (!this.defersCommits) await this.commit(position);
   }
 
   /**
@@ -477,7 +527,7 @@ export class Instance {
     const logsWrites = internalsOf(this.machine)?.evaluation?.isActive() === true;
     return resolveCall(drawn, {
       machine: this.machine,
-      dateMs: (logsWrites ? this.leaderDateMs?.() : undefined) ?? standaloneStamp(this.#index + 1).time,
+      dateMs: (logsWrites ? this.leaderDateMs?.() : undefined) ?? this.#stampAt(this.#index + 1).time,
       onDateRead: logsWrites ? () => {} : onSimulatedDate,
       mayHaveOldRows: !this.isLatest || this.sharesLog,
       hasOldCallers: !(this.isLatest && outlivesOldCallers),

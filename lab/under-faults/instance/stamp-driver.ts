@@ -19,10 +19,15 @@ export function standaloneStamp(index: number): Stamp {
 export class StampDriver {
   isActive = false;
   readonly #table: StampTable;
+  readonly #stampAt: (index: number) => Stamp;
   #followsLog = false;
 
-  /** @param isLazy - Whether a seed is derived only when it is read, as for a definition on a replica. */
-  constructor({ isLazy }: { readonly isLazy: boolean }) {
+  /**
+   * @param stampAt - Returns the stamp of an entry in a standalone run.
+   * @param isLazy - Whether a seed is derived only when it is read, as for a definition on a replica.
+   */
+  constructor(stampAt: (index: number) => Stamp, { isLazy }: { readonly isLazy: boolean }) {
+    this.#stampAt = stampAt;
     this.#table = new StampTable({ isLazy });
   }
 
@@ -35,7 +40,7 @@ export class StampDriver {
   /** Returns the part of `meta` for the next call of the state machine at this entry. */
   next(index: number): { readonly stamp?: Stamp } {
     if (!this.isActive) return {};
-    if (!this.#followsLog) this.#table.set(standaloneStamp(index));
+    if (!this.#followsLog) this.#table.set(this.#stampAt(index));
     return { stamp: this.#table.next(index) };
   }
 

@@ -11,16 +11,18 @@ import { type Environment, withEnvironment } from '../../sandbox/environment.ts'
 import { AnswerTexts } from '../calls/answer-texts.ts';
 import type { QueryErrors } from '../calls/query-errors.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
+import type { Committed } from '../committed.ts';
 import { Directories } from '../disk/directories.ts';
 import type { DirectoryImage } from '../disk/directory-image.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';
+import { describeLateTimer } from '../timers/late-timer.ts';
 import type { Coverage } from '../warnings.ts';
 import { CreatedMachine } from './created-machine.ts';
 import { ExternalState } from './external-state.ts';
 import { atDate, type DatedMachine, describeInvariantDate } from './handler-date.ts';
 import { print, printedAsCall } from './print.ts';
 import { settled } from './settle.ts';
-import { internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
+import { hasTimers, internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 import { UseLog } from './uses.ts';
 
 /** Which of the user's state machines an instance runs: the option `previous`, or `stateMachine`. */
@@ -78,6 +80,12 @@ export class Subject {
   seeksCulprit = false;
   /** Whether a replayed handler has read its stamp, or an input's function the clock. The rows can then hold simulated dates. */
   hasSimulatedDates = false;
+  /** Whether the state machine has timers, and a standalone run stops the time at their deadlines. */
+  stopsAtTimers = false;
+  /** See the field of `Trial`. It is set while such a case runs. */
+  committed: Committed | null = null;
+  /** Whether the invariant has read the simulated date in its last evaluation. */
+  hasInvariantReadDate = false;
   /** The index before the first command of a standalone run. A stored position cannot have the index 0. */
   startIndex = 0;
   readonly #answerTexts = new AnswerTexts();
@@ -211,6 +219,7 @@ export class Subject {
     const { min, max } = versionsOf(machine);
     const before = previous === undefined ? min : versionsOf(previous).max;
     this.#versions = { before, after: max };
+    this.stopsAtTimers = hasTimers(machine);
     this.logsWrites = internalsOf(machine)?.evaluation !== undefined;
     const deployed = previous && internalsOf(previous);
     if (this.logsWrites && deployed?.evaluation === undefined)
@@ -332,13 +341,16 @@ export class Subject {
   #evaluateInvariant(state: DatedMachine): string | null | Promise<string | null> {
     if (this.#options.invariant === undefined) return null;
     let readMs: number | undefined;
+    this.hasInvariantReadDate = false;
     const onRead = (dateMs: number): void => {
       readMs = dateMs;
+      this.hasInvariantReadDate = true;
     };
+    const circumstances = (): string => describeInvariantDate(readMs) + this.#describeLateness(state);
     const verdict = (answer: unknown): string | null =>
-      answer === false ? `the invariant is broken${describeInvariantDate(readMs)}` : null;
+      answer === false ? `the invariant is broken${circumstances()}` : null;
     const onError = (error: unknown): string =>
-      `the invariant is broken: ${error instanceof Error ? error.message : String(error)}${describeInvariantDate(readMs)}`;
+      `the invariant is broken: ${error instanceof Error ? error.message : String(error)}${circumstances()}`;
     try {
       const invariant = (): unknown => this.#options.invariant?.(state.machine as AnyStateMachine);
       const answer = atDate(state.dateMs, invariant, onRead);
@@ -346,5 +358,10 @@ export class Subject {
     } catch (error) {
       return onError(error);
     }
+  }
+
+  #describeLateness({ lateTimer }: DatedMachine): string {
+    if (!lateTimer) return '';
+    return ` (${describeLateTimer(lateTimer, this.isDefined)}, because the test jumps over timers that keep repeating)`;
   }
 }

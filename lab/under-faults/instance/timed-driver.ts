@@ -24,6 +24,11 @@ import type { UntypedStateMachine } from './untyped-machine.ts';
  */
 export const STEPS_MS = [0, 20, 0, 2_000, 0, 0, 200_000, 20, 0, 2_000, 3_000_000_000];
 
+/** Returns the time that passes after a command. `untilMs` replaces the rotation. */
+export function pauseAfter(count: number, timeMs: number, untilMs: number | undefined): number {
+  return untilMs === undefined ? (STEPS_MS[count % STEPS_MS.length] ?? 0) : Math.max(0, untilMs - timeMs);
+}
+
 /** Every so many commands of a standalone run, the cluster is restored from a backup. */
 const CLUSTER_CHANGES_EVERY = 7;
 
@@ -118,11 +123,15 @@ export class TimedDriver {
     this.#state.applyRecord({ index: 0, term: 1 }, { elapsedMs: 0, settings });
   }
 
-  /** Returns the time record that follows the command at `index` in a standalone run, if any. */
-  recordAfter(index: number): TimeRecord | null {
-    const elapsedMs = STEPS_MS[index % STEPS_MS.length] ?? 0;
+  /**
+   * Returns the time record that follows the command at `index` in a standalone run, if any.
+   *
+   * @param untilMs - The time of the next command, if the run repeats a cluster's commands.
+   */
+  recordAfter(index: number, untilMs?: number): TimeRecord | null {
+    const elapsedMs = pauseAfter(index, this.#state.timers.timeMs, untilMs);
     if (!this.#isStarted) return null;
-    if (this.#changesCluster && index % CLUSTER_CHANGES_EVERY === 3)
+    if (this.#changesCluster && untilMs === undefined && index % CLUSTER_CHANGES_EVERY === 3)
       return {
         elapsedMs,
         settings: { cluster: `restored at ${index}`, streams: this.#state.events.declared },

@@ -22,6 +22,12 @@ export function versionsOf(machine: UntypedStateMachine): VersionRange {
   return machine[hooks]?.versions ?? { min: 1, max: 1 };
 }
 
+/** Every definition has the hook for timers, also if it declares none. */
+export function hasTimers(machine: UntypedStateMachine): boolean {
+  const plan = internalsOf(machine)?.plan;
+  return plan === undefined ? machine[hooks]?.timers !== undefined : plan.timers.size > 0;
+}
+
 /** Returns undefined unless the state machine comes from a definition. */
 export function internalsOf(machine: UntypedStateMachine): MachineInternals | undefined {
   return definedHooksOf(machine[hooks]) as MachineInternals | undefined;

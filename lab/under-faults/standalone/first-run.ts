@@ -6,7 +6,7 @@ import { Instance } from '../instance/instance.ts';
 import { describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import { StepList } from '../step-list.ts';
-import { failInvariant } from '../written-rows.ts';
+import { brokenInvariant } from '../written-rows.ts';
 import { encode } from './trial.ts';
 
 interface FirstRunOptions {
@@ -64,7 +64,7 @@ export class FirstRun {
    */
   failInvariant(broken: string, after?: string): never {
     const { step, rows } = this.#blame();
-    failInvariant(`${broken}, after ${after ?? step}`, step, rows);
+    throw brokenInvariant(`${broken}, after ${after ?? step}`, step, rows);
   }
 
   #blame(): Culprit {

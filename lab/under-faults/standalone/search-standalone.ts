@@ -95,6 +95,7 @@ export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | n
 }
 
 async function runOnce(subject: Subject, trial: Trial): Promise<Fault | null> {
+  subject.committed = trial.committed ?? null;
   try {
     await (subject.logsWrites ? runWritesTrial : runStandaloneTrial)(subject, trial);
     return null;
@@ -103,6 +104,7 @@ async function runOnce(subject: Subject, trial: Trial): Promise<Fault | null> {
     subject.externalState.onFault();
     return error.fault;
   } finally {
+    subject.committed = null;
     await subject.releaseAll();
   }
 }
@@ -163,8 +165,13 @@ export async function searchStandalone(
   const { numRuns, errorInstance: error, counterexample, counterexamplePath, numShrinks } = details;
   if (error === null || counterexample === null) return { found: null, sequences: numRuns };
   if (!(error instanceof FaultFound)) throw error;
-  const shrunk = { trial: trialOf(counterexample[0]), fault: error.fault };
-  const smallest = await trim(subject, shrunk, () => realNow() < untilMs);
+  const trial = trialOf(counterexample[0]);
+  const smallest = await trim(
+    subject,
+    trial,
+    { trial, fault: error.fault, trimmed: 0n },
+    { isSame: (fault) => fault.kind === error.fault.kind, isTimeLeft: () => realNow() < untilMs },
+  );
   const found = { ...smallest, seed, path: counterexamplePath ?? '', shrinks: numShrinks };
   return { found, sequences: numRuns };
 }
@@ -178,10 +185,9 @@ export async function repeatShrunk(
   shrunk: ShrunkCommands & CasePath,
 ): Promise<StandaloneFailure | null> {
   const { seed, path, trimmed } = shrunk;
-  let trial = trialAt(search, shrunk);
-  if (trial === null) return null;
-  for (let at = trial.commands.length - 1; at >= 0; at -= 1)
-    if ((trimmed >> BigInt(at)) & 1n) trial = withoutCommand(trial, at);
+  const drawn = trialAt(search, shrunk);
+  if (drawn === null) return null;
+  const trial = withoutCommands(drawn, trimmed);
   const fault = await faultOf(search.subject, trial);
   return fault && { fault, trial, seed, path, trimmed, shrinks: null };
 }
@@ -226,30 +232,48 @@ function sequencesOf({ subject, commands, queries }: StandaloneSearch): fc.Arbit
   });
 }
 
+type Trimmed = Pick<StandaloneFailure, 'fault' | 'trial' | 'trimmed'>;
+
+interface TrimLimits {
+  /** Whether a smaller case still shows the same bug. */
+  readonly isSame: (fault: Fault) => boolean;
+  readonly isTimeLeft: () => boolean;
+}
+
 /**
  * Removes each command that is not needed to reproduce the failure. fast-check shrinks by halving and may
  * stop before the sequence is minimal.
+ *
+ * @param found - The smallest failing subset of `whole` so far.
  */
-async function trim(
+export async function trim(
   subject: Subject,
-  found: Pick<StandaloneFailure, 'fault' | 'trial'>,
-  isTimeLeft: () => boolean,
-): Promise<Pick<StandaloneFailure, 'fault' | 'trial' | 'trimmed'>> {
-  let smallest = { ...found, trimmed: 0n };
-  for (let at = found.trial.commands.length - 1; at >= 0 && isTimeLeft(); at -= 1) {
-    const trial = withoutCommand(smallest.trial, at);
+  whole: Trial,
+  found: Trimmed,
+  { isSame, isTimeLeft }: TrimLimits,
+): Promise<Trimmed> {
+  let smallest = found;
+  for (let at = whole.commands.length - 1; at >= 0 && isTimeLeft(); at -= 1) {
+    const trimmed = smallest.trimmed | (1n << BigInt(at));
+    if (trimmed === smallest.trimmed) continue;
+    const trial = withoutCommands(whole, trimmed);
     const fault = await faultOf(subject, trial).catch(() => null);
-    if (fault?.kind === found.fault.kind)
-      smallest = { trial, fault, trimmed: smallest.trimmed | (1n << BigInt(at)) };
+    if (fault !== null && isSame(fault)) smallest = { trial, fault, trimmed };
   }
   return smallest;
 }
 
-function withoutCommand({ commands, snapshotAfter, queries }: Trial, at: number): Trial {
+/** @param trimmed - See `ShrunkCommands`. */
+export function withoutCommands(
+  { commands, snapshotAfter, queries, committed }: Trial,
+  trimmed: bigint,
+): Trial {
+  const isKept = (_item: unknown, at: number): boolean => ((trimmed >> BigInt(at)) & 1n) === 0n;
   return {
-    commands: commands.toSpliced(at, 1),
-    snapshotAfter: snapshotAfter > at ? snapshotAfter - 1 : snapshotAfter,
+    commands: commands.filter(isKept),
+    snapshotAfter: commands.slice(0, snapshotAfter).filter(isKept).length,
     queries,
+    ...(committed && { committed: { ...committed, calls: committed.calls.filter(isKept) } }),
   };
 }
 

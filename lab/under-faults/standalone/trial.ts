@@ -1,4 +1,5 @@
 import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
+import type { Committed } from '../committed.ts';
 import { fail } from '../fault.ts';
 import { printBriefly } from '../instance/print.ts';
 import type { Subject } from '../instance/subject.ts';
@@ -11,6 +12,8 @@ export interface Trial {
   readonly queries: readonly unknown[];
   /** Whether the commands come from a script. They may then rely on earlier ones, which an older version refuses. */
   readonly isScripted?: boolean;
+  /** Set if the commands repeat those of a cluster, with its times and random values. */
+  readonly committed?: Committed;
 }
 
 export function encode(subject: Subject, command: unknown): Uint8Array {

@@ -15,7 +15,6 @@ import {
   withOperation,
 } from '../cluster/sent-command.ts';
 import type { Fault } from '../fault.ts';
-import type { OnDate } from '../instance/handler-date.ts';
 import type { Code } from '../instance/subject.ts';
 import { handlerFault, migrationFault, timerFault } from './faults.ts';
 
@@ -28,7 +27,7 @@ export interface LeaderSurroundings {
   /** Called before a handler runs. */
   readonly onStep: (step: HandlerStep, index: Index) => void;
   /** Called when a handler reads its stamp. */
-  readonly onDate: OnDate;
+  readonly onStamp: (stamp: Stamp) => void;
 }
 
 /**
@@ -46,7 +45,7 @@ export function leaderHooks(
     draft(context) {
       const newStamp = (): Stamp => {
         const stamp = context.newStamp();
-        around.onDate(stamp.time);
+        around.onStamp(stamp);
         return stamp;
       };
       return wrapDraft(inner.draft({ ...context, newStamp }), defined.plan, around);

@@ -12,6 +12,11 @@ import { settled } from '../instance/settle.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 import { handlerFault, migrationFault, timerFault } from './faults.ts';
 
+export interface RepeatedChance {
+  readonly environment: Environment;
+  readonly seed: string | undefined;
+}
+
 /**
  * Runs handlers on the state of an instance, as a leader does, under one version. The caller applies each entry before it
  * asks for the next, so the draft needs no timers of its own. Each method throws `FaultFound` if its handler fails.
@@ -24,13 +29,15 @@ export class StandaloneLeader {
   readonly #draft: Draft;
   readonly #sequences = new Map<string, number>();
   readonly #callbacks: CapturedTimer[] = [];
+  /** The seed of the stamp that the command in progress had in a cluster. */
+  #seed: string | undefined;
 
   constructor(instance: Instance, version: number, environment: Environment) {
     const { timers } = instance.timedTables;
     this.instance = instance;
     this.#internals = internalsOf(instance.machine) as MachineInternals;
     this.#evaluation = this.#internals.evaluation as EvaluationHooks;
-    this.#environment = { ...environment, captureTimers: () => (timer) => this.#callbacks.push(timer) };
+    this.#environment = this.#capturing(environment);
     this.#draft = this.#evaluation.draft({
       version,
       entryBytesMax: COMMAND_BYTES_MAX,
@@ -43,8 +50,11 @@ export class StandaloneLeader {
         growthOf: () => 0,
       },
       sequences: this.#sequences,
-      newStamp: () =>
-        deriveStamp({ time: Math.floor(environment.now()), seed: '' }, String(environment.random())),
+      newStamp: () => {
+        const time = Math.floor(environment.now());
+        if (this.#seed !== undefined) return { time, seed: this.#seed };
+        return deriveStamp({ time, seed: '' }, String(environment.random()));
+      },
       lagMs: () => 0,
       shortage: () => null,
     });
@@ -65,8 +75,12 @@ export class StandaloneLeader {
     return this.#evaluation.dates.nextDatedTimer();
   }
 
-  run(call: Uint8Array, index: Index): Promise<Uint8Array> {
-    const evaluated = this.#evaluate(() => this.#draft.run(call, index, false));
+  /** @param repeated - The environment and the seed with which a cluster has run this call. */
+  run(call: Uint8Array, index: Index, repeated?: RepeatedChance): Promise<Uint8Array> {
+    const environment = repeated && this.#capturing(repeated.environment);
+    this.#seed = repeated?.seed;
+    const evaluated = this.#evaluate(() => this.#draft.run(call, index, false), environment);
+    this.#seed = undefined;
     return this.#entryOf(evaluated, handlerFault(evaluated, this.instance.code));
   }
 
@@ -86,11 +100,15 @@ export class StandaloneLeader {
     await this.instance.migrateTo(migration.to);
   }
 
-  #evaluate(handler: () => Evaluated): Evaluated {
+  #capturing(environment: Environment): Environment {
+    return { ...environment, captureTimers: () => (timer) => this.#callbacks.push(timer) };
+  }
+
+  #evaluate(handler: () => Evaluated, environment = this.#environment): Evaluated {
     const { events } = this.instance.timedTables;
     for (const [name] of events.declared) this.#sequences.set(name, events.history(name)?.lastSequence ?? 0);
     this.#draft.reset();
-    return withEnvironment(this.#environment, handler);
+    return withEnvironment(environment, handler);
   }
 
   /** A callback that writes to a table after its handler has returned would end a real process with an uncaught error. */

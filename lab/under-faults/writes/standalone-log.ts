@@ -5,18 +5,19 @@ import type { Environment } from '../../sandbox/environment.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { SKIPPED } from '../calls/drawn-call.ts';
 import type { Outcome } from '../cluster/calls.ts';
+import { timeAfter } from '../committed.ts';
 import { describeDivergence, type Fault, FaultFound, fail } from '../fault.ts';
 import { Instance, NEW_YEAR_2026 } from '../instance/instance.ts';
 import { findQueryDifference } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
-import { STEPS_MS } from '../instance/timed-driver.ts';
+import { pauseAfter, STEPS_MS } from '../instance/timed-driver.ts';
 import { encode } from '../standalone/trial.ts';
 import { StepList } from '../step-list.ts';
-import { failInvariant } from '../written-rows.ts';
+import { brokenInvariant } from '../written-rows.ts';
 import { checkTables, handlerFault } from './faults.ts';
 import { handlerEnvironment } from './handler-environment.ts';
 import { invariantVersion } from './invariant-version.ts';
-import { StandaloneLeader } from './standalone-leader.ts';
+import { type RepeatedChance, StandaloneLeader } from './standalone-leader.ts';
 
 /** The time after the last command, in which the pending timers fire. */
 const FINAL_MS = Math.max(...STEPS_MS);
@@ -43,6 +44,7 @@ interface LogOptions {
  */
 export class StandaloneLog {
   readonly #subject: Subject;
+  readonly #environmentWith: (random: SimulatedRandom) => Environment;
   readonly #environment: Environment;
   readonly #checksEveryEntry: boolean;
   readonly #queries: readonly unknown[];
@@ -53,6 +55,9 @@ export class StandaloneLog {
   #index: Index = 0;
   /** The latest date that a handler has read. Each read advances its clock a little beyond `#wallMs`. */
   #seenMs = 0;
+  #isFiring = false;
+  /** The failure of the invariant that counts only if the other overdue timers do not end it. */
+  #suspected: FaultFound | null = null;
 
   constructor(
     subject: Subject,
@@ -69,10 +74,11 @@ export class StandaloneLog {
       this.#steps.noteDate(dateMs);
     };
     const wall = forwardOnly(() => this.#wallMs);
-    this.#environment = {
-      ...handlerEnvironment(SimulatedRandom.fromSeed(seed).stream('handlers'), wall, onDate),
+    this.#environmentWith = (random) => ({
+      ...handlerEnvironment(random, wall, onDate),
       omitsStacks: subject.omitsStacks,
-    };
+    });
+    this.#environment = this.#environmentWith(SimulatedRandom.fromSeed(seed).stream('handlers'));
     this.#use(codes.map((code) => this.#newInstance(1, code)));
   }
 
@@ -96,18 +102,34 @@ export class StandaloneLog {
     if (command === SKIPPED) return null;
     this.#steps.addCommand(command, this.#inWhichCode);
     const call = encode(this.#subject, command);
-    const outcome = await (this.#replaysCommands
-      ? this.#replay(call)
-      : this.#append(await this.#leader.run(call, this.#index + 1)));
+    const outcome = await (this.#replaysCommands ? this.#replay(call) : this.#run(call));
     this.#replicas.reverse();
-    const elapsedMs = STEPS_MS[this.#steps.commandCount % STEPS_MS.length] ?? 0;
+    const [{ committed }, count] = [this.#subject, this.#steps.commandCount];
+    const untilMs = committed === null ? undefined : timeAfter(committed, count);
+    const elapsedMs = pauseAfter(count, this.#wallMs - NEW_YEAR_2026, untilMs);
     if (elapsedMs > 0) await this.passTime(elapsedMs);
     return { call, outcome };
   }
 
+  async #run(call: Uint8Array): Promise<Outcome> {
+    const { index = 0, random, stamp } = this.#subject.committed?.calls[this.#steps.commandCount - 1] ?? {};
+    const repeated: RepeatedChance | undefined = random && {
+      environment: this.#environmentWith(random.copy()),
+      seed: stamp?.seed,
+    };
+    this.#index = Math.max(this.#index, index - 1);
+    return this.#append(await this.#leader.run(call, this.#index + 1, repeated));
+  }
+
   async passTime(elapsedMs: number): Promise<void> {
+    for (const stepMs of this.current.stepsOf(elapsedMs, () => this.#wallMs)) await this.#advance(stepMs);
+  }
+
+  async #advance(elapsedMs: number): Promise<void> {
     const leader = this.#leader;
-    const position = this.#nextPosition();
+    // A cluster has fewer time records, and its commands must find their indexes unused.
+    const position =
+      this.#subject.committed === null ? this.#nextPosition() : { index: this.#index, term: 1 };
     const settings = { cluster: 'standalone', streams: leader.instance.timedTables.events.declared };
     for (const { instance } of this.#replicas)
       await instance.applyTimeRecord(position, { elapsedMs, settings });
@@ -124,10 +146,12 @@ export class StandaloneLog {
 
   async #fireDueTimers(): Promise<void> {
     const leader = this.#leader;
+    this.#isFiring = true;
     for (let name = leader.dueTimer(this.#wallMs); name !== undefined; name = leader.dueTimer(this.#wallMs)) {
       this.#steps.addTimer(name, this.#inWhichCode);
       await this.#append(await leader.fire(name, this.#index + 1));
     }
+    this.#isFiring = false;
   }
 
   /** Removes the replica with the previous code, and activates the latest version. */
@@ -169,9 +193,20 @@ export class StandaloneLog {
     const steps = this.#steps;
     if (steps.isEmpty || this.#version < invariantVersion(this.current.machine)) return;
     const broken = this.#subject.checkInvariant(this.current);
-    if (broken === null) return;
+    if (broken === null) {
+      this.#suspected = null;
+      return;
+    }
     const after = this.#checksEveryEntry ? steps.last : `${steps.commandCount} commands`;
-    failInvariant(`${broken}, after ${after}`, steps.last, steps.writtenRows());
+    this.#suspected ??= brokenInvariant(`${broken}, after ${after}`, steps.last, steps.writtenRows());
+    if (!this.#mayAwaitTimers) throw this.#suspected;
+  }
+
+  /** Several timers can be due at one stop. An invariant that reads the date cannot hold before the last of them has fired. */
+  get #mayAwaitTimers(): boolean {
+    const { stopsAtTimers, hasInvariantReadDate } = this.#subject;
+    const isDue = this.#isFiring && this.#leader.dueTimer(this.#wallMs) !== undefined;
+    return stopsAtTimers && hasInvariantReadDate && isDue;
   }
 
   async #tryQueries(): Promise<void> {

@@ -19,11 +19,9 @@ export class SimulatedRandom implements Random {
   readonly #path: string;
   readonly #generator: RandomGenerator;
 
-  private constructor(path: string) {
+  private constructor(path: string, generator: RandomGenerator = generatorOf(path)) {
     this.#path = path;
-    const digest = createHash('sha256').update(path).digest();
-    const words = [0, 4, 8, 12].map((offset) => digest.readInt32LE(offset));
-    this.#generator = xoroshiro128plusFromState(words);
+    this.#generator = generator;
   }
 
   /** @throws RangeError if the seed is not a safe integer. */
@@ -38,6 +36,11 @@ export class SimulatedRandom implements Random {
    */
   stream(name: string): SimulatedRandom {
     return new SimulatedRandom(`${this.#path}/${name}`);
+  }
+
+  /** Returns a generator that gives the values that this one will give next. */
+  copy(): SimulatedRandom {
+    return new SimulatedRandom(this.#path, this.#generator.clone());
   }
 
   /**
@@ -70,6 +73,11 @@ export class SimulatedRandom implements Random {
   duration(range: RangeUs): number {
     return uniformInt(this.#generator, range.fromUs, range.toUs);
   }
+}
+
+function generatorOf(path: string): RandomGenerator {
+  const digest = createHash('sha256').update(path).digest();
+  return xoroshiro128plusFromState([0, 4, 8, 12].map((offset) => digest.readInt32LE(offset)));
 }
 
 /**

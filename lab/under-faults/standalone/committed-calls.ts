@@ -1,0 +1,66 @@
+// Tests whether a cluster's failure needs the cluster. An ordinary case without one often cannot repeat it, because a month
+// passes between its commands, and its handlers draw other ids. So the committed commands keep their times and random values.
+import { asResolved } from '../calls/drawn-call.ts';
+import type { ClusterOutcome } from '../cluster/cluster-trial.ts';
+import type { Fault } from '../fault.ts';
+import type { Subject } from '../instance/subject.ts';
+import { faultOf, type StandaloneFailure, trim, withoutCommands } from './search-standalone.ts';
+import type { Trial } from './trial.ts';
+
+type Found = Pick<StandaloneFailure, 'fault' | 'trial'>;
+
+/** Returns the smallest subset of a failed cluster's commands that fails without it, or null if all of them pass. */
+export async function shrinkCommitted(
+  subject: Subject,
+  outcome: ClusterOutcome,
+  isTimeLeft: () => boolean,
+): Promise<StandaloneFailure | null> {
+  const found = await repeatAll(subject, outcome);
+  if (found === null) return null;
+  const isSame = (fault: Fault): boolean => fault.kind === found.fault.kind && mayBe(fault, outcome);
+  let smallest = { ...found, trimmed: 0n };
+  // A command can become unnecessary once an earlier one is gone, so the passes repeat.
+  for (let before = -1n; smallest.trimmed !== before; ) {
+    before = smallest.trimmed;
+    smallest = await trim(subject, found.trial, smallest, { isSame, isTimeLeft });
+  }
+  return { ...smallest, seed: outcome.trial.seed, path: '', shrinks: null };
+}
+
+/** Runs the subset that an earlier `shrinkCommitted` has found. Returns null if it passes now. */
+export async function repeatCommitted(
+  subject: Subject,
+  outcome: ClusterOutcome,
+  trimmed: bigint,
+): Promise<StandaloneFailure | null> {
+  const found = await repeatAll(subject, outcome);
+  if (found === null) return null;
+  const trial = withoutCommands(found.trial, trimmed);
+  const fault = await faultOf(subject, trial);
+  return fault && { fault, trial, trimmed, seed: outcome.trial.seed, path: '', shrinks: null };
+}
+
+/** The calls first keep their inputs. Ids that come from the clock differ without the cluster, so the inputs' functions then run again. */
+async function repeatAll(subject: Subject, outcome: ClusterOutcome): Promise<Found | null> {
+  const { commands, committed, queries } = outcome;
+  const { before, after } = subject.versions;
+  const snapshotAfter =
+    before < after
+      ? committed.calls.filter(({ version }) => version < after).length
+      : Math.floor(commands.length / 2);
+  for (const calls of subject.isDefined ? [commands.map(asResolved), commands] : [commands]) {
+    const trial: Trial = { commands: calls, snapshotAfter, queries, committed };
+    const fault = await faultOf(subject, trial);
+    if (fault !== null && mayBe(fault, outcome)) return { fault, trial };
+  }
+  return null;
+}
+
+/** A handler may throw for an id that exists only in the cluster, which is not the failure that the cluster has found. */
+function mayBe({ kind, message }: Fault, { fault }: ClusterOutcome): boolean {
+  return kind !== 'throws' || (fault?.kind === 'throws' && siteIn(fault.message) === siteIn(message));
+}
+
+function siteIn(message: string): string | undefined {
+  return /, at (\S+:\d+)$/m.exec(message)?.[1];
+}

@@ -1,0 +1,142 @@
+import { cell, defineStateMachine, table } from 'kontiki';
+import { fc, simulate, underFaults } from 'kontiki/lab';
+import { describe, expect, it } from 'vitest';
+import { stepsBetweenTimers } from '../../../lab/under-faults/timers/timer-stops.ts';
+
+const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
+/** A string with the mark of this release. Its fingerprint only causes a warning. */
+const current = (drawn: string) => ({ replay: `${drawn}#00000000v` });
+
+/** Each hold is released after `links` timers of 15 minutes in a row. */
+function holds({ replicate = 'writes', links = 1, repeaters = 0, isDated = false, losesSeat = '' } = {}) {
+  const set = (timers, name, id, ms, now) => timers.set(name, id, isDated ? new Date(now + ms) : ms);
+  return defineStateMachine({
+    replicate,
+    tables: { holds: table((hold) => hold.seat), isTicking: cell(false) },
+    commands: {
+      hold(db, seat, { timers, stamp }) {
+        db.holds.put({ seat, since: stamp.time, links });
+        if (seat !== losesSeat) set(timers, 'release', seat, 15 * MINUTE_MS, stamp.time);
+        if (db.isTicking.get()) return;
+        db.isTicking.set(true);
+        for (let id = 0; id < repeaters; id += 1) set(timers, 'tick', String(id), 1000 + id, stamp.time);
+      },
+    },
+    timers: {
+      tick: (_db, id, { timers, stamp }) => set(timers, 'tick', id, 1000, stamp.time),
+      release(db, seat, { timers, stamp }) {
+        const hold = db.holds.get(seat);
+        if (hold.links === 1) return void db.holds.delete(seat);
+        db.holds.put({ ...hold, links: hold.links - 1 });
+        set(timers, 'release', seat, 15 * MINUTE_MS, stamp.time);
+      },
+    },
+    queries: { count: (db) => db.holds.size },
+  });
+}
+
+function test(stateMachine, more: object, ageMaxMs = DAY_MS) {
+  return underFaults({
+    stateMachine,
+    commands: { hold: fc.constantFrom('a1', 'a2', 'a3') },
+    invariant: (db) => db.holds.list().every(({ since }) => Date.now() - since < ageMaxMs),
+    timeMs: 60_000,
+    ...more,
+  });
+}
+
+describe.each(['writes', 'commands'])("with replicate: '%s'", (replicate) => {
+  it.each([
+    ['single timers', {}],
+    ['chains of timers', { links: 4 }],
+    ['chains beside two repeating timers', { links: 4, repeaters: 2 }],
+  ])('an invariant with a margin of a minute holds for %s', async (_name, shape) => {
+    const stateMachine = holds({ replicate, ...shape });
+    const ageMaxMs = (15 * (shape.links ?? 1) + 1) * MINUTE_MS;
+    for (const drawn of ['long:1', 'large:1:100']) await test(stateMachine, current(drawn), ageMaxMs);
+  });
+
+  it('a lost timer still fails beside a repeating one', async () => {
+    const run = test(holds({ replicate, repeaters: 1, losesSeat: 'a2' }), {
+      ...current('long:1'),
+      timeMs: 1,
+    });
+    await expect(run).rejects.toThrow(/hold\('a2'\).*tick\('0'\).*\(after \d+ more times\).*#[\da-f]{8}v'/s);
+  });
+
+  it('a chain beyond the limit of stops fails with the timer that was late', async () => {
+    await expect(test(holds({ replicate, links: 12 }), { ...current('long:1'), timeMs: 1 })).rejects.toThrow(
+      /the timer release\('a\d'\) was 3\d days late, because the test jumps over timers that keep repeating/,
+    );
+  });
+
+  it('a string of 0.10.0 keeps the jump, and gets no mark', async () => {
+    await expect(test(holds({ replicate }), { replay: 'long:1#00000000', timeMs: 1 })).rejects.toThrow(
+      /invariant is broken.*#[\da-f]{8}'/s,
+    );
+  });
+});
+
+it('timers with dates are punctual too', async () => {
+  await test(holds({ isDated: true, links: 3, repeaters: 2 }), current('long:1'), 46 * MINUTE_MS);
+});
+
+it('a repeating timer that is due with a broken invariant is not blamed for it', async () => {
+  const stateMachine = defineStateMachine({
+    replicate: 'writes',
+    tables: { isBroken: cell(false) },
+    commands: {
+      start(_db, _input, { timers }) {
+        for (const name of ['breaks', 'bystander']) timers.set(name, '', 1000);
+      },
+    },
+    timers: { breaks: (db) => void db.isBroken.set(true), bystander: () => {} },
+    queries: {},
+  });
+  const invariant = (db) => Date.now() > 0 && !db.isBroken.get();
+  await expect(
+    underFaults({ stateMachine, commands: { start: fc.constant(undefined) }, invariant, runs: 0 }),
+  ).rejects.toThrow(/broken .*, after the timer breaks\(''\)/);
+});
+
+it('timers that repeat under new names get at most 100 stops', () => {
+  let count = 0;
+  const deadlinesWithin = () => [{ name: `round ${count++}`, inMs: 1000 }];
+  const late: unknown[] = [];
+  const steps = [...stepsBetweenTimers(DAY_MS, { deadlinesWithin, onLate: (timer) => late.push(timer) })];
+  expect(steps).toEqual([...Array(100).fill(1000), DAY_MS - 100_000]);
+  expect(late).toEqual([{ name: 'round 100', lateMs: DAY_MS - 101_000 }]);
+});
+
+describe.each([
+  ['a delay', { replicate: 'writes' }],
+  ['a date', { isDated: true }],
+  ['a replayed delay', { replicate: 'commands' }],
+])('in a cluster, with %s', (_name, shape) => {
+  const run = (stateMachine, outage: string | null) =>
+    simulate(
+      {
+        stateMachine,
+        runs: 1,
+        invariant: (db) => db.holds.list().every(({ since }) => Date.now() - since < 15 * MINUTE_MS + 5000),
+      },
+      async (cluster) => {
+        const client = stateMachine.bind(cluster.client());
+        await client.hold('a1');
+        await cluster.skip(1000);
+        await client.hold('a2');
+        await cluster.skip(15 * MINUTE_MS - 3000);
+        if (outage !== null) cluster.inject({ crash: 'all', for: outage });
+        await cluster.sleep(25_000);
+        await client.hold('a3');
+      },
+    );
+
+  it('a broken invariant says that an outage has delayed a timer', async () => {
+    await expect(run(holds(shape), '20s')).rejects.toThrow(
+      /the timer release\('a1'\) was (1\d|2\d)\.\d s late/,
+    );
+  });
+
+  it('the same script passes without the outage', () => run(holds(shape), null));
+});
