@@ -19,6 +19,7 @@ export class Omissions {
   #runs = 0;
   #lostAnswers = 0;
   #lateAnswers = 0;
+  #lateValues = 0;
 
   constructor(options: AnyOptions) {
     this.#options = options;
@@ -36,6 +37,7 @@ export class Omissions {
     this.#runs += 1;
     this.#lostAnswers += run.lostAnswers.count;
     this.#lateAnswers += run.lateAnswers.count;
+    this.#lateValues += run.lateValues.count;
     for (const { fault } of run.begunSteps) this.#begun.add(fault);
     for (const sentence of [...run.withoutEffect, ...run.notAwaited, ...run.skips.warnings])
       this.#ofRuns.add(sentence);
@@ -57,6 +59,8 @@ export class Omissions {
       );
     if (faults.includes('late-answer') && this.#lateAnswers === 0)
       sentences.add('no answer was late in any seed: make more calls from the script');
+    if (faults.includes('late-value') && this.#lateValues === 0)
+      sentences.add('no value was late in any seed: let the script watch or subscribe to more changes');
     if (this.#runs < runs)
       sentences.add(
         `only ${this.#runs} of ${runs} runs fitted in the time: raise \`timeMs\`, or leave it out`,

@@ -32,36 +32,36 @@ type Replaced = keyof ScriptOptions<unknown, never> | 'replay';
 /**
  * The options of `simulate` for a hand-written state machine. Only `stateMachine` is required.
  *
- * @typeParam CallFault - Lets `faults` name `'lost-answer'` or `'late-answer'`. Without it, the faults also suit `underFaults`.
+ * @typeParam CallFault - Lets `faults` name the faults of the script's calls. Without it, the faults also suit `underFaults`.
  */
 export interface SimulateOptions<
   Machine extends AnyStateMachine,
-  CallFault extends 'lost-answer' | 'late-answer' = never,
+  CallFault extends 'lost-answer' | 'late-answer' | 'late-value' = never,
 > extends Omit<UnderFaultsOptions<Machine>, Replaced>,
     ScriptOptions<UnderFaultsOptions<Machine>['commands'], CallFault> {}
 
 /**
  * The options of `simulate` for the result of `defineStateMachine`.
  *
- * @typeParam CallFault - Lets `faults` name `'lost-answer'` or `'late-answer'`. Without it, the faults also suit `underFaults`.
+ * @typeParam CallFault - Lets `faults` name the faults of the script's calls. Without it, the faults also suit `underFaults`.
  */
 export interface DefinitionSimulateOptions<
   Of extends Definition,
-  CallFault extends 'lost-answer' | 'late-answer' = never,
+  CallFault extends 'lost-answer' | 'late-answer' | 'late-value' = never,
 > extends Omit<DefinitionUnderFaultsOptions<Of>, Replaced>,
     ScriptOptions<DefinitionUnderFaultsOptions<Of>['commands'], CallFault> {}
 
 /** Statistics of a `simulate` test that passed. `seed` is that of the first cluster. */
 export interface SimulateReport extends Omit<UnderFaultsReport, 'sequences'> {}
 
-export type AnyOptions = SimulateOptions<AnyStateMachine, 'lost-answer' | 'late-answer'>;
+export type AnyOptions = SimulateOptions<AnyStateMachine, 'lost-answer' | 'late-answer' | 'late-value'>;
 
 export const TIME_MS = 4_000;
-const FAULTS: readonly string[] = [...faultFamilies, 'lost-answer', 'late-answer'];
+const FAULTS: readonly string[] = [...faultFamilies, 'lost-answer', 'late-answer', 'late-value'];
 
 /** Returns the kinds of random fault that are drawn for a time, and not for a call. */
 export function timedFaultsOf({ faults = [] }: AnyOptions): FaultFamily[] {
-  return faults.filter((name) => name !== 'lost-answer' && name !== 'late-answer');
+  return faults.filter((name) => name !== 'lost-answer' && name !== 'late-answer' && name !== 'late-value');
 }
 
 /** @throws InvalidOptions listing every problem found. */

@@ -14,7 +14,8 @@ import { copyQuery, printedAsCall } from '../under-faults/instance/print.ts';
 import type { Subject } from '../under-faults/instance/subject.ts';
 import { describeThrown } from './failure.ts';
 import type { ReplicaId } from './faults/fault-step.ts';
-import type { LateAnswers } from './faults/late-answers.ts';
+import type { LateDeliveries } from './faults/late-deliveries.ts';
+import { LateValues, type Values } from './faults/late-values.ts';
 import type { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, type ScriptFaults } from './faults/script-faults.ts';
 import { ScriptClient } from './script-client.ts';
@@ -39,7 +40,8 @@ interface CallParts {
   readonly thread: ScriptThread;
   readonly faults: ScriptFaults;
   readonly lostAnswers: LostAnswers;
-  readonly lateAnswers: LateAnswers;
+  readonly lateAnswers: LateDeliveries;
+  readonly lateValues: LateDeliveries;
   readonly subscriptionLog: SubscriptionLog;
 }
 
@@ -63,11 +65,22 @@ export class ScriptCalls {
   readonly #thread: ScriptThread;
   readonly #faults: ScriptFaults;
   readonly #lostAnswers: LostAnswers;
-  readonly #lateAnswers: LateAnswers;
+  readonly #lateAnswers: LateDeliveries;
+  readonly #lateValues: LateDeliveries;
   readonly #subscriptionLog: SubscriptionLog;
   #clients = 0;
 
-  constructor({ subject, cluster, thread, faults, lostAnswers, lateAnswers, subscriptionLog }: CallParts) {
+  constructor({
+    subject,
+    cluster,
+    thread,
+    faults,
+    lostAnswers,
+    lateAnswers,
+    lateValues,
+    subscriptionLog,
+  }: CallParts) {
+    this.#lateValues = lateValues;
     this.#lateAnswers = lateAnswers;
     this.#subscriptionLog = subscriptionLog;
     this.#faults = faults;
@@ -232,7 +245,7 @@ export class ScriptCalls {
               };
         throw error;
       } finally {
-        const lateMs = this.#lateAnswers.draw(call);
+        const lateMs = this.#drawDelay(call);
         if (lateMs > 0) await this.#thread.holdUp(lateMs);
       }
     };
@@ -241,6 +254,12 @@ export class ScriptCalls {
       perform,
       timeoutMs,
     );
+  }
+
+  /** A refusal is an answer too, but no other error is. */
+  #drawDelay(call: Call): number {
+    call.lateMs = call.response?.kind === 'answer' ? this.#lateAnswers.draw() : 0;
+    return call.lateMs;
   }
 
   #subscribe<Event>(
@@ -259,15 +278,26 @@ export class ScriptCalls {
     }, endedSubscription<Event>());
     const wait = <Result>(kind: Wait['kind'], what: string, call: () => Promise<Result>): Promise<Result> =>
       thread.wait(() => `${what} ${words.subject}`, call, options?.timeoutMs, kind);
-    return subscriptionOf(() => inner.cursor, {
+    const punctual: Values<Event> = {
+      get cursor() {
+        return inner.cursor;
+      },
+      next: () => send(() => inner.next()),
+      close: () => inner.close(),
+      lateMs: 0,
+    };
+    const values = this.#lateValues.isWanted
+      ? new LateValues(punctual, this.#lateValues, (ms) => thread.holdUp(ms), options?.signal)
+      : punctual;
+    return subscriptionOf(() => values.cursor, {
       ready: () => wait('call', 'its subscription to', () => send(() => inner.ready())),
       next: () =>
         wait('event', words.item === 'event' ? 'an event of' : 'a new value of', () => {
-          const next = send(() => inner.next());
-          this.#subscriptionLog.onNext(caller, words, next);
+          const next = values.next();
+          this.#subscriptionLog.onNext(caller, words, next, () => values.lateMs);
           return next;
         }),
-      close: () => thread.call(() => inner.close()),
+      close: () => thread.call(() => values.close()),
     });
   }
 }

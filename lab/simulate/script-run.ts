@@ -16,7 +16,7 @@ import { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import { generateBackground } from './background.ts';
 import { Deadlines } from './deadlines.ts';
 import { type Failure, isLoad } from './failure.ts';
-import { LateAnswers } from './faults/late-answers.ts';
+import { LateDeliveries } from './faults/late-deliveries.ts';
 import { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, ScriptFaults } from './faults/script-faults.ts';
 import { checkCalls } from './final-checks.ts';
@@ -48,7 +48,8 @@ export class ScriptRun {
   readonly notAwaited: string[] = [];
   readonly skips: Skips;
   readonly lostAnswers: LostAnswers;
-  readonly lateAnswers: LateAnswers;
+  readonly lateAnswers: LateDeliveries;
+  readonly lateValues: LateDeliveries;
   readonly subscriptionLog: SubscriptionLog;
   readonly #subject: Subject;
   readonly #scenario: Scenario;
@@ -96,7 +97,16 @@ export class ScriptRun {
     });
     const { faults = [] } = options;
     this.lostAnswers = new LostAnswers(this.cluster, this.#thread, faults.includes('lost-answer'));
-    this.lateAnswers = new LateAnswers(this.cluster.simulation, faults.includes('late-answer'));
+    this.lateAnswers = new LateDeliveries(
+      this.cluster.simulation,
+      'late answers',
+      faults.includes('late-answer'),
+    );
+    this.lateValues = new LateDeliveries(
+      this.cluster.simulation,
+      'late values',
+      faults.includes('late-value'),
+    );
     this.subscriptionLog = new SubscriptionLog(this.cluster);
   }
 
@@ -144,7 +154,7 @@ export class ScriptRun {
       await this.#play(script);
     } catch (error) {
       if (!(error instanceof FaultFound)) throw error;
-      const fault = blameOutsideState(this.#subject, error.fault);
+      const fault = await this.cluster.explainLateTimers(blameOutsideState(this.#subject, error.fault));
       const { kind, message } = fault;
       this.#thread.fail({
         message: [
@@ -205,6 +215,7 @@ export class ScriptRun {
       faults: this.#faults,
       lostAnswers: this.lostAnswers,
       lateAnswers: this.lateAnswers,
+      lateValues: this.lateValues,
       subscriptionLog: this.subscriptionLog,
     });
     const nodes = machineIds.map((id) => calls.node(id));

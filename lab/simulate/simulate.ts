@@ -51,12 +51,12 @@ const BLOCKED_MAX_MS = 10_000;
  * @throws InvalidOptions listing every problem in the options.
  */
 export function simulate<Machine extends AnyStateMachine>(
-  options: SimulateOptions<Machine, 'lost-answer' | 'late-answer'>,
+  options: SimulateOptions<Machine, 'lost-answer' | 'late-answer' | 'late-value'>,
   script: (cluster: ScriptedCluster<Machine>) => Promise<unknown>,
 ): Promise<SimulateReport>;
 /** Tests the result of `defineStateMachine` in the same way. Pass a client or a node to its `bind`. */
 export function simulate<Of extends Definition>(
-  options: DefinitionSimulateOptions<Of, 'lost-answer' | 'late-answer'>,
+  options: DefinitionSimulateOptions<Of, 'lost-answer' | 'late-answer' | 'late-value'>,
   script: (cluster: ScriptedCluster) => Promise<unknown>,
 ): Promise<SimulateReport>;
 export async function simulate(given: object, script: (cluster: never) => unknown): Promise<SimulateReport> {
@@ -107,7 +107,11 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
     report.clusters += 1;
     report.commands += run.cluster.commands.length;
     report.faults +=
-      run.faults.length - run.withoutEffect.length + run.lostAnswers.count + run.lateAnswers.count;
+      run.faults.length -
+      run.withoutEffect.length +
+      run.lostAnswers.count +
+      run.lateAnswers.count +
+      run.lateValues.count;
     untested.add(run);
     isLast = report.clusters === runs || realNow() - beganAt > untilMs - realNow();
     if (isLast) writeReport(run, options);

@@ -64,16 +64,23 @@ export class SubscriptionLog {
   }
 
   /** An event is listed at the time at which it arrives, because the wait for it can begin long before its cause. */
-  onNext(caller: string, words: StreamWords, next: Promise<IteratorResult<Delivery<unknown>>>): void {
+  onNext(
+    caller: string,
+    words: StreamWords,
+    next: Promise<IteratorResult<Delivery<unknown>>>,
+    lateMs: () => number,
+  ): void {
     const text = `the next ${words.item} of ${words.subject}`;
     const entry: Entry = { caller, text, atMs: this.#clock.nowMs, outcome: null };
     const end = (kind: 'ok' | 'failed', text: string): void => {
       entry.atMs = this.#clock.nowMs;
       entry.outcome = { kind, atMs: entry.atMs, text };
     };
+    const delay = (): string => (lateMs() === 0 ? '' : `, which reached the script ${lateMs()} ms late`);
     this.events.push(entry);
     next.then(
-      ({ done, value }) => end('ok', done ? 'none, because it was closed' : words.printItem(value.event)),
+      ({ done, value }) =>
+        end('ok', done ? 'none, because it was closed' : words.printItem(value.event) + delay()),
       (error) => end('failed', describeThrown(error)),
     );
   }
