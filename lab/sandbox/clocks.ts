@@ -4,11 +4,12 @@ import { isLocalDate } from './state-machine/sources.ts';
 
 /** Makes `Date`, `performance.now`, `process.hrtime` and `process.uptime` read the clocks of the environment. */
 export function simulateClocks(patches: Patches<Environment>): void {
-  patches.substitute(Date, 'now', (environment, { callee }) => {
+  const RealDate = Date;
+  patches.substitute(Date, 'now', (environment, { self, real, callee }) => {
+    if (self === RealDate && environment.reachesSavedDate !== true) return real();
     reportUse(environment, 'Date.now()', 'time or chance', callee);
     return Math.floor(environment.now());
   });
-  const RealDate = Date;
   patches.substitute(globalThis, 'Date', (environment, { given, real, callee, hasNew }) => {
     if (hasNew && given.length > 0) {
       if (isLocalDate(given)) reportUse(environment, 'new Date(...)', 'the time zone', callee);

@@ -13,6 +13,8 @@ export interface Environment {
   readonly now: () => number;
   /** Returns the time of `performance.now`. Default: `now`. */
   readonly monotonicNow?: () => number;
+  /** Whether `now` also answers the `now` method of a `Date` class that was saved before the test, as a test runner's is. */
+  readonly reachesSavedDate?: boolean;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
   /** Answers the global `crypto.randomUUID`. Default: each digit is drawn with `random`. */

@@ -5,6 +5,7 @@ import type { Callee } from './call-site.ts';
 /** One call of a replaced function. */
 export interface Call<Arguments> {
   readonly given: Arguments;
+  readonly self?: unknown;
   /** Makes the same call to the function that was replaced, or one with other arguments. */
   readonly real: (given?: unknown[]) => unknown;
   /** The function above which the caller's frames begin. */
@@ -19,7 +20,7 @@ export type Substitute<Context, Arguments> = (context: Context, call: Call<Argum
 /** For each replacement, a function that replaces the named import of the same name in the same way. */
 const importWrappers = new WeakMap<object, (imported: Callee) => Callee>();
 
-/** Replaces properties of global objects and built-in modules, and restores them. No other code of the sandbox changes them. */
+/** Replaces properties of global objects and built-in modules, and restores them. */
 export class Patches<Context> {
   readonly #currentContext: () => Context | undefined;
   readonly #undo: (() => void)[];
@@ -70,13 +71,8 @@ export class Patches<Context> {
       const context = this.#currentContext();
       if (context === undefined) return Reflect.apply(target, self, given);
       const real = (values = given): unknown => Reflect.apply(target, self, values);
-      return substitute(context, {
-        given: given as Arguments,
-        real,
-        callee: apply,
-        hasNew: false,
-        isImported,
-      });
+      const call = { given: given as Arguments, self, real, callee: apply, hasNew: false, isImported };
+      return substitute(context, call);
     };
     const construct = (target: Callee, given: unknown[], subclass: Callee): object => {
       const context = this.#currentContext();

@@ -8,14 +8,13 @@ const fills = new WeakMap<object, number>();
 /** Returns the seeded sources of a handler or a script. */
 export function seededSources(random: SimulatedRandom, uptimeMs: () => number): SeededSources {
   const uptimeNs = (): number => Math.round(uptimeMs() * 1e6);
-  let forCallbacks: SimulatedRandom | undefined;
+  // Draws with a callback were real in 0.10.0, so they must not shift the values of a saved seed.
+  const forCallbacks = random.stream('callbacks');
   return {
     uptime: () => uptimeNs() / 1e9,
     uptimeNs,
     streamFor(target, hasCallback) {
-      // Draws with a callback were real until 0.10.0, so they must not shift the values of a saved seed.
-      if (hasCallback) forCallbacks ??= random.stream('callbacks');
-      const stream = (hasCallback && forCallbacks) || random;
+      const stream = hasCallback ? forCallbacks : random;
       return typeof target === 'number' ? stream : streamForBuffer(target, stream);
     },
     checksArguments: true,

@@ -5,22 +5,16 @@
  */
 
 import nodeModule from 'node:module';
-import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { packageFolder } from '../../../src/tooling/package.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
+import { OWN_FOLDERS } from '../call-site.ts';
 import { enterThread } from './thread-environment.ts';
 import { loadingThreads } from './threads.ts';
 
 export type Exports = Readonly<Record<string, unknown>>;
 
 const QUERY = 'kontiki-process';
-const SHARED = [
-  '/node_modules/',
-  ...['src/', 'lab/', 'dist/src/', 'dist/lab/', 'dist/cjs/'].map(
-    (name) => pathToFileURL(join(packageFolder, name)).href,
-  ),
-];
+const SHARED = ['/node_modules/', ...OWN_FOLDERS.map((folder) => pathToFileURL(folder).href)];
 const LOAD_TIMEOUT_MS = 60_000;
 
 /** The hook is text, because before Node 22.15 it runs on another thread. It changes only the imports of a fresh module. */

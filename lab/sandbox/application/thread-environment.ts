@@ -59,6 +59,7 @@ function environmentOf(thread: SimulatedThread): Environment & { readonly thread
   return {
     thread,
     now: () => clock().wall(),
+    reachesSavedDate: true,
     monotonicNow: () => clock().now(),
     random: () => thread.random.integer(0, 2 ** 52) / 2 ** 52,
     uuid: () => uuid(thread.random),

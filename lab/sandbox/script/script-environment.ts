@@ -57,10 +57,8 @@ export class ScriptEnvironment {
   run<Result>(clock: SimulatedClock, random: SimulatedRandom, script: () => Result): Result {
     const { isAnswered, timerClock, computer, onClockRead: onRead, onContinuation } = this.#listeners;
     const startedAt = clock.wallMs;
-    const { now } = advancingClocks(
-      forwardOnly(() => clock.wallMs),
-      { readMs: CLOCK_READ_MS, fromMs: 0, onRead },
-    );
+    const wall = forwardOnly(() => clock.wallMs);
+    const { now } = advancingClocks(wall, { readMs: CLOCK_READ_MS, fromMs: 0, onRead });
     this.#environment = {
       now,
       random: () => randomFraction(random),

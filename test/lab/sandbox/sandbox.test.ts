@@ -21,6 +21,14 @@ it('only the code in an environment gets its time and randomness', () =>
     expect(read()[0]).toBeGreaterThan(5);
   }));
 
+it('a `Date` class that was saved before the test stays real, unless the environment reaches it', () => {
+  const SavedDate = Date;
+  return withSandbox([], async () => {
+    expect(withEnvironment(environment, () => SavedDate.now())).toBeGreaterThan(5);
+    expect(withEnvironment({ ...environment, reachesSavedDate: true }, () => SavedDate.now())).toBe(5);
+  });
+});
+
 it('tests that replace the same function can end in the order in which they began', async () => {
   const globals = (): unknown[] => [fs.existsSync, Date, Date.now, setTimeout, Math.random];
   const before = globals();

@@ -42,6 +42,7 @@ const computations: Record<string, () => Promise<unknown>> = {
   'a web stream': () =>
     new Response(new Blob([text]).stream().pipeThrough(new CompressionStream('gzip'))).arrayBuffer(),
   'an error of zlib': () => expect(promisify(zlib.gunzip)('no gzip')).rejects.toThrow('header'),
+  'nothing but a synchronous error of zlib': async () => expect(() => zlib.gunzipSync('no gzip')).toThrow(),
   'an error of Web Crypto': () =>
     expect(subtle.digest('none', Buffer.from('a'))).rejects.toThrow('algorithm'),
 };

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { setTimeout as imported } from 'node:timers';
 import { setTimeout as delay, setInterval as ticks } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { runInThisContext } from 'node:vm';
@@ -79,15 +80,21 @@ it('`AbortSignal.timeout` refuses the delays that Node refuses', () =>
     await once(AbortSignal.timeout(0), 'abort');
   }));
 
-it('a timer stays real if a package has saved its function, as a test runner does', async () => {
-  const callback = vi.fn();
-  await simulate(single, async (cluster) => {
-    const timer = inPackage('(set, callback) => set(callback, 1e6)')(saved.setTimeout, callback);
-    await cluster.skip(2e6);
-    clearTimeout(timer);
-  });
-  expect(callback).not.toHaveBeenCalled();
-});
+it.each(['saved', 'imported'])(
+  'a timer stays real if a package has %s its function, as a test runner does',
+  async (how) => {
+    const callback = vi.fn();
+    await simulate(single, async (cluster) => {
+      const timer = inPackage('(set, callback) => set(callback, 1e6)')(
+        how === 'saved' ? saved.setTimeout : imported,
+        callback,
+      );
+      await cluster.skip(2e6);
+      clearTimeout(timer);
+    });
+    expect(callback).not.toHaveBeenCalled();
+  },
+);
 
 it('a retry loop with signals and jitter repeats with its seed, also in tests that overlap', async () => {
   const attemptsOf = async (): Promise<number[]> => {
