@@ -47,7 +47,40 @@ export async function benchFidelity(runs: number): Promise<void> {
       row(`no commits after a ${what}`, formatMedian(simulated.stallsMs), formatMedian(real.stallsMs));
     }
     row("a plain client's write", formatMedian(simulated.writesMs), formatMedian(real.writesMs));
+    const outside = { ...writesOf('clients: 2, operations-per-second: 10, outside: all'), ...settings };
+    row("an outside client's write", ...(await measureWrites(outside, runs)).map(formatMedian));
   }
+  await benchSlowDisks(runs);
+}
+
+/** With pauses, the calls of simulated clients spread over two batches as real ones do, which shows the cause of the difference. */
+async function benchSlowDisks(runs: number): Promise<void> {
+  console.log(`\nThe simulator beside real processes: 20 clients on disks of 20 to 30 ms, ${runs} runs`);
+  row('', 'simulated', 'processes');
+  for (const [what, rate] of Object.entries({ 'without pauses': 100_000, 'with pauses of 20 ms': 1000 })) {
+    const scenario = writesOf(`clients: 20, operations-per-second: ${rate}`, 'disk: {latency: 20ms..30ms}');
+    const samples = await measureWrites(scenario, runs);
+    const seconds = (runs * scenario.durationMs) / 1000;
+    row(`writes/s ${what}`, ...samples.map(({ length }) => (length / seconds).toFixed(0)));
+    row(`a write ${what}`, ...samples.map(formatMedian));
+  }
+}
+
+function writesOf(workload: string, more = ''): Scenario {
+  return parseScenario(
+    `duration: 4s\nnetwork: {latency: 1ms}\nworkload: {${workload}, mix: {write: 1}}\n${more}`,
+  );
+}
+
+/** Returns the latencies of the writes in the simulator, and those on processes. */
+async function measureWrites(scenario: Scenario, runs: number): Promise<number[][]> {
+  const simulated: Samples = { stallsMs: [], writesMs: [] };
+  const real: Samples = { stallsMs: [], writesMs: [] };
+  for (let seed = 1; seed <= runs; seed += 1) {
+    await measure(runScenario, scenario, seed, simulated);
+    await measure(runOnProcesses, scenario, seed, real);
+  }
+  return [simulated.writesMs, real.writesMs];
 }
 
 function scenarioWith(fault: string): Scenario {
@@ -72,9 +105,9 @@ async function measure(
   const { violation, injections, longestCommitStallMs = 0 } = await run(scenario, { seed, onOperations });
   if (violation !== null) console.log(`seed ${seed}: ${violation.message}`);
   samples.stallsMs.push(longestCommitStallMs);
+  const untilMs = injections[0]?.atMs ?? (operations[0]?.calledAtMs ?? 0) + scenario.durationMs;
   for (const { calledAtMs, outcome } of operations)
-    if (outcome?.kind === 'ok' && outcome.atMs < (injections[0]?.atMs ?? 0))
-      samples.writesMs.push(outcome.atMs - calledAtMs);
+    if (outcome?.kind === 'ok' && outcome.atMs < untilMs) samples.writesMs.push(outcome.atMs - calledAtMs);
 }
 
 function formatMedian(samplesMs: readonly number[]): string {

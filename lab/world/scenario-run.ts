@@ -17,6 +17,7 @@ import { eventsAtMost, expectationsOf, staleRead } from './expectations.ts';
 import { blameDrift } from './results/blame-drift.ts';
 import { CommitStalls } from './results/commit-stalls.ts';
 import { type Injection, originOf, type RunResult, verdictOf } from './results/run-result.ts';
+import { notesOnDisks } from './results/saturated-disks.ts';
 import type { GroupUnderTest, Stage, StageHooks } from './stage.ts';
 import { Timeline } from './timeline.ts';
 
@@ -385,10 +386,15 @@ export class ScenarioRun<AnyStage extends Stage> {
     // The violation of an inconclusive run names only the first fault that missed.
     const missed = this.#missed.length > 1 ? this.#missed.map(({ message }) => message) : [];
     const { begun } = this.#timeline;
+    const operations = histories.flatMap((history) => history.operations);
+    const simulatorNotes = (): string[] => [
+      ...notesOnLoss(this.#scenario, begun),
+      ...notesOnDisks(this.#scenario, begun, operations),
+    ];
     const notes = [
       ...notesOnSettings(this.#scenario),
       ...notesOnMildFaults(this.#scenario, begun),
-      ...(cluster.hasRealTcp ? [] : notesOnLoss(this.#scenario, begun)),
+      ...(cluster.hasRealTcp ? [] : simulatorNotes()),
       ...new Set(missed),
     ];
     return {
@@ -403,7 +409,7 @@ export class ScenarioRun<AnyStage extends Stage> {
         failed: sum('failed'),
         unknown: sum('unknown') + sum('running'),
       },
-      latencies: latenciesOf(histories.flatMap(({ operations }) => operations)),
+      latencies: latenciesOf(operations),
       ...this.#availability,
       checkers: results.flatMap(({ passed, ...one }) => (passed === null ? [] : [{ ...one, passed }])),
       notChecked: results.filter(({ passed }) => passed === null).map(({ name }) => name),

@@ -34,6 +34,23 @@ it.each([
   expect((await notesOf(text)).filter((note) => note.includes('retransmit'))).toHaveLength(count);
 });
 
+const BUSY = 'clients: 20, operations-per-second: 100000';
+const slowDisks = (on: string, length: string) =>
+  `timeline: [{at: 0s, for: ${length}, disk: {on: ${on}, latency: 20ms..30ms}}]`;
+
+it.each([
+  ['slow disks and busy clients', 1, BUSY, 'disk: {latency: 20ms..30ms}'],
+  ['a lasting slowdown of all disks', 1, BUSY, slowDisks('all', '3s')],
+  ['a light load', 0, 'operations-per-second: 10', 'disk: {latency: 20ms..30ms}'],
+  ['one client', 0, 'clients: 1, operations-per-second: 100000', 'disk: {latency: 20ms..30ms}'],
+  ['distant replicas', 0, BUSY, 'disk: {latency: 5ms}\nnetwork: {latency: 40ms}'],
+  ['one slow follower', 0, 'operations-per-second: 100', slowDisks('follower', '3s')],
+  ['a short slowdown', 0, 'operations-per-second: 100', slowDisks('all', '1s')],
+])('with %s, %i notes say that the disks are saturated', async (_name, count, workload, text) => {
+  const { notes = [] } = await run(`duration: 3s\nworkload: {${workload}}\n${text}`);
+  expect(notes.filter((note) => note.includes('saturated'))).toHaveLength(count);
+});
+
 describe('a measured value', () => {
   it.each([
     ['latency: 15.5ms', { latency: { fromMs: 16, toMs: 16 } }],
