@@ -64,9 +64,12 @@ export type AcceptClient = (channel: ClientChannel, identify?: IdentifyClient) =
 
 /**
  * Returns who the client is, and its rights at this moment. Returns null after closing the channel, if the client
- * must authenticate again.
+ * must authenticate again. The admin service passes the call that it is about to run, and a transport may ignore it.
  */
-export type IdentifyClient = () => ClientIdentity | null;
+export type IdentifyClient = (call?: {
+  readonly operation: string;
+  readonly group: string;
+}) => ClientIdentity | null;
 
 export interface ClientIdentity {
   /** The remote address of the client's connection. */

@@ -1,8 +1,7 @@
-import { decodeAdminRequest } from '../../common/admin/protocol.ts';
 import type { NodeStatus } from '../../common/status/node-status.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import type { AcceptClientOrMember } from '../../transport/channels/member-channel.ts';
-import type { AcceptClient, ClientIdentity } from '../../transport/client-channel.ts';
+import type { AcceptClient } from '../../transport/client-channel.ts';
 
 // The channel carries the admin protocol.
 export { BACKUP_CHANNEL } from '../../transport/channels/member-channel.ts';
@@ -34,25 +33,14 @@ export function acceptBackups(acceptAdmin: AcceptClient, policy: BackupPolicy): 
   );
 }
 
-/** @param acceptAdmin - The admin service. It asks who the caller is for each call, while it receives that call. */
+/** Serves the admin API, but lets `refusalOf` decide each call of a caller whose certificate lacks the admin right. */
 function restricted(acceptAdmin: AcceptClient, refusalOf: (request: Request) => string | null): AcceptClient {
-  return (channel, identify) => {
-    let problem: string | null = null;
-    const identifyForCall = (): ClientIdentity | null => {
-      const identity = identify === undefined ? { address: 'unknown', certificate: null } : identify();
-      if (!identity?.certificate?.adminProblem) return identity;
-      return { ...identity, certificate: { ...identity.certificate, adminProblem: problem } };
-    };
-    const admin = acceptAdmin(channel, identifyForCall);
-    return {
-      receive: (message) => {
-        const request = decodeAdminRequest(message);
-        if (request.kind === 'call') problem = refusalOf(request);
-        admin.receive(message);
-      },
-      closed: (reason) => admin.closed(reason),
-    };
-  };
+  return (channel, identify = () => ({ address: 'unknown', certificate: null })) =>
+    acceptAdmin(channel, (request) => {
+      const identity = identify();
+      if (request === undefined || !identity?.certificate?.adminProblem) return identity;
+      return { ...identity, certificate: { ...identity.certificate, adminProblem: refusalOf(request) } };
+    });
 }
 
 /** Serves the application's own thread, which can read the member's files anyway. */

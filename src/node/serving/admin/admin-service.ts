@@ -146,7 +146,7 @@ export class AdminService {
   #onCall(client: AdminClient, request: CallRequest): void {
     const { channel, calls } = client;
     if (calls.has(request.id)) throw new MalformedFrame(`admin call ${request.id} is already running`);
-    const identity = client.identify();
+    const identity = client.identify(request);
     if (identity === null) return;
     const caller = { address: identity.address, subject: identity.certificate?.subject ?? null };
     const refusal = this.#refusalOf(identity);
