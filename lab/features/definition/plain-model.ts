@@ -77,11 +77,8 @@ export class PlainModel {
    * @param ofLeader - The leader's active commands, if the cluster replicates writes. Any other then fails, without a record.
    * @returns the outcome, and whether it is that of an earlier attempt.
    */
-  apply(
-    [, name, input, key, , keepMs = 0]: readonly [...Envelope],
-    meta: TimedMeta,
-    ofLeader?: readonly string[],
-  ): [Outcome, boolean] {
+  apply(envelope: Envelope, meta: TimedMeta, ofLeader?: readonly string[]): [Outcome, boolean] {
+    const { name, input, key, keepMs } = fieldsOf(envelope);
     const { calls } = this.state;
     for (const [old, { until }] of Object.entries(calls)) if (until <= meta.time) delete calls[old];
     const earlier = key === undefined ? undefined : calls[key];
@@ -128,7 +125,8 @@ export class PlainModel {
     });
   }
 
-  query([, name, input]: Envelope): Outcome {
+  query(envelope: Envelope): Outcome {
+    const { name, input } = fieldsOf(envelope);
     return outcomeOf(() => this.#options.queries[name]?.(this.db, input));
   }
 
@@ -226,4 +224,19 @@ export class PlainModel {
 function compare(a: readonly unknown[], b: readonly unknown[]): number {
   const at = a.findIndex((part, position) => part !== b[position]);
   return at < 0 ? 0 : (a[at] as number) < (b[at] as number) ? -1 : 1;
+}
+
+interface CallFields {
+  readonly name: string;
+  readonly input: unknown;
+  /** The idempotency key, if the call has one. */
+  readonly key: string | undefined;
+  /** The time for which that key is kept. */
+  readonly keepMs: number;
+}
+
+/** Leaves out the hash of the call, because the model compares the name and the input themselves. */
+function fieldsOf(envelope: Envelope): CallFields {
+  const [_format, name, input, key, _hash, keepMs = 0] = envelope;
+  return { name, input, key, keepMs };
 }
