@@ -54,10 +54,15 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   readonly id: string;
   /** The label `group` of the metrics: the node's group, or empty on a client. */
   readonly group: string;
+  /** A watched key-value store, with revisions and transactions. See docs/guide/keys-and-watches.md. */
   readonly kv: KeyValueStore<Value>;
+  /** Leases, which delete their keys and release their locks when they are no longer renewed. */
   readonly leases: Leases;
+  /** Named locks with fencing tokens, in the shape of the Web Locks API. See docs/guide/locks-and-jobs.md. */
   readonly locks: Locks;
+  /** Leader elections among your own processes. The winner publishes a value, such as its address. */
   readonly elections: Elections;
+  /** Scheduled jobs. Each occurrence runs on one of the instances that have scheduled the job. See docs/guide/locks-and-jobs.md. */
   readonly jobs: Jobs;
   readonly #closed = new AbortController();
   readonly #connection: Connection;

@@ -117,13 +117,19 @@ export class Service<Value = unknown, Module = unknown>
   extends EventEmitter<ServiceEvents>
   implements AsyncDisposable
 {
+  /** The name of this instance. For a member, it is its id in the cluster. */
   readonly id: string;
-  /** The coordinator runs on the application's thread, so an application that hangs loses its locks. */
+  /** The owner of `kv`, `locks`, `leases`, `elections` and `jobs`. It runs on the application's thread, so an application that hangs loses its locks. */
   readonly coordinator: Coordinator<Value>;
+  /** A watched key-value store, with revisions and transactions. See docs/guide/keys-and-watches.md. */
   readonly kv: Coordinator<Value>['kv'];
+  /** Named locks with fencing tokens, in the shape of the Web Locks API. See docs/guide/locks-and-jobs.md. */
   readonly locks: Coordinator['locks'];
+  /** Leases, which delete their keys and release their locks when they are no longer renewed. */
   readonly leases: Coordinator['leases'];
+  /** Leader elections among your own processes. The winner publishes a value, such as its address. */
   readonly elections: Coordinator['elections'];
+  /** Scheduled jobs. Each occurrence runs on one of the instances that have scheduled the job. See docs/guide/locks-and-jobs.md. */
   readonly jobs: Coordinator['jobs'];
   readonly #settings: MemberSettings;
   readonly #options: ServiceOptions;
@@ -339,6 +345,7 @@ export class Service<Value = unknown, Module = unknown>
     return this.#closing;
   }
 
+  /** The same as `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
