@@ -1,6 +1,9 @@
 // The second half of `npm run build`. It calls the bundler's API, whose command line would list every file.
 import { build, type Plugin, rolldown } from 'rolldown';
 import { packageBundle } from './package-bundle.ts';
+import { ignoreUnreachableDeclarations } from './unreachable-declarations.ts';
+
+ignoreUnreachableDeclarations();
 
 await build([
   packageBundle,
