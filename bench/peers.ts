@@ -79,6 +79,7 @@ async function measure(scratch: string, plan: Plan): Promise<Results> {
   progress('Done');
   return {
     date: new Date().toISOString().slice(0, 10),
+    release: JSON.parse(await readFile(join(root, 'package.json'), 'utf8')).version,
     commit: commit?.stdout.trim() ?? 'unknown',
     machine: `${availableParallelism()} cores (${cpus()[0]?.model.trim() ?? 'unknown processor'}), ${type()}, Node ${process.versions.node}`,
     stealPercent: stealPercent(),

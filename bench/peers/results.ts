@@ -8,6 +8,8 @@ export const RATES = [1000, 4000, 16_000];
 export interface Results {
   /** The day of the run, as YYYY-MM-DD. */
   readonly date: string;
+  /** The version in `package.json`. */
+  readonly release: string;
   readonly commit: string;
   readonly machine: string;
   readonly stealPercent: number | null;

@@ -8,14 +8,23 @@ import {
   type Results,
   type Spread,
   type SystemId,
+  type SystemResults,
 } from './results.ts';
 
-export function formatTables({ date, commit, machine, stealPercent, plan, systems }: Results): string {
+export function formatTables({
+  date,
+  release,
+  commit,
+  machine,
+  stealPercent,
+  plan,
+  systems,
+}: Results): string {
   const steal = stealPercent === null ? '' : `, with ${stealPercent.toFixed(1)}% steal time`;
   const spread = ({ median, min, max }: Spread): string =>
     `${formatMs(median)} (${formatMs(min)} to ${formatMs(max)})`;
   return [
-    `Measured on ${date} at commit \`${commit}\`, on ${machine}${steal}.`,
+    `Measured on ${date} at commit \`${commit}\` of ${release}, on ${machine}${steal}.`,
     `**Throughput** in writes/s: the median of ${plan.rounds} rounds of ${plan.closedSeconds} s, and their range.`,
     table(
       CALLERS.map(formatCallers),
@@ -47,21 +56,32 @@ export function formatTables({ date, commit, machine, stealPercent, plan, system
   ].join('\n\n');
 }
 
-/** Returns the headline figures, as a Markdown list. Its wording does not depend on which system is ahead. */
-export function formatHeadline({ machine, systems }: Results): string {
-  const find = (id: SystemId) => systems.find((system) => system.id === id);
-  const writes = (id: SystemId, callers: number): string =>
-    formatNumber(find(id)?.closed[callers]?.perSecond ?? Number.NaN);
-  const failover = (id: SystemId): string => formatMs(find(id)?.outages?.failoverMs.median ?? Number.NaN);
-  const nameOf = (id: SystemId): string => find(id)?.name.replace(/,.*/, '') ?? '';
-  const beside = (id: SystemId, sentence: string): string =>
-    find(id) === undefined ? '' : `\n  ${sentence}`;
+/** Returns the cells of this benchmark's rows in the README's table. Their first cells name the loads. */
+export function headlineRows({ release, systems }: Results): string[][] {
+  const rowOf = (
+    load: string,
+    ids: readonly SystemId[],
+    figureOf: (system: SystemResults) => string,
+  ): string[] => {
+    const [own, peer] = ids.map((id) => systems.find((system) => system.id === id));
+    return [
+      load,
+      own === undefined ? 'Not measured' : figureOf(own),
+      peer === undefined ? 'Not measured' : `${peer.name.replace(/,.*/, '')}, ${figureOf(peer)}`,
+      `[${release}](bench/README.md#comparison-with-other-systems)`,
+    ];
+  };
+  const writes = (callers: number) => (system: SystemResults) =>
+    `${formatNumber(system.closed[callers]?.perSecond ?? Number.NaN)}/s`;
   return [
-    `- With a hand-written counter and no snapshots, three replicas on one machine with ${machine.replace(/ \(.*/, '')}\n  commit ${writes('kontiki', 1)} durable writes/s for one caller, and ${writes('kontiki', 256)} for 256 callers.` +
-      beside('c-raft', `${nameOf('c-raft')} commits ${writes('c-raft', 1)} and ${writes('c-raft', 256)}.`),
-    `- A client's writes resume ${failover('kontiki-client')} after \`kill -9\` of the leader (median).` +
-      beside('etcd', `With ${nameOf('etcd')} they resume after ${failover('etcd')}.`),
-  ].join('\n');
+    rowOf('Writes to a counter, one caller', ['kontiki', 'c-raft'], writes(1)),
+    rowOf('Writes to a counter, 256 callers', ['kontiki', 'c-raft'], writes(256)),
+    rowOf(
+      'Median time without writes after `kill -9` of the leader',
+      ['kontiki-client', 'etcd'],
+      ({ outages }) => formatMs(outages?.failoverMs.median ?? Number.NaN),
+    ),
+  ];
 }
 
 function table(heads: readonly string[], body: readonly (readonly string[])[]): string {

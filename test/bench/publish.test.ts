@@ -15,6 +15,7 @@ function resultsWith(perSecond: number): Results {
   const spread = { median: 47, min: 40, max: 60 };
   return {
     date: '2026-01-01',
+    release: '1.2.3',
     commit: 'abcdef01',
     machine: '2 cores (some processor), Linux, Node 20.19.0',
     stealPercent: null,
@@ -40,10 +41,14 @@ function copyPages(): { root: string; read: (path: string) => string } {
   return { root, read: (path) => readFileSync(join(root, path), 'utf8') };
 }
 
-it('publishing replaces all earlier figures, and leaves the text outside the markers unchanged', async () => {
+it('publishing replaces all earlier figures, and leaves the text outside its markers and rows unchanged', async () => {
   const { root, read } = copyPages();
   const prose = (): string[] =>
-    ['README.md', 'bench/README.md'].map((page) => read(page).replace(/from here -->.*<!-- to here/s, ''));
+    ['README.md', 'bench/README.md'].map((page) =>
+      read(page)
+        .replace(/from here -->.*<!-- to here/s, '')
+        .replace(/^\|.*#comparison-with-other-systems\) \|$/gm, ''),
+    );
   const before = prose();
   await publish(resultsWith(987_000), root);
   const paths = await publish(resultsWith(654_000), root);
