@@ -30,11 +30,10 @@ export async function benchDefinitions(scratch: string, rounds: number): Promise
     [
       ['map', SMALL],
       ['table', SMALL],
-      ['full', SMALL],
     ],
     async (clusters) => {
       console.log('\nDurable writes on three processes, with 100,000 rows');
-      row('', 'Map', 'definition', 'times Map', 'with extras', 'times Map');
+      row('', 'Map', 'definition', 'times Map');
       for (const callers of [1, 64])
         printFigures(`writes/s, ${callers} at once`, await measureInTurn(clusters, callers, rounds));
     },
@@ -61,25 +60,17 @@ export async function benchDefinitions(scratch: string, rounds: number): Promise
         );
       },
     );
+  await compareSlowHandlers(scratch, rounds);
   await benchLimits(scratch, ['tables']);
 }
 
-/** Runs the `replicate` benchmark, which measures a definition's two modes beside each other. */
-export async function benchReplicate(scratch: string, rounds: number): Promise<void> {
-  console.log('\nDurable writes/s on three processes');
-  row('', 'commands', 'writes', 'times');
-  const cases = [
-    ['one row', 'table', SMALL, [1, 64]],
-    ['with extras', 'full', SMALL, [64]],
-    ['5 ms, remote', 'slow', 1000, [64]],
-  ] as const;
-  for (const [name, form, rows, counts] of cases) {
-    const kinds = (['commands', 'writes'] as const).map((mode) => [form, rows, mode] as const);
-    await withClusters(scratch, 3, kinds, async (clusters) => {
-      for (const callers of counts)
-        printFigures(`${name}, ${callers} at once`, await measureInTurn(clusters, callers, rounds));
-    });
-  }
+function compareSlowHandlers(scratch: string, rounds: number): Promise<void> {
+  const kinds = (['commands', 'writes'] as const).map((mode) => ['slow', 1000, mode] as const);
+  return withClusters(scratch, 3, kinds, async (clusters) => {
+    console.log('\nHandlers of 5 ms, called on a follower with round trips of 20 ms');
+    row('', 'commands', 'writes', 'times');
+    printFigures('writes/s, 64 at once', await measureInTurn(clusters, 64, rounds));
+  });
 }
 
 function printFigures(name: string, figures: readonly Figures[]): void {

@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { benchBuilds } from './builds.ts';
 import { benchBusyApp } from './busy-app.ts';
 import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
-import { benchDefinitions, benchReplicate } from './definitions.ts';
+import { benchDefinitions } from './definitions.ts';
 import { benchDiskState } from './disk-state.ts';
 import { OPERATIONS, type Operation } from './distance/workload.ts';
 import { benchDistance } from './distance.ts';
@@ -15,6 +15,7 @@ import { benchFidelity } from './fidelity.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
 import { benchJobs } from './jobs.ts';
+import { benchLadder } from './ladder.ts';
 import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
 import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
@@ -53,7 +54,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
   },
   definitions: (rounds = 5) => benchDefinitions(scratch, rounds),
-  replicate: (rounds = 5) => benchReplicate(scratch, rounds),
+  ladder: (clusters = 5) => benchLadder(scratch, flags.other, clusters),
   tables: () => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, flags.other),
   'tables-apart': (roundTripMs = 2) =>
     benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other),
@@ -97,7 +98,7 @@ const program = new Command('npm run bench --')
   .option('--short', 'run coordination, distance, peers and reads briefly, for rough figures')
   .option(
     '--other <checkout>',
-    'the built checkout with which builds, distance, reads, service, start, tables and watches compare this one',
+    'the built checkout with which builds, distance, ladder, reads, service, start, tables and watches compare this one',
   )
   .option('--publish', 'write the results of peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')

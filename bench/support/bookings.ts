@@ -1,5 +1,4 @@
-// One state machine in several forms, for the benchmarks `definitions` and `replicate`. Its command reads a booking, and replaces it.
-import { z } from 'zod';
+// One state machine in several forms, for the benchmark `definitions`. Its command reads a booking, and replaces it.
 import {
   CommandRefused,
   decodeItems,
@@ -12,20 +11,19 @@ import {
   table,
 } from '../../src/index.ts';
 
-/** `full` is a definition with a schema and an index, whose calls have idempotency keys. The handler of `slow` takes 5 ms. */
-export type Form = 'map' | 'table' | 'full' | 'slow';
+/** The handler of `slow` takes 5 ms. */
+export type Form = 'map' | 'table' | 'slow';
 export type Mode = 'writes' | 'commands';
 
-const Booking = z.object({
-  id: z.string(),
-  room: z.string(),
-  guest: z.string(),
-  from: z.int(),
-  nights: z.int(),
-  price: z.number(),
-  state: z.string(),
-});
-export type Booking = z.infer<typeof Booking>;
+export interface Booking {
+  readonly id: string;
+  readonly room: string;
+  readonly guest: string;
+  readonly from: number;
+  readonly nights: number;
+  readonly price: number;
+  readonly state: string;
+}
 
 /** Returns the booking for the nth command. Consecutive ones lie far apart among the `rows` keys. */
 export function bookingOf(n: number, rows: number): Booking {
@@ -79,13 +77,6 @@ function bookSlowly(db: Tables<typeof tables>, booking: Booking): Booking {
 const definitionsOf = (replicate: Mode) => ({
   table: defineStateMachine({ replicate, tables, commands, queries: {} }),
   slow: defineStateMachine({ replicate, tables, commands: { ...commands, book: bookSlowly }, queries: {} }),
-  full: defineStateMachine({
-    replicate,
-    tables: { bookings: table((booking: Booking) => booking.id, { stay: ({ room, from }) => [room, from] }) },
-    inputs: { book: Booking },
-    commands,
-    queries: {},
-  }),
 });
 
 export interface Bookings {
@@ -118,12 +109,7 @@ export async function openBookings(
     stateMachine: definition.create(),
   });
   const { book, fill } = definition.bind(node);
-  const keyOf = ({ from }: Booking): string => `${Math.imul(from, 0x9e3779b1) >>> 0}`.padEnd(36, '-');
-  return {
-    node,
-    fill,
-    book: form !== 'full' ? book : (booking) => book(booking, { idempotencyKey: keyOf(booking) }),
-  };
+  return { node, fill, book };
 }
 
 /** Stores the bookings of the first `rows` commands. */

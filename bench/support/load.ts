@@ -28,6 +28,12 @@ export interface Measured {
   readonly p99Ms: number;
 }
 
+/** The latency of each call of a load, and the time that all of them took. */
+export interface TimedCalls {
+  readonly latenciesMs: readonly number[];
+  readonly elapsedMs: number;
+}
+
 /** The `RaftNode` or `Client` that receives the load. */
 export interface LoadTarget {
   propose(value: Uint8Array): Promise<unknown>;
@@ -60,6 +66,15 @@ export async function offerCalls(
   { perSecond, seconds }: Pick<OfferedLoad, 'perSecond' | 'seconds'>,
   time: Clock = clock,
 ): Promise<Measured> {
+  return summarize(await runOffered(call, { perSecond, seconds }, time));
+}
+
+/** Like `offerCalls`, but returns every latency. */
+export async function runOffered(
+  call: () => Promise<unknown>,
+  { perSecond, seconds }: Pick<OfferedLoad, 'perSecond' | 'seconds'>,
+  time: Clock = clock,
+): Promise<TimedCalls> {
   const startedAt = time.now();
   const countsFrom = startedAt + OFFER_WARM_MS;
   const total = Math.ceil((OFFER_WARM_MS / 1000 + seconds) * perSecond);
@@ -80,7 +95,7 @@ export async function offerCalls(
     };
     startDueCalls();
   });
-  return summarize(latencies, time.now() - countsFrom);
+  return { latenciesMs: latencies, elapsedMs: time.now() - countsFrom };
 }
 
 /** Runs a closed-loop load of `call`, which receives the caller's number. Counting starts after half a second. */
@@ -89,25 +104,30 @@ export async function measureCalls(
   callers: number,
   seconds: number,
 ): Promise<Measured> {
-  const runCaller = async (caller: number, untilMs: number, latencies: number[]): Promise<void> => {
-    while (clock.now() < untilMs) {
-      const calledAt = clock.now();
-      await call(caller);
-      latencies.push(clock.now() - calledAt);
-    }
-  };
-  const runCallers = async (durationMs: number): Promise<number[]> => {
-    const latencies: number[] = [];
-    const untilMs = clock.now() + durationMs;
-    await Promise.all(Array.from({ length: callers }, (_, at) => runCaller(at, untilMs, latencies)));
-    return latencies;
-  };
-  await runCallers(500);
-  const startedAt = clock.now();
-  return summarize(await runCallers(seconds * 1000), clock.now() - startedAt);
+  await runCallers(call, callers, 0.5);
+  return summarize(await runCallers(call, callers, seconds));
 }
 
-function summarize(latenciesMs: readonly number[], elapsedMs: number): Measured {
+/** Like `measureCalls`, but counts from the first call, and returns every latency. */
+export async function runCallers(
+  call: (caller: number) => Promise<unknown>,
+  callers: number,
+  seconds: number,
+): Promise<TimedCalls> {
+  const latenciesMs: number[] = [];
+  const startedAt = clock.now();
+  const runCaller = async (caller: number): Promise<void> => {
+    while (clock.now() < startedAt + seconds * 1000) {
+      const calledAt = clock.now();
+      await call(caller);
+      latenciesMs.push(clock.now() - calledAt);
+    }
+  };
+  await Promise.all(Array.from({ length: callers }, (_, at) => runCaller(at)));
+  return { latenciesMs, elapsedMs: clock.now() - startedAt };
+}
+
+function summarize({ latenciesMs, elapsedMs }: TimedCalls): Measured {
   const latencies = Float64Array.from(latenciesMs);
   return {
     kind: 'measured',

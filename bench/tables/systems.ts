@@ -1,31 +1,48 @@
-// Starts the databases of the `tables` benchmark.
+// Starts the databases of the benchmarks `tables` and `ladder`.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Link } from '../distance/workload.ts';
 import { killChild } from '../support/ipc.ts';
 import { PostgresServers } from '../support/postgres-servers.ts';
+import type { NodeStep } from './node-calls.ts';
 import { SCHEMA } from './postgres-calls.ts';
-import type { PeerPorts } from './workload.ts';
+import { type PeerPorts, ROWS } from './workload.ts';
+
+export const THIS_BUILD = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** How one server of the application opens its calls. */
 export interface Access {
   readonly module: string;
   readonly options: object;
+  /** The number of rows in the table. */
+  readonly rows: number;
 }
 
 export interface System {
+  /** True for a database that runs in processes of its own, and needs no warm-up. */
+  readonly isPeer: boolean;
+  /** Whether every write has an idempotency key, whatever the load. */
+  readonly hasKeys?: boolean;
   /** Returns the access of one server for each link. */
   start(links: readonly Link[]): Promise<Access[]>;
   close(): Promise<unknown>;
 }
 
-/** The members run inside the servers, from a project that has the given checkout as its package `kontiki`. */
-export function kontiki(build: string, directory: string, thread: 'worker' | 'main' = 'worker'): System {
+/**
+ * The members run inside the servers, from a project that has the given checkout as its package `kontiki`.
+ *
+ * @param setup - The thread of a member from `start()`, or a step of the ladder that opens its node itself.
+ */
+export function kontiki(
+  build: string,
+  directory: string,
+  setup: 'worker' | 'main' | NodeStep = 'worker',
+): System {
   const packages = join(directory, 'node_modules');
-  const file = join(directory, 'calls.mjs');
+  const isStarted = typeof setup === 'string';
   mkdirSync(packages, { recursive: true });
   symlinkSync(build, join(packages, 'kontiki'), 'junction');
   symlinkSync(
@@ -33,19 +50,22 @@ export function kontiki(build: string, directory: string, thread: 'worker' | 'ma
     join(packages, 'zod'),
     'junction',
   );
-  copyFileSync(new URL('kontiki-calls.js', import.meta.url), file);
+  for (const file of ['kontiki-calls.js', 'node-calls.js'])
+    copyFileSync(new URL(file, import.meta.url), join(directory, file));
   // Without a manifest of its own, the project would import the checkout around it.
-  writeFileSync(join(directory, 'package.json'), '{}');
+  writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
   return {
+    isPeer: false,
     async start(links) {
       const endpoints = links.map(({ far }, at) => `n${at}=127.0.0.1:${far}`);
       return links.map(({ near }, at) => ({
-        module: pathToFileURL(file).href,
+        module: pathToFileURL(join(directory, isStarted ? 'kontiki-calls.js' : 'node-calls.js')).href,
+        rows: isStarted ? ROWS : setup.rows,
         options: {
           id: `n${at}`,
           directory: join(directory, `n${at}`),
           endpoints,
-          thread,
+          ...(isStarted ? { thread: setup } : setup),
           listen: `127.0.0.1:${near}`,
         },
       }));
@@ -57,6 +77,7 @@ export function kontiki(build: string, directory: string, thread: 'worker' | 'ma
 export function postgres(programs: string, directory: string): System {
   const servers = new PostgresServers(programs, directory);
   return {
+    isPeer: true,
     async start(links) {
       await servers.start(links, SCHEMA);
       return accessToPeer('postgres-calls.js', links);
@@ -89,6 +110,7 @@ export function redis(directory: string): System {
     });
   };
   return {
+    isPeer: true,
     async start(links) {
       const [primary, ...replicas] = links as [Link, ...Link[]];
       await serve(primary.near, 'Ready to accept');
@@ -105,6 +127,7 @@ function accessToPeer(file: string, links: readonly Link[]): Access[] {
   const [{ near, far }] = links as [Link];
   return links.map((link, at) => ({
     module: new URL(file, import.meta.url).href,
+    rows: ROWS,
     options: { primary: at === 0 ? near : far, local: link.near } satisfies PeerPorts,
   }));
 }

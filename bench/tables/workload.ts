@@ -20,6 +20,8 @@ export interface Calls {
   booking(id: string, isLocal: boolean): Promise<unknown>;
   /** Returns the first 50 bookings of a room, by day. */
   stays(room: string): Promise<unknown>;
+  /** Returns how many callers run on this server, if the servers do not share them equally. */
+  callersOf?(perServer: number): number;
 }
 
 /** The ports on which one server of the application reaches a peer. */
