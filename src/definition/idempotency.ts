@@ -4,9 +4,9 @@ import { TIME_STEP_MS } from '../storage/time-record.ts';
 import { type Outcome, refusalOutcome, settle } from './envelope.ts';
 import { invalidValue, keyReused } from './refusals.ts';
 import { CELL, type Database } from './tables/database.ts';
-import { decodeHead } from './tables/row-reader.ts';
+import type { ExpiryQueue } from './tables/expiry-queue.ts';
+import { decodeItemAt } from './tables/row-reader.ts';
 import { type Encoded, ROW_BYTES_MAX } from './tables/row-writer.ts';
-import { PREFIX_END } from './tables/sort-key.ts';
 import type { Store } from './tables/store.ts';
 
 /** The name of the timer that deletes expired records. */
@@ -39,8 +39,8 @@ export class IdempotentCalls {
     this.#database = database;
     this.#records = database.add('#calls', {
       key: ([key]: CallRecord) => key,
-      indexes: { until: ([, , until]: CallRecord) => until },
-      indexed: headOf,
+      indexes: {},
+      expiryOf: (record) => decodeItemAt(record, 2) as number,
     });
     this.#timer = database.add(EXPIRY_TIMER, CELL);
   }
@@ -84,8 +84,7 @@ export class IdempotentCalls {
    */
   startTimer({ time, timers }: TimedMeta): void {
     if (this.#records.size === 0 || this.#timer.size > 0) return;
-    const [first] = this.#records.treeOf('until').values('', PREFIX_END);
-    const untilMs = headOf(first as string)[2] - time;
+    const untilMs = this.#expiries.firstTime - time;
     const delayMs = Math.min(Math.max(untilMs, EXPIRY_DELAY_MS_MIN), EXPIRY_DELAY_MS_MAX);
     timers.set(EXPIRY_TIMER, untilMs <= 0 ? 0 : delayMs);
     this.#timer.put([true], this.#database.undo);
@@ -95,6 +94,10 @@ export class IdempotentCalls {
     this.#timer.clear(this.#database.undo);
     this.expire(meta.time, EXPIRED_PER_TIMER);
     this.startTimer(meta);
+  }
+
+  get #expiries(): ExpiryQueue {
+    return this.#records.content.expiries as ExpiryQueue;
   }
 
   /** Returns false if the record is too large. */
@@ -110,20 +113,14 @@ export class IdempotentCalls {
 
   /** Deletes at most `countMax` records, and stops early once they add up to the size of the largest. */
   expire(time: number, countMax: number): void {
-    const keys: string[] = [];
+    const expiries = this.#expiries;
     let bytes = 0;
-    for (const row of this.#records.treeOf('until').values('', this.#records.sortKeyOf(time + 1))) {
-      keys.push(headOf(row)[0]);
-      bytes += row.length;
-      if (keys.length === countMax || bytes >= ROW_BYTES_MAX) break;
+    for (let left = countMax; left > 0 && bytes < ROW_BYTES_MAX && expiries.firstTime < time + 1; left -= 1) {
+      const key = expiries.firstKey as string;
+      bytes += (this.#records.content.rows.get(key) as Encoded).length;
+      this.#records.write(key, undefined, this.#database.undo);
     }
-    for (const key of keys) this.#records.delete(key, this.#database.undo);
   }
-}
-
-/** Leaves out the outcome, which is most of a record. */
-function headOf(record: Encoded): readonly [key: string, hash: number, until: number] {
-  return decodeHead(record, 3) as [string, number, number];
 }
 
 function tooLarge(): CommandRefused {

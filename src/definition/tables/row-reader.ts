@@ -17,9 +17,9 @@ export function decodeRow(row: Encoded): unknown {
   return new RowReader(row).value();
 }
 
-/** Returns the first items of a row that is a list, without decoding the others. */
-export function decodeHead(row: Encoded, length: number): unknown[] {
-  return new RowReader(row).head(length);
+/** Returns one item of a row that is a list. Of the items before it, the strings are skipped and not decoded. */
+export function decodeItemAt(row: Encoded, position: number): unknown {
+  return new RowReader(row).itemAt(position);
 }
 
 class RowReader {
@@ -57,9 +57,20 @@ class RowReader {
     }
   }
 
-  head(length: number): unknown[] {
+  itemAt(position: number): unknown {
     this.#byte();
-    return this.#items(Math.min(length, this.#size()));
+    this.#size();
+    for (let left = position; left > 0; left -= 1) this.#skip();
+    return this.value();
+  }
+
+  #skip(): void {
+    if (this.#row.charCodeAt(this.#at) !== Tag.string) this.value();
+    else {
+      this.#at += 1;
+      const length = this.#size();
+      this.#at += length;
+    }
   }
 
   #fields(): object {

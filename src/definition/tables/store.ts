@@ -1,6 +1,7 @@
 import type { Steps } from '../../platform/steps.ts';
 import { invalidValue } from '../refusals.ts';
 import { EntrySorter } from './entry-sorter.ts';
+import { ExpiryQueue } from './expiry-queue.ts';
 import { finish, hashKey, mix } from './hash.ts';
 import { hasUnindexedRow, type IndexContent, type IndexContext, TableIndex, type Undo } from './indexes.ts';
 import { KeyCheck } from './key-check.ts';
@@ -14,8 +15,8 @@ import { Tree } from './tree.ts';
 export interface Keys {
   key(row: never): unknown;
   readonly indexes: Readonly<Record<string, (row: never) => unknown>>;
-  /** Decodes the part of a row that the indexes need. Default: all of it. */
-  readonly indexed?: (row: Encoded) => unknown;
+  /** Returns the time at which a row expires. Only Kontiki's own tables have this function, which must not throw. */
+  readonly expiryOf?: (row: Encoded) => number;
 }
 
 /** All that a table holds. */
@@ -23,6 +24,8 @@ export interface Content {
   /** Maps sort keys to encoded rows. */
   readonly rows: Tree;
   readonly indexes: readonly IndexContent[];
+  /** Null unless the table has `expiryOf`. */
+  readonly expiries: ExpiryQueue | null;
   /**
    * The sum of the rows' hashes, as a signed 32-bit integer. It does not depend on the order of the writes.
    */
@@ -58,6 +61,8 @@ export interface Shared extends IndexContext {
 /** The memory that a key or a row takes besides its text: the header of a string, its padding, and a place in a leaf. */
 const STRING_BYTES = 36;
 export const ROW_OVERHEAD_BYTES = 2 * STRING_BYTES;
+/** The memory of a row's entry in an `ExpiryQueue`, with the spare capacity of its arrays. */
+const EXPIRY_BYTES = 24;
 
 /** Holds the rows of one table or cell, and keeps its indexes and its hash in step with them. */
 export class Store {
@@ -94,9 +99,9 @@ export class Store {
     return rows.keyBytes + rows.valueBytes + ROW_OVERHEAD_BYTES * rows.size + this.indexBytes;
   }
 
-  /** The part of `memoryBytes` that the indexes take. */
+  /** The part of `memoryBytes` that the indexes and the expiries take. */
   get indexBytes(): number {
-    let bytes = 0;
+    let bytes = this.content.expiries === null ? 0 : EXPIRY_BYTES * this.size;
     for (const { entries } of this.content.indexes) bytes += entries.keyBytes + STRING_BYTES * entries.size;
     return bytes;
   }
@@ -108,9 +113,9 @@ export class Store {
 
   /** Returns a copy that later writes do not affect, in a time that does not depend on the number of rows. */
   freeze(): Content {
-    const { rows, indexes, hash } = this.content;
+    const { rows, indexes, expiries, hash } = this.content;
     const copies = indexes.map(({ entries, duplicates }) => ({ entries: entries.clone(), duplicates }));
-    return { rows: rows.clone(), indexes: copies, hash };
+    return { rows: rows.clone(), indexes: copies, expiries: expiries?.clone() ?? null, hash };
   }
 
   /** @throws CommandRefused if `key` is not a key. */
@@ -190,11 +195,13 @@ export class Store {
   /** Returns the functions that fill this table, which must be empty, from a snapshot. No query may run until they have finished. */
   loader(): TableLoader {
     const { content } = this;
+    const { expiryOf } = this.#keys;
     const indexes = this.#indexes.map((index, at) => ({ index, at, sorter: new EntrySorter() }));
     return {
       add(key, encoded, row) {
         content.rows.swap(key, encoded);
         content.hash = (content.hash + hashRow(hashKey(key), encoded)) | 0;
+        if (expiryOf !== undefined) content.expiries?.add(expiryOf(encoded), key);
         for (const { index, sorter } of indexes) {
           const entry = index.restoredEntryOf(row, key);
           if (entry !== null) sorter.add({ entry, row: encoded, keyLength: key.length });
@@ -234,7 +241,8 @@ export class Store {
   #empty(): Content {
     const { treeEntriesMax } = this.#shared;
     const indexes = this.#indexes.map(() => ({ entries: new Tree(treeEntriesMax), duplicates: 0 }));
-    return { rows: new Tree(treeEntriesMax), indexes, hash: 0 };
+    const expiries = this.#keys.expiryOf === undefined ? null : new ExpiryQueue(treeEntriesMax);
+    return { rows: new Tree(treeEntriesMax), indexes, expiries, hash: 0 };
   }
 
   /** Stores or deletes a row under a sort key, and returns whether that key had a row. */
@@ -252,7 +260,7 @@ export class Store {
 
   #write(key: string, encoded: Encoded | undefined, undo: Undo | null): boolean {
     const { content } = this;
-    const { rows, indexes, hash } = content;
+    const { rows, indexes, expiries, hash } = content;
     const before = rows.swap(key, encoded);
     if (before === encoded) return before !== undefined;
     this.#readers.onWrite(key);
@@ -264,14 +272,23 @@ export class Store {
     });
     this.#shared.journal?.push({ store: this, key, row: encoded });
     if (indexes.length > 0) this.#reindex(key, before, encoded, undo);
+    if (expiries !== null) {
+      this.#requeue(expiries, key, before, encoded);
+      undo?.push(() => this.#requeue(expiries, key, encoded, before));
+    }
     return before !== undefined;
   }
 
   /** The functions of the indexes get the same decoded row when it is added and when it is removed. */
   #reindex(key: string, before: Encoded | undefined, encoded: Encoded | undefined, undo: Undo | null): void {
-    const { indexed = decodeRow } = this.#keys;
-    const change = { key, oldRow: before && indexed(before), row: encoded && indexed(encoded), encoded };
+    const change = { key, oldRow: before && decodeRow(before), row: encoded && decodeRow(encoded), encoded };
     for (const [at, index] of this.#indexes.entries()) index.update(this.#indexAt(at), change, undo);
+  }
+
+  #requeue(expiries: ExpiryQueue, key: string, from: Encoded | undefined, to: Encoded | undefined): void {
+    const { expiryOf } = this.#keys as Required<Keys>;
+    if (from !== undefined) expiries.delete(expiryOf(from), key);
+    if (to !== undefined) expiries.add(expiryOf(to), key);
   }
 
   #indexAt(position: number): IndexContent {

@@ -45,7 +45,7 @@ export const definitionMutants: readonly Mutant[] = [
     description: 'New idempotency records delete older ones that have not expired.',
     source: SOURCE,
     file: IDEMPOTENCY,
-    edits: [{ find: 'sortKeyOf(time + 1)', plant: 'sortKeyOf(time + 150)' }],
+    edits: [{ find: 'expiries.firstTime < time + 1', plant: 'expiries.firstTime < time + 150' }],
   },
   {
     name: 'snapshot-lacks-the-records',
