@@ -26,6 +26,7 @@ import type { Store } from './tables/store.ts';
 import { TableDraft } from './writes/draft.ts';
 import { isEntryOf, WRITES_MANIFEST } from './writes/entry.ts';
 import { LoggedWrites } from './writes/logged-writes.ts';
+import { splitEntry } from './writes/split-entry.ts';
 import { changeoverWarnings, tableWarnings } from './writes/warnings.ts';
 
 /** The hooks of a defined state machine, with what the lab reads. */
@@ -73,6 +74,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   /** The version of the state, for queries. */
   #version: number;
   #isClaimed = false;
+  /** Whether the node has this very object as its state machine, and not a wrapper. */
+  #isBare = false;
 
   constructor(plan: Plan) {
     const handlers = new Handlers(plan);
@@ -149,6 +152,11 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     return this.#mode instanceof ReplayedCommands ? this.#mode : null;
   }
 
+  /** Whether other code gets the arguments and the result of `apply`, as a wrapper or a spy does. */
+  get #isObserved(): boolean {
+    return !this.#isBare || this.apply !== ownApply;
+  }
+
   #evaluationHooks(writes: LoggedWrites): EvaluationHooks {
     return {
       isActive: () => this.#mode === writes,
@@ -156,6 +164,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       draft: (context) => new TableDraft(this.#handlers, context),
       dates: writes.dates,
       isEntryOf,
+      split: (entry) => (this.#mode === writes && !this.#isObserved ? splitEntry(entry) : null),
       takeMigration: () => writes.migrations.takeRecords(),
       migrationProgress: () => writes.migrations.progress,
       triedRows: () => writes.migrations.triedRows,
@@ -202,6 +211,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     if (problems.length > 0) throw new InvalidOptions(problems);
     if (this.#plan.options.replicate === undefined) warnOfUnsetMode();
     this.#isClaimed = true;
+    this.#isBare = options.stateMachine === this;
     return () => {
       this.#isClaimed = this.#database.filled().length > 0;
     };
@@ -245,6 +255,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     await (mode ?? this.#mode).migrate(migration);
   }
 }
+
+const ownApply = DefinedMachine.prototype.apply;
 
 let hasWarnedOfMode = false;
 

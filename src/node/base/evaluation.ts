@@ -17,6 +17,8 @@ export interface EvaluationHooks {
   draft(context: DraftContext): Draft;
   /** Whether a decoded entry of a session is the result of a decoded call. */
   isEntryOf(entry: unknown, call: unknown): boolean;
+  /** Returns null if the entry must be decoded as a whole. A definition from an earlier copy of Kontiki lacks this hook. */
+  readonly split?: (entry: Uint8Array) => SplitEntry | null;
   /** Returns the records with the writes of the migration that was just tried. They precede its activation. */
   takeMigration(): readonly Uint8Array[];
   /** Applies one of those records. */
@@ -39,6 +41,15 @@ export interface EvaluationHooks {
   failingTimers(): FailingTimers | null;
   /** Answers an operator from the state as it is now. Each value is made in a short step, when it is read. */
   inspect(call: OperatorCall): Iterable<unknown>;
+}
+
+/** An entry whose result stays encoded. */
+export interface SplitEntry {
+  /** `apply` takes this in the place of the decoded entry, and returns nothing for it. */
+  readonly command: unknown;
+  /** The part of the entry that is its result, as the default codec encodes it. The end is exclusive. */
+  readonly resultFrom: number;
+  readonly resultTo: number;
 }
 
 /** The arguments of an admin call for the state machine. The audit log shows `request`, but not `data`. */

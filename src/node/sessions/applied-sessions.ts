@@ -7,6 +7,7 @@ import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { Steps } from '../../platform/steps.ts';
 import { asError, messageOf } from '../../platform/thrown-value.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
+import { EncodedResult, ExecutedEncoded } from './encoded-result.ts';
 import type { KeptAnswer, SessionChanges, SessionTableContent } from './session-content.ts';
 import { type SessionCounts, SessionTable } from './session-table.ts';
 
@@ -80,6 +81,10 @@ export class AppliedSessions {
   }
 
   #executed(index: Index, verdict: { keep(answer: KeptAnswer): void }, answer: ApplyOutcome): SessionOutcome {
+    if (answer instanceof EncodedResult) {
+      verdict.keep(answer);
+      return new ExecutedEncoded(answer);
+    }
     const kept = this.#encode(index, answer);
     verdict.keep(kept);
     const lostClass = answer.kind === 'result' && this.#results.lostClass?.() === true;
@@ -94,7 +99,11 @@ export class AppliedSessions {
   #encode(
     index: Index,
     answer: ApplyOutcome,
-  ): KeptAnswer & { readonly isLoose: boolean; readonly whyNotEncoded?: string } {
+  ): KeptAnswer & {
+    readonly bytes: Uint8Array | null;
+    readonly isLoose: boolean;
+    readonly whyNotEncoded?: string;
+  } {
     const isRefusal = answer.kind === 'refusal';
     try {
       const bytes = isRefusal ? encodeRefusal(answer.error) : this.#results.encode(answer.value);

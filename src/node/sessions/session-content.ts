@@ -22,9 +22,9 @@ export interface SessionContent {
 export interface KeptAnswer {
   /**
    * The encoded result, or null if it was never stored or has been dropped. The command is known to have been
-   * executed either way.
+   * executed either way. A string has one character for each byte.
    */
-  readonly bytes: Uint8Array | null;
+  readonly bytes: Uint8Array | string | null;
   /**
    * True if the state machine refused the command, so that the bytes encode a refusal rather than a result.
    */
@@ -34,6 +34,10 @@ export interface KeptAnswer {
    * executed the command knows it.
    */
   readonly isLoose?: boolean;
+}
+
+export function bytesOfKept(bytes: Uint8Array | string): Uint8Array {
+  return typeof bytes === 'string' ? Buffer.from(bytes, 'latin1') : bytes;
 }
 
 export interface KeptResult extends KeptAnswer {

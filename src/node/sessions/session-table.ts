@@ -9,12 +9,13 @@ import type {
 } from '../../common/sessions/session-record.ts';
 import { runAtOnce, type Steps, sortInSteps } from '../../platform/steps.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import type {
-  KeptAnswer,
-  KeptResult,
-  SessionChanges,
-  SessionContent,
-  SessionTableContent,
+import {
+  bytesOfKept,
+  type KeptAnswer,
+  type KeptResult,
+  type SessionChanges,
+  type SessionContent,
+  type SessionTableContent,
 } from './session-content.ts';
 
 /**
@@ -54,7 +55,7 @@ interface Session {
 interface HeldResult extends KeptResult {
   /** The index of the entry that opened the result's session. */
   readonly session: Index;
-  bytes: Uint8Array | null;
+  bytes: KeptAnswer['bytes'];
   isRefusal: boolean;
   /**
    * This result's node in the table's eviction list, which holds the results whose encoded bytes are still
@@ -357,7 +358,13 @@ export class SessionTable {
       return { kind: 'refused', reason: 'result-dropped', why, index };
     }
     this.#counts.repeated += 1;
-    return { kind: 'repeated', result: bytes, isRefusal, index, ...(isLoose === true && { isLoose }) };
+    return {
+      kind: 'repeated',
+      result: bytesOfKept(bytes),
+      isRefusal,
+      index,
+      ...(isLoose === true && { isLoose }),
+    };
   }
 
   /**

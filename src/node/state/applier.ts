@@ -12,9 +12,12 @@ import { sleep } from '../../platform/timer.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { CONTENT_TABLE, isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
+import { channels } from '../base/channels.ts';
 import { remedyOf } from '../base/defined-hooks.ts';
+import type { SplitEntry } from '../base/evaluation.ts';
 import type { StateMachine } from '../base/state-machine.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
+import { EncodedResult } from '../sessions/encoded-result.ts';
 import { AppliedVersions } from './applied-versions.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import type { PersistentState } from './persistence/persistent-state.ts';
@@ -448,7 +451,7 @@ export class Applier<Command, Result> {
       return (this.#records[table] ?? refuseUnknownRecord)(entry);
     try {
       if (entry.kind === 'command') return this.#applyCommand(entry.payload, entry);
-      return this.#sessions.apply(entry, this.#applyCommand, this.#sweep);
+      return this.#sessions.apply(entry, this.#applyInSession, this.#sweep);
     } catch (error) {
       throw applyFailed(entry, error);
     }
@@ -469,6 +472,18 @@ export class Applier<Command, Result> {
       return refusalOf(error);
     }
   };
+
+  /** A subscriber of the tracing channel gets the result of `apply`, which must then be decoded. */
+  readonly #applyInSession = (command: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> => {
+    const split = channels.apply.hasSubscribers ? null : this.#versions.defined?.evaluation?.split?.(command);
+    return split ? this.#applySplit(split, command, entry) : this.#applyCommand(command, entry);
+  };
+
+  #applySplit(split: SplitEntry, bytes: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> {
+    const result = new EncodedResult(bytes, split.resultFrom, split.resultTo);
+    const applying = this.#timed.apply(this.#stateMachine, split.command as Command, entry);
+    return isPromiseLike(applying) ? Promise.resolve(applying).then(() => result) : result;
+  }
 
   #finishEntry(entry: Entry, outcome: Outcome): void {
     this.#appliedIndex = entry.index;

@@ -11,7 +11,12 @@ import {
   storedFormatOf,
   versionsOf,
 } from '../../../storage/library-format.ts';
-import type { KeptResult, SessionContent, SessionTableContent } from '../../sessions/session-content.ts';
+import {
+  bytesOfKept,
+  type KeptResult,
+  type SessionContent,
+  type SessionTableContent,
+} from '../../sessions/session-content.ts';
 import type { Row } from '../tables/library-table.ts';
 import type { SnapshotHead } from '../tables/snapshot-head.ts';
 
@@ -58,7 +63,7 @@ export function resultRecord(
   { sequence, bytes, isRefusal }: KeptResult,
 ): Uint8Array {
   const kind = bytes === null ? DROPPED : isRefusal ? REFUSAL : RESULT;
-  return record(key, [session, sequence, kind], bytes ?? NO_BYTES);
+  return record(key, [session, sequence, kind], bytesOfKept(bytes ?? NO_BYTES));
 }
 
 export function rowRecord(key: string, bytes: Uint8Array): Uint8Array {

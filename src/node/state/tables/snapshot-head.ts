@@ -3,7 +3,12 @@ import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import { StorageRefused } from '../../../storage/errors.ts';
 import { type ActiveVersions, SNAPSHOT_MAGIC, TABLES_HEAD_VERSION } from '../../../storage/library-format.ts';
-import type { KeptResult, SessionContent, SessionTableContent } from '../../sessions/session-content.ts';
+import {
+  bytesOfKept,
+  type KeptResult,
+  type SessionContent,
+  type SessionTableContent,
+} from '../../sessions/session-content.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import { encodePrefix, readPrefix, type TableRows } from './table-prefix.ts';
 
@@ -183,7 +188,7 @@ function* encodeHead(content: SnapshotHead): Generator<Uint8Array | undefined, v
     for (const { sequence, index, bytes, isRefusal } of results) {
       const length = bytes === null ? -1 : bytes.length;
       yield numbers(sequence, index, isRefusal ? -2 - length : length);
-      if (bytes !== null) yield bytes;
+      if (bytes !== null) yield bytesOfKept(bytes);
     }
   }
 }

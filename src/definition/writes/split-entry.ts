@@ -1,0 +1,66 @@
+// Reads an entry (entry.ts) without decoding its result, which a replica only stores in a session and sends to the caller.
+import { unpackValue } from '../../common/codec/value-unpacker.ts';
+import type { SplitEntry } from '../../node/base/evaluation.ts';
+import type { Outcome } from '../envelope.ts';
+import { type Change, ENTRY_FORMAT, type WritesEntry } from './entry.ts';
+
+const NO_RESULT: Outcome = [1, undefined];
+const NO_CHANGES: readonly Change[] = [];
+
+/** The MessagePack tags that this file names. */
+const Tag = {
+  emptyArray: 0x90,
+  bytes8: 0xc4,
+  double: 0xcb,
+  marker: 0xd4,
+  text8: 0xd9,
+  array16: 0xdc,
+  object16: 0xde,
+} as const;
+/** The length of each value whose tag is `0xc0 + index`, or 0 if the tag does not give the length of a usual value. */
+const LENGTHS = [1, 0, 1, 1, 0, 0, 0, 0, 0, 0, 0, 9, 2, 3, 5, 9, 2, 3, 5, 9, 0, 0, 6, 10];
+const DEPTH_MAX = 20;
+
+/**
+ * Returns null unless the entry holds an accepted command whose result has only the usual types. Decoding such a result and
+ * encoding it again gives the same bytes. That matters because sessions are part of a snapshot, and earlier releases do both.
+ */
+export function splitEntry(bytes: Uint8Array): SplitEntry | null {
+  if (bytes[0] !== Tag.emptyArray + 6 || bytes[1] !== ENTRY_FORMAT) return null;
+  const outcomeAt = endOfValues(bytes, 2, 2, 0);
+  if (bytes[outcomeAt] !== Tag.emptyArray + 2 || bytes[outcomeAt + 1] !== 1) return null;
+  const rowsAt = endOf(bytes, outcomeAt + 2, 0);
+  const tag = bytes[rowsAt];
+  const changesAt = endOf(bytes, rowsAt, 0);
+  if ((tag !== Tag.bytes8 && tag !== Tag.bytes8 + 1) || changesAt >= bytes.length) return null;
+  const rows = bytes.subarray(rowsAt + (tag === Tag.bytes8 ? 2 : 3), changesAt);
+  const changes =
+    bytes[changesAt] === Tag.emptyArray ? NO_CHANGES : unpackValue(bytes.subarray(changesAt), false);
+  const command: WritesEntry = [ENTRY_FORMAT, '', 0, NO_RESULT, rows, changes as Change[]];
+  return { command, resultFrom: outcomeAt + 2, resultTo: rowsAt };
+}
+
+/** Returns the position after the value at `at`. That is not before the end of the bytes if the value is unusual. */
+function endOf(bytes: Uint8Array, at: number, depth: number): number {
+  if (at + 2 >= bytes.length || depth > DEPTH_MAX) return bytes.length;
+  const tag = bytes[at] as number;
+  if (tag < 0x80 || tag >= 0xe0) return at + 1;
+  if (tag >= 0xa0 && tag < 0xc0) return at + 1 + (tag - 0xa0);
+  if (tag >= 0x90 && tag < 0xa0) return endOfValues(bytes, at + 1, tag - 0x90, depth + 1);
+  const size8 = bytes[at + 1] as number;
+  const size16 = (size8 << 8) | (bytes[at + 2] as number);
+  if (tag === Tag.object16) return endOfValues(bytes, at + 3, 2 * size16, depth + 1);
+  if (tag === Tag.array16) return endOfValues(bytes, at + 3, size16, depth + 1);
+  if (tag === Tag.bytes8 || tag === Tag.text8) return at + 2 + size8;
+  if (tag === Tag.bytes8 + 1 || tag === Tag.text8 + 1) return at + 3 + size16;
+  if (tag === Tag.marker && size16 === 0) return at + 3;
+  // The bits of a NaN can change when it is decoded. An infinity has the same exponent.
+  if (tag === Tag.double && (size16 & 0x7ff0) === 0x7ff0) return bytes.length;
+  return at + (LENGTHS[tag - 0xc0] || bytes.length);
+}
+
+function endOfValues(bytes: Uint8Array, from: number, count: number, depth: number): number {
+  let at = from;
+  for (let left = count; left > 0 && at < bytes.length; left -= 1) at = endOf(bytes, at, depth);
+  return at;
+}
