@@ -189,7 +189,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    */
   mayStop(machine: NodeId, error: unknown): boolean {
     if (error === null) return this.#supervisor.isClosing(machine);
-    if (error instanceof StateMachineFailed) return this.machine(machine).hasThrown;
+    if (error instanceof StateMachineFailed) return this.machine(machine).hasThrown && followsThrow(error);
     if (error instanceof Removed) return this.#supervisor.isLeaving(machine) || this.#joining.has(machine);
     return error instanceof Retired && this.#durableStateRotted.has(machine);
   }
@@ -396,3 +396,6 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
     return requiresRestart && this.mayStop(machine, error) && this.machines.has(machine);
   }
 }
+
+/** The other reasons report lost data or a wrong configuration, which a throwing state machine cannot cause. */
+const followsThrow = ({ reason }: StateMachineFailed): boolean => reason.endsWith('-failed');

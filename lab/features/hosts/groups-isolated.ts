@@ -3,8 +3,8 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, WorldObservation } from '../../checkers/checker.ts';
 
 export interface IsolationSources {
-  /** Whether a fault has hit the machine's disk, or this group's own files there. */
-  readonly hadStorageFault: (machine: NodeId) => boolean;
+  /** Whether a fault of the machine's disk, or of this group's own files there, can have caused a failure. */
+  readonly explainsFailure: (machine: NodeId, failure: unknown) => boolean;
   /** Whether the group must have a stable leader at this time, because only other groups have had faults. */
   readonly isUndisturbed: (atMs: number) => boolean;
 }
@@ -31,8 +31,8 @@ export class GroupsIsolated implements Checker {
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { replica, observation, atMs } = world;
-    if (observation.kind === 'write-failed' && !this.#sources.hadStorageFault(replica)) {
-      return `the storage of ${replica} failed, but no fault had hit this group or the disk:\n${messageOf(observation.error)}`;
+    if (observation.kind === 'write-failed' && !this.#sources.explainsFailure(replica, observation.error)) {
+      return `the storage of ${replica} failed, but no fault had hit this group or the disk that could cause this:\n${messageOf(observation.error)}`;
     }
     const event = observation.kind === 'raft-event' ? observation.event : null;
     const campaigns = event?.kind === 'role-changed' && event.role === 'candidate';

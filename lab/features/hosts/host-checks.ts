@@ -50,7 +50,7 @@ export class HostChecks {
     });
     const forMs = undisturbedForMs(scenario, group);
     const isolated = new GroupsIsolated({
-      hadStorageFault: (id) => cluster.machine(id).hadStorageFault(group),
+      explainsFailure: (id, failure) => cluster.machine(id).explainsFailure(group, failure),
       isUndisturbed: (atMs) => atMs < (this.#formedAtMs ?? Number.NEGATIVE_INFINITY) + forMs,
     });
     this.#groups.set(group, quiescence);

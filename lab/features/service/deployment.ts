@@ -147,7 +147,9 @@ export class Deployment {
         boot.shutdown.abort();
         if (
           (isMember && hooks.explains(id, error)) ||
-          (isStart && hardware.device.failedOperations > failedOperations)
+          (isStart &&
+            hardware.device.failedOperations > failedOperations &&
+            hardware.explainsFailedStart(error))
         )
           instance.exit(boot);
         else

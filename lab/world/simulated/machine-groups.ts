@@ -5,6 +5,7 @@ import { deviceError } from './disk/device.ts';
 import type { SimulatedDisk } from './disk/disk.ts';
 import type { SimulatedProcess } from './engine/process.ts';
 import { GroupFaults } from './group-faults.ts';
+import { causesOf } from './storage-faults.ts';
 
 const FAILURE_LATENCY_US = 1_000;
 
@@ -13,6 +14,8 @@ export class MachineGroups {
   /** The logs that had a snapshot folder when the removal of their group was requested. */
   readonly removedLogs = new Set<string>();
   readonly #faults = new Map<GroupId, GroupFaults>();
+  /** The errors of the operations that `failSnapshots` has failed, each with the group that the fault was aimed at. */
+  readonly #injected = new WeakMap<Error, GroupId>();
   readonly #disk: SimulatedDisk;
 
   constructor(disk: SimulatedDisk) {
@@ -29,6 +32,11 @@ export class MachineGroups {
     const faults = this.#faults.get(group) ?? new GroupFaults();
     this.#faults.set(group, faults);
     return faults;
+  }
+
+  /** Returns the group whose `failSnapshots` has caused a failure, if any. */
+  originOf(failure: unknown): GroupId | undefined {
+    return causesOf(failure).flatMap((error) => this.#injected.get(error) ?? [])[0];
   }
 
   /** Asks the machine's program to remove a group from its host, and calls `onRemoved` once it has. */
@@ -55,12 +63,14 @@ export class MachineGroups {
       (path: string, ...rest: Rest): Promise<T> => {
         const log = logOfPath(path);
         const faults = log === null ? undefined : this.#faults.get(groupOfLog(log));
-        if (faults?.snapshotsFail !== true) return operation(path, ...rest);
+        if (log === null || faults?.snapshotsFail !== true) return operation(path, ...rest);
         faults.failedOperations += 1;
         faults.effects.note('name-failed');
         const label = `${process.name} access '${path}'`;
+        const error = deviceError('EIO', label);
+        this.#injected.set(error, groupOfLog(log));
         return new Promise((_, reject) => {
-          process.schedule(FAILURE_LATENCY_US, label, 'input', () => reject(deviceError('EIO', label)));
+          process.schedule(FAILURE_LATENCY_US, label, 'input', () => reject(error));
         });
       };
     return {

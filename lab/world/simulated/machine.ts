@@ -1,5 +1,5 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
-import { OutcomeUnknown } from '../../../src/common/errors.ts';
+import { OutcomeUnknown, StateMachineFailed } from '../../../src/common/errors.ts';
 import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
@@ -30,6 +30,7 @@ import { MachineGroups } from './machine-groups.ts';
 import { firstGroup, Program, type ProgramGroup } from './program.ts';
 import { startupOptions } from './startup-options.ts';
 import { StateMachineFaults } from './state-machine-faults.ts';
+import { type Rot, reportsLostData, stemsFromIoError, stemsFromRot } from './storage-faults.ts';
 import { successiveObservers } from './successive-observers.ts';
 import type { Wiring } from './wiring.ts';
 import { withoutDeleteLog } from './without-delete-log.ts';
@@ -86,13 +87,17 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   readonly #rotRandom: SimulatedRandom;
   /** The number of disk operations that had failed when the current process started. */
   #failedBeforeStart = 0;
+  #thrownBeforeStart = 0;
+  #rotsBeforeStart = 0;
   #hasClockJumped = false;
   #process: SimulatedProcess | null = null;
   #program: Program<Command, Result, Query, Answer> | null = null;
   #subject: SubjectProgram | undefined;
   #starts = 0;
   #inheritedPaths: ReadonlySet<string> = new Set();
-  #rots = 0;
+  readonly #rots: Rot[] = [];
+  /** The number of `#rots` that a wipe has erased. */
+  #wipedRots = 0;
   #moves = 0;
   /** When the last process died, in microseconds. Null if none has died yet. */
   #lastDiedAtUs: number | null = null;
@@ -147,17 +152,39 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
 
   /**
    * Whether the disk has bit rot, or a fault has failed an operation of the current process on the disk or on
-   * this group's files.
+   * this group's files. To judge a failure of the storage, use `explainsFailure`.
    */
   hadStorageFault(group: GroupId): boolean {
     const ownFailures = group === REGISTRY ? 0 : this.groups.faultsOf(group).failedOperations;
-    return this.hasRotted || this.device.failedOperations > this.#failedBeforeStart || ownFailures > 0;
+    return this.hasRotted || this.#hadIoError || ownFailures > 0;
   }
 
-  /** Fails the simulation if a storage on this machine fails without a fault. Its replica would reopen it, and so hide a bug. */
+  /** Whether a fault can have caused this failure of a group's storage. */
+  explainsFailure(group: GroupId, failure: unknown): boolean {
+    const origin = this.groups.originOf(failure);
+    if (origin !== undefined) return origin === group;
+    if (this.#hadIoError && stemsFromIoError(failure)) return true;
+    return this.#rots.slice(this.#wipedRots).some((rot) => stemsFromRot(failure, rot));
+  }
+
+  /** Whether a fault has hit the current process, and can have kept a replica from opening in this way. */
+  explainsFailedStart(failure: unknown): boolean {
+    if (this.hasThrown && failure instanceof StateMachineFailed) return true;
+    const wasHit = this.#hadIoError || this.#rots.length > this.#rotsBeforeStart;
+    return wasHit && (this.explainsFailure(firstGroup, failure) || reportsLostData(failure));
+  }
+
+  get #hadIoError(): boolean {
+    return this.device.failedOperations > this.#failedBeforeStart;
+  }
+
+  /** Fails the simulation if a storage on this machine fails, and no fault explains it. Its replica would reopen it, and so hide a bug. */
   checkStorage(observation: Observation): void {
-    if (observation.kind !== 'write-failed' || this.hadStorageFault(firstGroup)) return;
-    this.#options.simulation.fail(observation.error, `the storage of ${this.name}, which no fault had hit`);
+    if (observation.kind !== 'write-failed' || this.explainsFailure(firstGroup, observation.error)) return;
+    const why = this.hadStorageFault(firstGroup)
+      ? 'whose faults cannot cause this failure'
+      : 'which no fault had hit';
+    this.#options.simulation.fail(observation.error, `the storage of ${this.name}, ${why}`);
   }
 
   /** The number of calls that the process has yet to settle, even if their callers have given up. */
@@ -166,7 +193,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   }
 
   get hasRotted(): boolean {
-    return this.#rots > 0;
+    return this.#rots.length > 0;
   }
 
   /** Whether the machine's timers are certain to fire on time. */
@@ -209,8 +236,9 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     return status.incarnation;
   }
 
+  /** Whether a fault has made a state machine of the latest process throw. */
   get hasThrown(): boolean {
-    return this.stateMachineFaults.thrown > 0;
+    return this.stateMachineFaults.thrown > this.#thrownBeforeStart;
   }
 
   get appliesAtFullSpeed(): boolean {
@@ -233,8 +261,9 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     if (this.#starts > 1) this.#inheritedPaths = new Set(this.groups.paths);
     const process = new SimulatedProcess(simulation, `${this.name}#${this.#starts}`);
     this.#process = process;
-    const failuresBefore = this.#injectedFailures;
     this.#failedBeforeStart = this.device.failedOperations;
+    this.#thrownBeforeStart = this.stateMachineFaults.thrown;
+    this.#rotsBeforeStart = this.#rots.length;
     this.#subject = this.#options
       .extensions()
       .find(({ subject }) => subject)
@@ -249,21 +278,16 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
       shared: this.#sharedOptions(process, groups),
       groups,
       mayRetry: (group, error) =>
-        group !== firstGroup && !(error instanceof StorageRefused) && this.hadStorageFault(group),
+        group !== firstGroup && !(error instanceof StorageRefused) && this.explainsFailure(group, error),
       failed: (error) => {
         // Ignore a replica's failure to open if its process has already ended. With several Raft groups in
         // one process, another group's replica may have failed to open first and ended the process.
         if (this.#process !== process) return;
-        if (this.#injectedFailures > failuresBefore) this.#options.onOpenFailed();
+        if (this.explainsFailedStart(error)) this.#options.onOpenFailed();
         else if (this.#options.refused) this.#options.refused(error);
         else simulation.fail(error, `the start of ${this.name}`);
       },
     });
-  }
-
-  /** How many times a fault has failed an operation or caused bit rot on this machine. */
-  get #injectedFailures(): number {
-    return this.device.failedOperations + this.stateMachineFaults.thrown + this.#rots;
   }
 
   /** Sets how the replica bootstraps or joins from its next start on. `flags` is evaluated at that start. */
@@ -320,6 +344,13 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     this.hasWritten = false;
     this.groups.removedLogs.clear();
     this.databases.wipe();
+    this.#wipedRots = this.#rots.length;
+  }
+
+  override replaceDisk(copy: DiskCopy): void {
+    super.replaceDisk(copy);
+    // The copy may be older than the last wipe.
+    this.#wipedRots = 0;
   }
 
   /** Takes a copy in which the next write is torn. See `SimulatedDisk.copyTorn`. */
@@ -333,7 +364,12 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
    * durable.
    */
   rotDisk(what: RotTarget, places: RotPlaces): number {
-    this.#rots += 1;
+    const damaged = this.#damage(what, places);
+    if (damaged > 0) this.#rots.push({ what, places });
+    return damaged;
+  }
+
+  #damage(what: RotTarget, places: RotPlaces): number {
     if (what === 'blocks' && this.#options.cluster.backend === 'level') {
       return this.databases.rot(places, this.#rotRandom, (path) => !path.startsWith(QUARANTINE_PREFIX));
     }
