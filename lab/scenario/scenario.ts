@@ -83,7 +83,7 @@ export interface ClusterSpec {
   readonly failover?: FailoverSpec | undefined;
   readonly slices?: { readonly steps: number } | undefined;
   /** The sizes of the library's internal batches and buffers. Default: `production`. */
-  readonly sizes?: 'production' | 'small' | undefined;
+  readonly sizes?: 'production' | 'small' | 'tiny' | undefined;
   readonly hooks?: HooksSpec | undefined;
   readonly persistence?: PersistenceSpec | undefined;
   /** Further limits and timeouts, by the API that takes them and their name in that API. */

@@ -1,4 +1,5 @@
 import type { Random } from '../platform/random.ts';
+import { sizes } from '../platform/sizes.ts';
 import type { ClusterId, GroupId, Incarnation } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
 import type { BootstrapMember } from '../raft/message.ts';
@@ -18,7 +19,6 @@ export const REGISTRY: GroupId = 'kontiki.groups';
 export const DEFAULT_GROUP: GroupId = 'default';
 
 const NAME_MAX = 64;
-const READ_BYTES = 1024 * 1024;
 
 /**
  * A record in the group registry of a storage shared by several groups. It gives one log's group and the
@@ -147,7 +147,7 @@ export async function openRegistry(storage: StorageInstance): Promise<OpenedRegi
     records.apply(parseRecords(await snapshots.read(snapshot, { offset: 0, length: snapshot.size })));
   }
   for (let from = first; from <= lastIndex; ) {
-    const entries = await log.read({ from, to: lastIndex, bytesMax: READ_BYTES });
+    const entries = await log.read({ from, to: lastIndex, bytesMax: sizes.sequentialReadBytes });
     for (const entry of entries) if (entry.kind === 'command') records.apply(parseRecords(entry.payload));
     from += entries.length;
   }

@@ -1,4 +1,5 @@
 import { crc32 } from '../platform/bytes/checksum.ts';
+import { sizes } from '../platform/sizes.ts';
 import { MalformedFrame } from './errors.ts';
 
 /**
@@ -140,7 +141,10 @@ const EMPTY = new Uint8Array(0);
  * delivers at most 64 KiB at a time, and every discarded buffer brings the next major GC closer.
  */
 function capacityFor(arrivedBytes: number, frameBytes: number): number {
-  const ample = arrivedBytes < 8 * 1024 ? 0 : Math.min(16 * arrivedBytes, 2 * 1024 * 1024);
+  const ample =
+    arrivedBytes < sizes.frameFastGrowthBytes
+      ? 0
+      : Math.min(16 * arrivedBytes, sizes.frameFastGrowthBytesMax);
   return Math.min(frameBytes, Math.max(2 * arrivedBytes, ample));
 }
 

@@ -1,3 +1,4 @@
+import { sizes } from '../platform/sizes.ts';
 import type { Envelope } from '../raft/message.ts';
 import { HeaderReader } from './wire/header-reader.ts';
 import { HeaderWriter } from './wire/header-writer.ts';
@@ -36,15 +37,9 @@ export function encodeInPieces(envelope: Envelope, headroomBytes: number): [Uint
   const { header, payloads } = encodeHeader(envelope);
   let bytes = 0;
   for (const payload of payloads) bytes += payload.length;
-  const areLarge = bytes > payloads.length * LARGE_BYTES;
+  const areLarge = bytes > payloads.length * sizes.separatePayloadBytes;
   return areLarge ? [header.pack([], headroomBytes), ...payloads] : [header.pack(payloads, headroomBytes)];
 }
-
-/**
- * The average payload size above which a message's payloads are written to the socket as separate buffers
- * instead of being copied into one. Writing one more buffer costs about as much as copying this many bytes.
- */
-const LARGE_BYTES = 16 * 1024;
 
 function encodeHeader(envelope: Envelope): {
   readonly header: HeaderWriter;

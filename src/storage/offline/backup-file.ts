@@ -1,6 +1,7 @@
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
+import { sizes } from '../../platform/sizes.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import {
   BACKUP_PREFIX_BYTES,
@@ -14,7 +15,6 @@ import {
 } from '../backup-format.ts';
 import { RecoveryRefused } from '../errors.ts';
 
-const READ_BYTES = 1024 * 1024;
 export const CHECKSUM_MISMATCH = 'its checksum does not match';
 
 /** The backup of one group, whose checksums have all been verified. */
@@ -192,7 +192,7 @@ export async function* bytesOf(
   const { from, to, signal } = range;
   for (let offset = from; offset < to; ) {
     signal?.throwIfAborted();
-    const bytes = await file.read(offset, Math.min(READ_BYTES, to - offset));
+    const bytes = await file.read(offset, Math.min(sizes.sequentialReadBytes, to - offset));
     // An empty read means that the backup file has shrunk since its size was checked. Just stop: the caller
     // verifies the content's digest, which will then not match.
     if (bytes.length === 0) return;

@@ -1,8 +1,7 @@
 import { type Disk, nullWhenMissing } from '../../platform/disk.ts';
+import { sizes } from '../../platform/sizes.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
 import { retryOnIoError } from '../disk/backends/unreadable.ts';
-
-const COPY_BYTES = 1024 * 1024;
 
 /** A service writes this file into its default directory, where it outlasts `rm -r kontiki-data/*`. */
 export const IGNORE_FILE = '.gitignore';
@@ -107,11 +106,12 @@ async function copyFile(
   try {
     const target = await disk.open(to, { create: true, exclusive: true });
     try {
-      for (let offset = 0; ; offset += COPY_BYTES) {
+      const { sequentialReadBytes } = sizes;
+      for (let offset = 0; ; offset += sequentialReadBytes) {
         signal?.throwIfAborted();
-        const bytes = await read(from, () => source.read(offset, COPY_BYTES));
+        const bytes = await read(from, () => source.read(offset, sequentialReadBytes));
         if (bytes.length > 0) await target.append(bytes);
-        if (bytes.length < COPY_BYTES) break;
+        if (bytes.length < sequentialReadBytes) break;
       }
     } finally {
       await target.close();

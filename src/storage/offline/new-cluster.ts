@@ -1,4 +1,5 @@
 import type { Disk } from '../../platform/disk.ts';
+import { sizes } from '../../platform/sizes.ts';
 import type { ClusterId, GroupId, Incarnation } from '../../raft/identity.ts';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
@@ -156,8 +157,6 @@ export async function writeInitialState(
   return { index: last.index, term: last.term };
 }
 
-const READ_BYTES = 1024 * 1024;
-
 /**
  * Derives a new cluster's initial state from a survivor. The snapshot is unchanged and every later entry
  * keeps its index and term, so the state machine receives the same commands with the same `meta`.
@@ -183,7 +182,7 @@ export function initialStateOf(
     if (snapshot === null) return;
     for (let offset = 0; offset < snapshot.size; ) {
       signal?.throwIfAborted();
-      const chunk = await snapshots.read(snapshot, { offset, length: READ_BYTES });
+      const chunk = await snapshots.read(snapshot, { offset, length: sizes.sequentialReadBytes });
       offset += chunk.length;
       yield chunk;
     }
@@ -192,7 +191,7 @@ export function initialStateOf(
     const to = held.log.lastIndex;
     for (let from = held.log.snapshot.index + 1; from <= to; ) {
       signal?.throwIfAborted();
-      const piece = await log.read({ from, to, bytesMax: READ_BYTES });
+      const piece = await log.read({ from, to, bytesMax: sizes.sequentialReadBytes });
       from += piece.length;
       yield piece.map((entry) =>
         omitted.includes(entry.index) ? noopAt(entry) : replaceConfiguration(entry, bootstrap),

@@ -1,10 +1,9 @@
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { sizes } from '../../platform/sizes.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { RecoveryRefused } from '../errors.ts';
 import { sessionCommandKey } from '../library-format.ts';
 import type { OpenedCopy } from './survivor.ts';
-
-const READ_BYTES = 1024 * 1024;
 
 /**
  * Returns the indexes of the commands that a recovery is asked to omit, and of their retries. A client resends a
@@ -18,14 +17,14 @@ export async function omittedCommands({ held, log }: OpenedCopy, omit: readonly 
   for (const index of omit) {
     if (!Number.isInteger(index) || index < first || index > to)
       refuse(`the entries after the chosen survivor's snapshot are ${first} to ${to}, found ${index}`);
-    const [entry] = await log.read({ from: index, to: index, bytesMax: READ_BYTES });
+    const [entry] = await log.read({ from: index, to: index, bytesMax: sizes.sequentialReadBytes });
     const key = keyOf(entry as Entry);
     if (key === null) refuse(`entry ${index} is not a command`);
     keys.add(key);
   }
   const indexes: Index[] = [];
   for (let from = first; from <= to; ) {
-    const piece = await log.read({ from, to, bytesMax: READ_BYTES });
+    const piece = await log.read({ from, to, bytesMax: sizes.sequentialReadBytes });
     from += piece.length;
     for (const entry of piece) if (keys.has(keyOf(entry))) indexes.push(entry.index);
   }

@@ -1,4 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
+import { sizes } from '../../platform/sizes.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { TransportEvent } from '../contract.ts';
 
@@ -7,11 +8,6 @@ import type { TransportEvent } from '../contract.ts';
  * again.
  */
 const REPEAT_AFTER_MS = 60 * 60_000;
-/**
- * The number of distinct transport events that are remembered in order to suppress their repeats. Beyond this
- * number the oldest is evicted, so its next repeat is emitted.
- */
-const TRACKED_EVENTS_MAX = 256;
 
 /**
  * Suppresses repeated transport events. A refused or failed connection is retried forever, several times a
@@ -36,7 +32,7 @@ export class EventThrottle {
     this.#emittedAt.delete(key);
     this.#emittedAt.set(key, now);
     for (const oldest of this.#emittedAt.keys()) {
-      if (this.#emittedAt.size <= TRACKED_EVENTS_MAX) break;
+      if (this.#emittedAt.size <= sizes.trackedEventsMax) break;
       this.#emittedAt.delete(oldest);
     }
     return true;

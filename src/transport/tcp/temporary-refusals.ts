@@ -1,4 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
+import { sizes } from '../../platform/sizes.ts';
 
 /**
  * A refusal lasts once it has recurred for this long, without a pause of `PAUSE_MS`. A restart takes less.
@@ -6,8 +7,6 @@ import type { Clock } from '../../platform/clock.ts';
 const LASTING_MS = 30_000;
 /** A refused dialler tries again sooner, even after a handshake that has timed out. */
 const PAUSE_MS = 15_000;
-/** Beyond this number, the refusal that has not recurred for the longest time is forgotten. */
-const TRACKED_MAX = 256;
 
 /**
  * Tells the refusals that pass by themselves, such as those of a restart, from the same ones when they last.
@@ -31,7 +30,7 @@ export class TemporaryRefusals {
     this.#runs.delete(key);
     this.#runs.set(key, { firstAt, lastAt: now });
     const [oldest = key] = this.#runs.keys();
-    if (this.#runs.size > TRACKED_MAX) this.#runs.delete(oldest);
+    if (this.#runs.size > sizes.trackedRefusalsMax) this.#runs.delete(oldest);
     return now - firstAt < LASTING_MS;
   }
 }

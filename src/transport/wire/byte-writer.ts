@@ -1,4 +1,5 @@
 import { Buffer } from 'node:buffer';
+import { sizes } from '../../platform/sizes.ts';
 
 /** Allocates a buffer of `length` bytes. Its contents may be uninitialized. */
 export type Allocate = (length: number) => Buffer;
@@ -16,7 +17,7 @@ export interface SizeTags {
  */
 export class ByteWriter {
   readonly #allocate: Allocate;
-  #buffer: Buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+  #buffer: Buffer = Buffer.allocUnsafeSlow(sizes.writerBufferBytes);
   #length = 0;
 
   /**
@@ -30,7 +31,8 @@ export class ByteWriter {
   /** Discards the bytes written so far. */
   clear(): void {
     this.#length = 0;
-    if (this.#buffer.length > BUFFER_BYTES_KEPT) this.#buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+    if (this.#buffer.length > sizes.writerKeptBytesMax)
+      this.#buffer = Buffer.allocUnsafeSlow(sizes.writerBufferBytes);
   }
 
   /** Returns a copy of the bytes written so far. */
@@ -185,6 +187,3 @@ export class ByteWriter {
 const TEXT: SizeTags = { in8: 0xd9, in16: 0xda, in32: 0xdb };
 /** Up to this size, copying byte by byte is faster than creating a typed-array view. */
 const BYTEWISE_COPY_BYTES_MAX = 64;
-const BUFFER_BYTES = 8 * 1024;
-/** `clear()` releases a buffer that has grown beyond this size. */
-const BUFFER_BYTES_KEPT = 1024 * 1024;

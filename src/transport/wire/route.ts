@@ -1,3 +1,4 @@
+import { sizes } from '../../platform/sizes.ts';
 import type { Envelope } from '../../raft/message.ts';
 import { MalformedFrame } from '../errors.ts';
 import type { HeaderReader } from './header-reader.ts';
@@ -36,7 +37,7 @@ export function encodedRoute(route: Route): EncodedValues {
   // Copy the route's fields into the cache entry. Otherwise the caller could later mutate them, and the entry
   // would no longer describe its encoded bytes.
   const entry = { route: { clusterId, group, from: { ...from }, to: { ...to } }, encoded };
-  routesOf.set(from, [...(cached ?? []).slice(1 - ROUTES_MAX), entry]);
+  routesOf.set(from, [...(cached ?? []).slice(1 - sizes.cachedRoutesMax), entry]);
   return encoded;
 }
 
@@ -86,9 +87,3 @@ const routesOf = new WeakMap<
   Route['from'],
   readonly { readonly route: Route; readonly encoded: EncodedValues }[]
 >();
-
-/**
- * The number of encoded routes (cluster, group, sender and recipient) cached per sender. Routes beyond it are
- * encoded again when needed.
- */
-const ROUTES_MAX = 16;

@@ -1,4 +1,5 @@
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { sizes } from '../../platform/sizes.ts';
 import { hexIdPattern, namePattern } from './header-writer.ts';
 
 /**
@@ -22,7 +23,7 @@ export interface CachedString {
 export function stringAt(bytes: Uint8Array, from: number, to: number): CachedString | null {
   let slot = to - from;
   for (let at = Math.max(from, to - HASHED_BYTES); at < to; at += 1)
-    slot = (slot * 31 + (bytes[at] ?? 0)) & (SLOTS - 1);
+    slot = (slot * 31 + (bytes[at] ?? 0)) & (sizes.stringCacheSlots - 1);
   const cached = slots[slot];
   if (cached !== undefined && cached.text.length === to - from) {
     let at = from;
@@ -36,11 +37,10 @@ export function stringAt(bytes: Uint8Array, from: number, to: number): CachedStr
   return found;
 }
 
-const SLOTS = 4096;
 /**
  * The number of bytes at the end of a string that are hashed to choose its cache slot. The end is used
  * because related names tend to share a prefix and differ at the end.
  */
 const HASHED_BYTES = 4;
-const slots = new Array<CachedString | undefined>(SLOTS).fill(undefined);
+const slots = new Array<CachedString | undefined>(sizes.stringCacheSlots).fill(undefined);
 const printable = /^[ -~]*$/;

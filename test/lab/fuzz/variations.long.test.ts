@@ -16,7 +16,11 @@ const random = SimulatedRandom.fromSeed(1);
 const documents = Array.from({ length: 200 }, () => generateScenario(random));
 
 it.each<[string, (document: ScenarioDocument) => boolean]>([
-  ['small sizes', ({ cluster }) => cluster.sizes === 'small'],
+  ['tiny sizes', ({ cluster }) => cluster.sizes === 'tiny'],
+  [
+    'tiny sizes on hosts that compress',
+    ({ cluster }) => cluster.sizes === 'tiny' && 'groups' in cluster && 'codec' in cluster,
+  ],
   ['patient callers', ({ workload }) => 'patient' in workload],
   ['load through the recovery', ({ workload }) => workload.until === 'caught-up'],
   [

@@ -18,6 +18,16 @@ workload: {clients: 2, operations-per-second: 10, outside: all, bursts: {every: 
 duration: 2s`,
   },
   {
+    mutant: 'only-last-compression-awaited',
+    setting: 'sizes: tiny',
+    message: /before its entries are encoded/,
+    text: `
+cluster: {${FAST}, groups: 3, codec: gzip, sizes: tiny}
+disk: {latency: 1ms..20ms}
+workload: {clients: 2, operations-per-second: 20}
+duration: 2s`,
+  },
+  {
     mutant: 'reopening-forgets-reads',
     setting: 'patient: {timeout: 35s}',
     message: /a read on n\d timed out .* had been healthy and up to date/,

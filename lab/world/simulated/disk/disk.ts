@@ -49,6 +49,9 @@ export class SimulatedDisk {
       });
     return {
       checkIntervalMs: this.checkIntervalMs,
+      get zerosAheadBytes() {
+        return device.simulation.zerosAheadBytes;
+      },
       open: (given, options = {}) => {
         const path = normalizePath(given);
         return device.submit(process, {

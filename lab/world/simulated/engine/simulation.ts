@@ -57,6 +57,8 @@ export class Simulation {
   readonly activationsDropTime: boolean;
   /** The library's sizes. They are installed before each event, because the events of several simulations can alternate. */
   sizes: Sizes = productionSizes;
+  /** The `Disk.zerosAheadBytes` of the simulated disks. */
+  zerosAheadBytes = 0;
   readonly #queue = new EventQueue();
   readonly #digest = new RunDigest();
   readonly #trace: Trace;

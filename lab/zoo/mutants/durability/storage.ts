@@ -121,6 +121,13 @@ export const storageMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'only-last-compression-awaited',
+    description: 'A batch of several groups is written as soon as the last of them has been compressed.',
+    source: 'written for the tests of compressed batches',
+    file: 'src/storage/disk/log/batch.js',
+    edits: [{ find: 'this.packing = Promise.all([this.packing, packed]);', plant: 'this.packing = packed;' }],
+  },
+  {
     name: 'deleted-before-moved',
     description: 'Old segment files are deleted before their live entries have been moved to a newer file.',
     source: 'written for the tests of segment reclamation',

@@ -1,6 +1,7 @@
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import { type Disk, type DiskFile, nullWhenMissing } from '../../../platform/disk.ts';
 import { isOutOfSpaceError } from '../../../platform/files/free-space.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
 import type { Backend, BlockLocation, PinnedFile, Scan, ScannedBlock, ScanOptions } from './backend.ts';
@@ -60,11 +61,6 @@ interface Segment {
  * the current size fit in them. For fewer, writing the zeros costs more than it saves in later syncs.
  */
 const COMMITS_AHEAD = 8;
-/**
- * The largest commit (synced write) for which file space is preallocated with zeros. Preallocation makes
- * syncs cheaper but writes each byte twice, which for larger commits would cancel the gain.
- */
-const SMALL_COMMIT_BYTES = 32 * 1024;
 /** A segment that has reached less than this share of its size is not ended for the sake of a quarantined log. */
 const APART_SHARE_MIN = 1 / 256;
 
@@ -356,7 +352,8 @@ export class FilesBackend implements Backend {
     const { file, size, zeroedTo } = segment;
     const end = size + bytes.length;
     const ahead = Math.min(this.#disk.zerosAheadBytes ?? 0, this.#segmentBytes - end);
-    const isSmall = bytes.length <= SMALL_COMMIT_BYTES && bytes.length * COMMITS_AHEAD <= ahead;
+    const isSmall =
+      bytes.length <= sizes.preallocatingCommitBytesMax && bytes.length * COMMITS_AHEAD <= ahead;
     if (end <= zeroedTo || !isSmall) return file.write(size, bytes);
     segment.zeroedTo = end + ahead;
     return this.#writeWithZeros(segment, bytes);

@@ -3,6 +3,7 @@ import type { AbstractBatchOptions } from 'abstract-level';
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { Database, OpenDatabase } from '../../../platform/database.ts';
 import { type Disk, nullWhenMissing } from '../../../platform/disk.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { BlockDamaged } from '../../block-damaged.ts';
 import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
@@ -27,14 +28,6 @@ const ESSENTIAL_FILES = Object.entries({
   '*.log': /^\d+\.log$/,
 });
 const NUMBER_BYTES = 8;
-const ERASE_BATCH_SIZE = 1000;
-/**
- * A manual LevelDB compaction is requested each time this many bytes have been written. Under steady writes
- * LevelDB reclaims deleted data late, but compacting more often would rewrite live data for little gain.
- */
-const COMPACT_EACH_BYTES = 32 * 1024 * 1024;
-/** The space of a deleted log with at least this many blocks is freed at once, by a manual compaction. */
-const LARGE_LOG_BLOCKS = 128;
 
 /**
  * Stores blocks in one LevelDB database, keyed by group and block number. LevelDB does not order concurrent
@@ -135,7 +128,7 @@ export class LevelBackend implements Backend {
   async dropBelow(group: GroupId, number: number): Promise<void> {
     await this.#database.clear({ gte: makeKey(group, 0), lt: makeKey(group, number) });
     this.#lowest.set(group, number);
-    if (this.#bytesSinceCompaction < COMPACT_EACH_BYTES) return;
+    if (this.#bytesSinceCompaction < sizes.levelCompactionBytes) return;
     this.#bytesSinceCompaction = 0;
     for (const [of, lowest] of this.#lowest) {
       await this.#database.compactRange?.(makeKey(of, 0), makeKey(of, lowest));
@@ -145,9 +138,10 @@ export class LevelBackend implements Backend {
 
   async dropGroup(group: GroupId, onGone: () => void): Promise<boolean> {
     const range = { gte: makeKey(group, 0), lt: makeKey(group, Number.MAX_SAFE_INTEGER) };
-    const some = await this.#database.keys({ ...range, limit: LARGE_LOG_BLOCKS }).all();
+    const limit = sizes.largeLogBlocks;
+    const some = await this.#database.keys({ ...range, limit }).all();
     await this.#database.clear(range);
-    if (some.length === LARGE_LOG_BLOCKS) await this.reclaim(group);
+    if (some.length === limit) await this.reclaim(group);
     this.#lowest.delete(group);
     this.#dropped.set(group, onGone);
     return true;
@@ -194,11 +188,12 @@ export class LevelBackend implements Backend {
 
   async erase(): Promise<void> {
     await this.#database.open();
+    const limit = sizes.eraseBatchKeys;
     let keys: Uint8Array[];
     do {
-      keys = await this.#database.keys({ limit: ERASE_BATCH_SIZE }).all();
+      keys = await this.#database.keys({ limit }).all();
       if (keys.length > 0) await this.#database.batch(keys.map(deletion), synced);
-    } while (keys.length === ERASE_BATCH_SIZE);
+    } while (keys.length === limit);
     await this.#database.close();
   }
 

@@ -8,12 +8,6 @@ export interface FileExtent {
 }
 
 /**
- * The largest gap between two blocks that are still fetched with a single read. Reading through a larger gap
- * takes longer than a second read.
- */
-const GAP_BYTES_MAX = 64 * 1024;
-
-/**
  * Returns the longest prefix of the byte ranges that lie close enough together in one segment file to be
  * fetched with a single read.
  */
@@ -24,7 +18,7 @@ export function nearbyExtents<Extent extends FileExtent>(extents: readonly Exten
   const isFar = ({ segment, offset, length }: Extent): boolean => {
     const gap = offset - end;
     end = offset + length;
-    if (segment !== first.segment || gap < 0 || gap > GAP_BYTES_MAX) return true;
+    if (segment !== first.segment || gap < 0 || gap > sizes.readGapBytesMax) return true;
     return end - first.offset > sizes.readSpanBytesMax;
   };
   const far = extents.findIndex(isFar);

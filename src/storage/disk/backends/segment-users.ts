@@ -1,16 +1,5 @@
+import { sizes } from '../../../platform/sizes.ts';
 import type { GroupId } from '../../../raft/identity.ts';
-
-/**
- * A deleted log keeps its metadata until the last segment with one of its blocks is deleted. So that these
- * logs do not pile up, the last segment is ended early once it holds this many for each segment of the shard.
- * The threshold grows with the segments, in case the ended ones cannot be reclaimed.
- */
-const DROPPED_PER_SEGMENT = 16;
-/**
- * Each dropped group makes a segment count as this much larger when files are chosen for reclaiming. An eighth
- * of it is the most live data that is copied for the sake of one deleted log.
- */
-const DROPPED_ALLOWANCE_BYTES = 128 * 1024;
 
 /** The Raft groups that have blocks in one segment file, and whether they still need them. */
 export class SegmentUsers {
@@ -26,11 +15,11 @@ export class SegmentUsers {
   }
 
   get allowanceBytes(): number {
-    return this.dropped.size * DROPPED_ALLOWANCE_BYTES;
+    return this.dropped.size * sizes.droppedLogAllowanceBytes;
   }
 
   isWorthEnding(segments: number): boolean {
-    return this.dropped.size >= segments * DROPPED_PER_SEGMENT;
+    return this.dropped.size >= segments * sizes.droppedLogsPerSegment;
   }
 
   add(group: GroupId, number: number): void {

@@ -1,18 +1,10 @@
+import { sizes } from '../../../platform/sizes.ts';
 import type { Compressor, Work } from '../../../platform/work.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { CompressBody } from './block.ts';
 import type { CodecName } from './block-header.ts';
 
-/**
- * Block bodies smaller than this are stored uncompressed. gzip takes 15 to 25 µs for anything up to 4 KiB, so
- * below 1 KiB it saves at most 12 bytes per microsecond, while the disk writes more than 100.
- */
-const COMPRESS_FROM_BYTES = 1024;
-/**
- * The limit of the compression backoff. After a block body compresses poorly, its group's next bytes are
- * stored uncompressed: 4 times that body's size, then 16 times after another failure, and at most 64 times.
- */
-const SKIP_FACTOR_MAX = 64;
+/** The factor by which the compression backoff grows with each poor result. */
 const SKIP_FACTOR_STEP = 4;
 
 /**
@@ -61,18 +53,18 @@ export class Compression {
   }
 
   async #compress(group: GroupId, compressor: Compressor, raw: Buffer): ReturnType<CompressBody> {
-    if (raw.length < COMPRESS_FROM_BYTES) return null;
+    if (raw.length < sizes.compressFromBytes) return null;
     const backoff = this.#backoffOf(group);
     if (backoff.skipBytes > 0) {
       backoff.skipBytes -= raw.length;
       return null;
     }
     const body = await compressor.compress(raw);
-    if (body.length * 8 <= raw.length * 7) {
+    if (body.length <= raw.length * sizes.compressedShareMax) {
       backoff.skipFactor = 1;
       return { codec: this.#codec, body };
     }
-    backoff.skipFactor = Math.min(SKIP_FACTOR_MAX, backoff.skipFactor * SKIP_FACTOR_STEP);
+    backoff.skipFactor = Math.min(sizes.compressionSkipFactorMax, backoff.skipFactor * SKIP_FACTOR_STEP);
     backoff.skipBytes = backoff.skipFactor * raw.length;
     return null;
   }

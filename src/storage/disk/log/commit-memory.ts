@@ -1,3 +1,5 @@
+import { sizes } from '../../../platform/sizes.ts';
+
 /**
  * A memory arena for the blocks of one disk commit (a write and its sync), reused by a later commit. V8
  * counts every new buffer towards a major GC, however briefly it lives, so allocating one per commit would
@@ -24,14 +26,8 @@ export class CommitMemory {
    * `allocate` returned so far.
    */
   release(): void {
-    if (this.#used > this.#buffer.byteLength && this.#used <= USED_BYTES_MAX)
-      this.#buffer = new ArrayBuffer(Math.min(2 * this.#used, USED_BYTES_MAX));
+    if (this.#used > this.#buffer.byteLength && this.#used <= sizes.commitArenaBytesMax)
+      this.#buffer = new ArrayBuffer(Math.min(2 * this.#used, sizes.commitArenaBytesMax));
     this.#used = 0;
   }
 }
-
-/**
- * The largest reusable buffer. It fits a nearly full batch (256 KiB) plus the largest write of several entries
- * (1 MiB). Only a single large entry needs more.
- */
-const USED_BYTES_MAX = 1536 * 1024;

@@ -1,14 +1,14 @@
 import type { TimerHandle } from '../../../platform/clock.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { FloorRecord } from '../metadata/floor-file.ts';
 import { type ReclaimableShard, reclaimFiles } from './reclaim-files.ts';
 
 /**
- * A search for files to reclaim examines every log that pins one. After a search that examined more logs than
- * this, the next one waits `PAUSE_MS_PER_LOG` for each of them, so that the searches take a fixed share of the
- * time however many logs there are.
+ * A search for files to reclaim examines every log that pins one. After a search that examined many logs, the
+ * next one waits this long for each of them, so that the searches take a fixed share of the time however many
+ * logs there are.
  */
-const UNPACED_LOGS_MAX = 100;
 const PAUSE_MS_PER_LOG = 0.5;
 const RECLAIM_FAILED = 'mostly obsolete segment files could not be reclaimed';
 
@@ -99,7 +99,7 @@ export class Compactor {
     this.#run(RECLAIM_FAILED, async () => {
       const examined = await reclaimFiles(this.#shard);
       this.#isReclaimScheduled = false;
-      if (examined <= UNPACED_LOGS_MAX || this.#shard.isClosing) return;
+      if (examined <= sizes.unpacedReclaimLogsMax || this.#shard.isClosing) return;
       this.#pause = this.#shard.host.clock.setTimer(Math.ceil(examined * PAUSE_MS_PER_LOG), () => {
         this.#pause = null;
         if (this.#isReclaimScheduled) this.#reclaim();

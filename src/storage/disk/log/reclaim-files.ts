@@ -149,11 +149,6 @@ function firstRange(log: GroupLog, upTo: number): { readonly from: Index; readon
  * times its live data.
  */
 const LIVE_FRACTION_MAX = 1 / 8;
-/**
- * The approximate limit on the bytes copied out of old segment files in one call of `reclaimFiles`. The
- * copies take disk space, which may be scarce, until the old files are deleted.
- */
-const MOVED_BYTES = 16 * 1024 * 1024;
 
 /** A log whose few old blocks keep whole segment files from being deleted. */
 export interface Straggler {
@@ -185,7 +180,7 @@ function findStragglers(
     bytes += file.bytes;
     for (const [group, number] of file.highest) needed += liveBytesOf(group)?.addUpTo(number) ?? 0;
     if (needed > bytes * LIVE_FRACTION_MAX) continue;
-    if (hasChosen && needed > MOVED_BYTES) break;
+    if (hasChosen && needed > sizes.reclaimPassBytes) break;
     for (const liveBytes of known.values()) liveBytes?.choose();
     hasChosen = true;
   }

@@ -1,12 +1,11 @@
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import { crc32 } from '../../../platform/bytes/checksum.ts';
 import { sha256 } from '../../../platform/bytes/digest.ts';
+import { sizes } from '../../../platform/sizes.ts';
 import type { SnapshotMeta } from '../../contract.ts';
 import { StorageFailed } from '../../errors.ts';
 import type { SnapshotRange } from '../../snapshot-validation.ts';
 import { decodeRecord, encodeRecord, RECORD_HEAD_BYTES, recordLength } from '../format/record.ts';
-
-const READ_BYTES = 1024 * 1024;
 
 export type CheckedSnapshot =
   | { readonly isIntact: true; readonly meta: SnapshotMeta; readonly sums: ContentChecksums }
@@ -29,8 +28,9 @@ export async function checkSnapshot(
   const contentAt = contentOffset(meta);
   const digest = sha256();
   const sums = new ContentChecksums();
-  for (let offset = 0; offset < meta.size; offset += READ_BYTES) {
-    const length = Math.min(READ_BYTES, meta.size - offset);
+  const { sequentialReadBytes } = sizes;
+  for (let offset = 0; offset < meta.size; offset += sequentialReadBytes) {
+    const length = Math.min(sequentialReadBytes, meta.size - offset);
     const bytes = await read(contentAt + offset, length);
     if (bytes.length < length)
       return corrupt(meta, `it ends at byte ${offset + bytes.length} of ${meta.size}`);
@@ -45,25 +45,20 @@ export async function checkSnapshot(
 const corrupt = (meta: SnapshotMeta | null, why: string): CheckedSnapshot => ({ isIntact: false, meta, why });
 
 /**
- * A snapshot's content is checksummed in pieces of this size, and a whole piece is read to verify any part of
- * it. At 4 bytes per checksum, a 1 GiB snapshot needs 64 KiB of memory.
- */
-const PIECE_BYTES = 64 * 1024;
-
-/**
  * Per-piece checksums of a snapshot's content, computed while its digest is verified. They allow any range to
  * be verified later without reading everything. Data that has since been corrupted is then not sent to a
  * follower, which would only notice at the end of the transfer.
  */
 export class ContentChecksums {
+  readonly #pieceBytes = sizes.snapshotPieceBytes;
   readonly #sums: number[] = [];
   #length = 0;
 
   /** Feeds the next bytes of the snapshot's content into the checksums. */
   add(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; ) {
-      const within = this.#length % PIECE_BYTES;
-      const part = bytes.subarray(at, at + PIECE_BYTES - within);
+      const within = this.#length % this.#pieceBytes;
+      const part = bytes.subarray(at, at + this.#pieceBytes - within);
       const before = within === 0 ? 0 : (this.#sums.pop() ?? 0);
       this.#sums.push(crc32(part, before));
       this.#length += part.length;
@@ -73,8 +68,8 @@ export class ContentChecksums {
 
   /** Widens a byte range to whole checksummed pieces, giving the bytes that must be read to verify it. */
   alignRange({ offset, length }: SnapshotRange): SnapshotRange {
-    const from = offset - (offset % PIECE_BYTES);
-    const to = Math.min(Math.ceil((offset + length) / PIECE_BYTES) * PIECE_BYTES, this.#length);
+    const from = offset - (offset % this.#pieceBytes);
+    const to = Math.min(Math.ceil((offset + length) / this.#pieceBytes) * this.#pieceBytes, this.#length);
     return { offset: from, length: to - from };
   }
 
@@ -84,9 +79,9 @@ export class ContentChecksums {
    * @param bytes - One or more complete checksummed pieces, starting at content offset `offset`.
    */
   match(offset: number, bytes: Uint8Array): boolean {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      const sum = this.#sums[(offset + at) / PIECE_BYTES];
-      if (crc32(bytes.subarray(at, at + PIECE_BYTES)) !== sum) return false;
+    for (let at = 0; at < bytes.length; at += this.#pieceBytes) {
+      const sum = this.#sums[(offset + at) / this.#pieceBytes];
+      if (crc32(bytes.subarray(at, at + this.#pieceBytes)) !== sum) return false;
     }
     return true;
   }

@@ -56,10 +56,13 @@ class RecordingGzip implements Compressor {
   readonly #gzip = nodeWork().gzip;
   readonly lengths: number[] = [];
   failsAt = Number.POSITIVE_INFINITY;
+  /** Returns a promise for which the compression of this input waits. */
+  gate: (length: number) => Promise<void> | undefined = () => undefined;
 
   async compress(data: Uint8Array): Promise<Uint8Array> {
     this.lengths.push(data.length);
     if (this.lengths.length === this.failsAt) throw new Error('no memory');
+    await this.gate(data.length);
     return this.#gzip.compress(data);
   }
 
@@ -296,4 +299,36 @@ describe('a hard state, a truncation and a compaction point queued among write b
     ]);
     await fixture.end();
   });
+});
+
+describe('a batch with the writes of several groups', () => {
+  it.each([0, 1, 2])(
+    'waits for the compression of each, also if that of group %i ends last',
+    async (slow) => {
+      const fixture = await Fixture.begin();
+      fixture.disk.holds = false;
+      const logs = [fixture.log, await fixture.instance.openLog('b'), await fixture.instance.openLog('c')];
+      for (const log of logs.slice(1)) await log.write({ ...firstWrite(1), entries: commands(1, 1) });
+      let release = (): void => {};
+      const gate = new Promise<void>((resolve) => {
+        release = resolve;
+      });
+      // Only the gated body is large enough to be compressed, so the others are ready within a few microtasks.
+      fixture.gzip.gate = () => gate;
+      const entries = logs.map((_, at) => commands(2, 1, at === slow ? 2000 : 100));
+      const writes = logs.map((log, at) =>
+        log.write({ writeId: { boot: 1, sequence: 9 }, entries: entries[at] }),
+      );
+      const written = Promise.all(writes);
+      await new Promise(setImmediate);
+      expect(fixture.gzip.lengths).toEqual([2005]);
+      expect(fixture.instance.stats().pendingWrites).toBe(3);
+      release();
+      await written;
+      expect(await Promise.all(logs.map((log) => log.read({ from: 2, to: 2, bytesMax: 1e9 })))).toEqual(
+        entries,
+      );
+      await fixture.end();
+    },
+  );
 });
