@@ -28,7 +28,8 @@ import { sizesFeature } from './sizes/feature.ts';
 import { slicesFeature } from './slices/feature.ts';
 import { slowDisksFeature } from './slow-disks/feature.ts';
 import { damageFeature, divergenceFeature, limitsFeature, standardFeatures } from './standard.ts';
-import { slowTcpFeature, tcpFeature } from './tcp/feature.ts';
+import { storageFeature } from './storage/feature.ts';
+import { connectionsFeature, slowTcpFeature, tcpFeature } from './tcp/feature.ts';
 import { telemetryFeature } from './telemetry/feature.ts';
 import { tenantsFeature } from './tenants/feature.ts';
 import { hookFeatures, upgradesFeature } from './upgrades/feature.ts';
@@ -83,4 +84,6 @@ export const features: readonly Feature[] = [
   serviceWritesFeature,
   tenantsFeature,
   newClientsFeature,
+  storageFeature,
+  connectionsFeature,
 ];

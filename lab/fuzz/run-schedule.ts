@@ -1,6 +1,8 @@
 import type { Feature } from '../features/contract.ts';
 import { writesFeature } from '../features/definition/writes/feature.ts';
 import { serviceWritesFeature } from '../features/service/feature.ts';
+import { storageFeature } from '../features/storage/feature.ts';
+import { connectionsFeature } from '../features/tcp/feature.ts';
 import { tenantsFeature } from '../features/tenants/feature.ts';
 import type { ScenarioDocument } from '../generators/document.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
@@ -23,11 +25,16 @@ const FIXED_SLOTS: ReadonlyMap<number, Feature> = new Map([
   ...[43, 46, 48].map((slot) => [slot, serviceWritesFeature] as const),
   [49, tenantsFeature],
 ]);
+/** These runs have this focus unless the owner of their slot is due, which it never is in two cycles in a row. */
+const LENT_SLOTS: ReadonlyMap<number, Feature> = new Map([
+  ...[2, 10, 23, 35].map((slot) => [slot, storageFeature] as const),
+  [47, connectionsFeature],
+]);
 const LEAD_IN_MS = 600;
 const otherSlots = Array.from({ length: CYCLE }, (_, slot) => slot).filter((slot) => !FIXED_SLOTS.has(slot));
 const owners = new Map(
   focusable
-    .filter((one) => one !== serviceWritesFeature && one !== tenantsFeature)
+    .filter((one) => ![serviceWritesFeature, tenantsFeature, ...LENT_SLOTS.values()].includes(one))
     .map((feature, at) => [otherSlots[at], feature]),
 );
 
@@ -65,7 +72,8 @@ export class RunSchedule {
     const slot = this.#number % CYCLE;
     if (FIXED_SLOTS.has(slot)) return FIXED_SLOTS.get(slot);
     const owner = owners.get(slot);
-    return owner !== undefined && this.#number - (this.#latest.get(owner) ?? -1) > CYCLE ? owner : undefined;
+    const isDue = owner !== undefined && this.#number - (this.#latest.get(owner) ?? -1) > CYCLE;
+    return isDue ? owner : LENT_SLOTS.get(slot);
   }
 }
 

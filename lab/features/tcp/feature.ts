@@ -3,6 +3,7 @@ import type { Feature } from '../contract.ts';
 import { findExcessConnections } from './connection-bounds.ts';
 import { Firewall, IDLE_MS_MIN } from './firewall.ts';
 import { withLongElectionTimeouts, withTcp } from './generate.ts';
+import { generateBusyConnections } from './generate-connections.ts';
 import { tcp } from './settings.ts';
 import { startStalledClients } from './stalled-client.ts';
 import {
@@ -109,3 +110,14 @@ function expectsReplacement({ cluster, network, timeline }: Scenario): boolean {
   const keepsTime = timeline.every(({ fault }) => !['pause', 'suspend', 'clock'].includes(fault.kind));
   return keepsTime && (network.tcp?.forgetsIdleMs ?? 0) >= IDLE_MS_MIN;
 }
+
+/** Scenarios that reach the rare paths of the transport. They use only the settings of other features. */
+export const connectionsFeature: Feature = {
+  name: 'connections',
+  generateAlone: generateBusyConnections,
+  situations: {
+    'src/transport/channels/client-multiplexer.js': {
+      'a message arrives in pieces': 'pieces.push(payload);',
+    },
+  },
+};

@@ -85,7 +85,7 @@ function withSmallFrames(document: ScenarioDocument): ScenarioDocument {
  * Leaves room for the connections of the permanent clients only. Visitors are refused, and so is a client that
  * reconnects before the replica has noticed that its old connection is dead.
  */
-function withFewConnections(document: ScenarioDocument): ScenarioDocument {
+export function withFewConnections(document: ScenarioDocument): ScenarioDocument {
   if (!('outside' in document.workload)) return document;
   return withTcpSettings(document, { 'client-connections': permanentConnections(document) });
 }
