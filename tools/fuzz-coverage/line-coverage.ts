@@ -16,10 +16,12 @@ const THRESHOLDS: Readonly<Record<string, number>> = {
   'src/sqlite/migrations': 80,
 };
 
+/** These files are tests for other implementations. */
+export const CONFORMANCE_SUITES = /^src\/(storage|transport)\/conformance\b/;
+
 /** The code that no simulated run can execute. docs/internals/fuzzing.md lists the same files. */
 const EXCLUDED: readonly RegExp[] = [
-  // The conformance suites are tests for other implementations.
-  /^src\/(storage|transport)\/conformance\b/,
+  CONFORMANCE_SUITES,
   // These files call the operating system or OpenSSL directly, and the simulator replaces or omits them.
   /^src\/platform\/(files|system)\/(node-[\w-]+|mapped-tables|leveldb\/[\w-]+)\.ts$/,
   /^src\/transport\/tcp\/(open-socket|tls\/(tls|tls-watch|tls-credentials|credentials-key|x509))\.ts$/,

@@ -10,7 +10,7 @@ import { focusable } from '../../lab/fuzz/situations.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { formatCount, formatCounted } from '../../src/tooling/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';
-import { filesUnder } from '../fuzz-coverage/line-coverage.ts';
+import { CONFORMANCE_SUITES, filesUnder } from '../fuzz-coverage/line-coverage.ts';
 import { refuseInput, runTool } from '../tool.ts';
 import { linesChangedSince, testsChangedSince } from './changed-lines.ts';
 import { killByFuzzing, runnersIn } from './fuzz-stage.ts';
@@ -174,7 +174,9 @@ function candidatesOf(
 ): GeneratedMutant[] {
   const usual = since === undefined ? DEFAULT_PATHS : ['src/'];
   const paths = given.length === 0 ? usual : given;
-  const all = filesUnder(readBuiltFiles(), paths).flatMap(mutantsOf);
+  const all = filesUnder(readBuiltFiles(), paths)
+    .filter(({ path }) => !CONFORMANCE_SUITES.test(path))
+    .flatMap(mutantsOf);
   for (const path of paths.filter((one) => filesUnder(all, [one]).length === 0))
     problems.push(invalidOption('paths', path, 'a file or folder in src that has code to mutate'));
   if (since === undefined) return all;
