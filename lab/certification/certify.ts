@@ -46,7 +46,7 @@ const JOURNAL_LINES = 6;
  * Tests a storage implementation by opening it on disk states that power loss or a single corruption could
  * leave. After power loss, the storage must recover everything that it acknowledged, invent nothing, and
  * report no damage. After a corruption, it must either do the same, or refuse to open or report the damage.
- * See docs/reference/certification.md for which states are enumerated and which are not.
+ * See docs/reference/storage.md#certification for which states are enumerated and which are not.
  *
  * Workloads are tried in order of increasing length, so the first one that fails is minimal. Half of the
  * states are reserved for long workloads, which are generated randomly from the seed.

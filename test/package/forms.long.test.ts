@@ -1,5 +1,5 @@
 // The package holds separate modules and their bundle. These tests run users' programs against the packed package, and
-// check which form each gets (docs/reference/commonjs.md).
+// check which form each gets (docs/reference/platforms.md#commonjs-nestjs-and-jest).
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

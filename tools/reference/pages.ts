@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { scenarioReference } from '../../cli/lab/scenarios/schema.ts';
+import { INTERNAL_SETTINGS, scenarioReference } from '../../cli/lab/scenarios/schema.ts';
 import { nodeEnvironment } from '../../cli/node-environment.ts';
 import { connectionParameters } from '../../cli/operate/cluster/connection.ts';
 import { defineProgram } from '../../cli/program.ts';
@@ -14,8 +14,11 @@ const MARKER = '<!-- `npm run reference` generates the rest of this page. -->\n'
 
 /** Returns the text that each generated page must have, by its path in the package. */
 export function referencePages(): [path: string, text: string][] {
+  const [forUsers, forContributors] = scenarioReference().split(`## ${INTERNAL_SETTINGS}`);
+  const pointer = `The fuzzer also draws [settings that test Kontiki itself](../internals/lab-settings.md).\n`;
   return [
-    ['docs/reference/scenario-settings.md', scenarioReference()],
+    ['docs/reference/scenario-settings.md', `${forUsers}${pointer}`],
+    ['docs/internals/lab-settings.md', `# ${INTERNAL_SETTINGS}${forContributors}`],
     withGeneratedEnd('docs/reference/metrics.md', metricTable()),
     withGeneratedEnd('docs/reference/commands.md', commandSections()),
   ];

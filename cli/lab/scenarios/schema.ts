@@ -72,6 +72,9 @@ function testsKontiki(path: string): boolean {
   return ownTestSettings[section]?.test(setting.join('.')) ?? false;
 }
 
+/** The heading of the last section. The manual has that section on a page for contributors. */
+export const INTERNAL_SETTINGS = 'Settings that test Kontiki itself';
+
 /** Renders the Markdown reference of all scenario settings from the schema that validates scenario files. */
 export function scenarioReference(): string {
   const schema = JSON.parse(scenarioJsonSchema()) as Schema;
@@ -107,7 +110,7 @@ export function scenarioReference(): string {
         one,
       ),
     ]),
-    '## Settings that test Kontiki itself',
+    `## ${INTERNAL_SETTINGS}`,
     '',
     "The fuzzer draws these settings to reach Kontiki's own code. A scenario about your cluster rarely needs them.",
     '',
