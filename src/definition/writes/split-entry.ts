@@ -9,16 +9,21 @@ const NO_CHANGES: readonly Change[] = [];
 
 /** The MessagePack tags that this file names. */
 const Tag = {
-  emptyArray: 0x90,
+  /** A short array adds its length to this tag. */
+  array: 0x90,
   bytes8: 0xc4,
+  bytes16: 0xc5,
   double: 0xcb,
   marker: 0xd4,
   text8: 0xd9,
+  text16: 0xda,
   array16: 0xdc,
   object16: 0xde,
 } as const;
-/** The length of each value whose tag is `0xc0 + index`, or 0 if the tag does not give the length of a usual value. */
+/** The lengths of null, booleans, numbers, bigints and dates, by their tags from 0xc0 on. Any other tag has 0. */
 const LENGTHS = [1, 0, 1, 1, 0, 0, 0, 0, 0, 0, 0, 9, 2, 3, 5, 9, 2, 3, 5, 9, 0, 0, 6, 10];
+/** The two bytes after the marker of `undefined`, and the exponent in the first two bytes of a NaN or an infinity. */
+const [UNDEFINED, NOT_FINITE] = [0x0000, 0x7ff0];
 const DEPTH_MAX = 20;
 
 /**
@@ -26,16 +31,15 @@ const DEPTH_MAX = 20;
  * encoding it again gives the same bytes. That matters because sessions are part of a snapshot, and earlier releases do both.
  */
 export function splitEntry(bytes: Uint8Array): SplitEntry | null {
-  if (bytes[0] !== Tag.emptyArray + 6 || bytes[1] !== ENTRY_FORMAT) return null;
+  if (bytes[0] !== Tag.array + 6 || bytes[1] !== ENTRY_FORMAT) return null;
   const outcomeAt = endOfValues(bytes, 2, 2, 0);
-  if (bytes[outcomeAt] !== Tag.emptyArray + 2 || bytes[outcomeAt + 1] !== 1) return null;
+  if (bytes[outcomeAt] !== Tag.array + 2 || bytes[outcomeAt + 1] !== 1) return null;
   const rowsAt = endOf(bytes, outcomeAt + 2, 0);
   const tag = bytes[rowsAt];
   const changesAt = endOf(bytes, rowsAt, 0);
-  if ((tag !== Tag.bytes8 && tag !== Tag.bytes8 + 1) || changesAt >= bytes.length) return null;
+  if ((tag !== Tag.bytes8 && tag !== Tag.bytes16) || changesAt >= bytes.length) return null;
   const rows = bytes.subarray(rowsAt + (tag === Tag.bytes8 ? 2 : 3), changesAt);
-  const changes =
-    bytes[changesAt] === Tag.emptyArray ? NO_CHANGES : unpackValue(bytes.subarray(changesAt), false);
+  const changes = bytes[changesAt] === Tag.array ? NO_CHANGES : unpackValue(bytes.subarray(changesAt), false);
   const command: WritesEntry = [ENTRY_FORMAT, '', 0, NO_RESULT, rows, changes as Change[]];
   return { command, resultFrom: outcomeAt + 2, resultTo: rowsAt };
 }
@@ -46,17 +50,25 @@ function endOf(bytes: Uint8Array, at: number, depth: number): number {
   const tag = bytes[at] as number;
   if (tag < 0x80 || tag >= 0xe0) return at + 1;
   if (tag >= 0xa0 && tag < 0xc0) return at + 1 + (tag - 0xa0);
-  if (tag >= 0x90 && tag < 0xa0) return endOfValues(bytes, at + 1, tag - 0x90, depth + 1);
-  const size8 = bytes[at + 1] as number;
-  const size16 = (size8 << 8) | (bytes[at + 2] as number);
-  if (tag === Tag.object16) return endOfValues(bytes, at + 3, 2 * size16, depth + 1);
-  if (tag === Tag.array16) return endOfValues(bytes, at + 3, size16, depth + 1);
-  if (tag === Tag.bytes8 || tag === Tag.text8) return at + 2 + size8;
-  if (tag === Tag.bytes8 + 1 || tag === Tag.text8 + 1) return at + 3 + size16;
-  if (tag === Tag.marker && size16 === 0) return at + 3;
-  // The bits of a NaN can change when it is decoded. An infinity has the same exponent.
-  if (tag === Tag.double && (size16 & 0x7ff0) === 0x7ff0) return bytes.length;
-  return at + (LENGTHS[tag - 0xc0] || bytes.length);
+  if (tag >= Tag.array && tag < 0xa0) return endOfValues(bytes, at + 1, tag - Tag.array, depth + 1);
+  if (tag === Tag.object16) return endOfValues(bytes, at + 3, 2 * uint16At(bytes, at + 1), depth + 1);
+  if (tag === Tag.array16) return endOfValues(bytes, at + 3, uint16At(bytes, at + 1), depth + 1);
+  return at + (lengthOfScalar(bytes, at, tag) || bytes.length);
+}
+
+/** Returns 0 for an unusual value. */
+function lengthOfScalar(bytes: Uint8Array, at: number, tag: number): number {
+  const next = uint16At(bytes, at + 1);
+  if (tag === Tag.bytes8 || tag === Tag.text8) return 2 + (next >> 8);
+  if (tag === Tag.bytes16 || tag === Tag.text16) return 3 + next;
+  if (tag === Tag.marker) return next === UNDEFINED ? 3 : 0;
+  // Decoding can change the bits of a NaN.
+  if (tag === Tag.double && (next & NOT_FINITE) === NOT_FINITE) return 0;
+  return LENGTHS[tag - 0xc0] ?? 0;
+}
+
+function uint16At(bytes: Uint8Array, at: number): number {
+  return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
 
 function endOfValues(bytes: Uint8Array, from: number, count: number, depth: number): number {

@@ -43,9 +43,9 @@ export interface EvaluationHooks {
   inspect(call: OperatorCall): Iterable<unknown>;
 }
 
-/** An entry whose result stays encoded. */
+/** The entry of an accepted command, whose result stays encoded. */
 export interface SplitEntry {
-  /** `apply` takes this in the place of the decoded entry, and returns nothing for it. */
+  /** `apply` takes this in the place of the decoded entry, and never refuses it. The value that `apply` returns is ignored. */
   readonly command: unknown;
   /** The part of the entry that is its result, as the default codec encodes it. The end is exclusive. */
   readonly resultFrom: number;

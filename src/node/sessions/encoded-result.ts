@@ -1,15 +1,12 @@
-import { Buffer } from 'node:buffer';
 import { unpackValue } from '../../common/codec/value-unpacker.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { ownCopy } from '../../platform/bytes/own-copy.ts';
 import { bytesOfKept, type KeptAnswer } from './session-content.ts';
 
 /** Up to this length, a string takes less heap than the two objects of a buffer, and much less time to allocate and free. */
 const TEXT_BYTES_MAX = 160;
 
-/**
- * A result that the leader has encoded with the default codec. One object is the outcome of `apply`, the answer that the session
- * keeps, and the outcome of the session's entry, because most replicas have no caller who would read any of them.
- */
+/** A result that the leader has encoded with the default codec. It is both the outcome of `apply` and the answer that a session keeps. */
 export class EncodedResult implements KeptAnswer {
   readonly kind = 'result';
   readonly isRefusal = false;
@@ -20,7 +17,7 @@ export class EncodedResult implements KeptAnswer {
     this.bytes =
       to - from <= TEXT_BYTES_MAX
         ? bufferOf(entry).toString('latin1', from, to)
-        : Buffer.from(new Uint8Array(entry.subarray(from, to)).buffer);
+        : ownCopy(entry.subarray(from, to));
   }
 
   get value(): unknown {
@@ -28,7 +25,7 @@ export class EncodedResult implements KeptAnswer {
   }
 }
 
-/** The outcome of a session's entry. Only the replica of the caller reads `result`. */
+/** The outcome of a session's entry with such a result. `result` is made on demand, because only the caller's replica reads it. */
 export class ExecutedEncoded {
   readonly kind = 'executed';
   readonly answer: EncodedResult;

@@ -14,7 +14,6 @@ import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { CONTENT_TABLE, isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
 import { channels } from '../base/channels.ts';
 import { remedyOf } from '../base/defined-hooks.ts';
-import type { SplitEntry } from '../base/evaluation.ts';
 import type { StateMachine } from '../base/state-machine.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import { EncodedResult } from '../sessions/encoded-result.ts';
@@ -473,17 +472,15 @@ export class Applier<Command, Result> {
     }
   };
 
-  /** A subscriber of the tracing channel gets the result of `apply`, which must then be decoded. */
+  /** Leaves the result in a definition's entry encoded, unless the subscriber of a tracing channel would get it. */
   readonly #applyInSession = (command: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> => {
-    const split = channels.apply.hasSubscribers ? null : this.#versions.defined?.evaluation?.split?.(command);
-    return split ? this.#applySplit(split, command, entry) : this.#applyCommand(command, entry);
-  };
-
-  #applySplit(split: SplitEntry, bytes: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> {
-    const result = new EncodedResult(bytes, split.resultFrom, split.resultTo);
+    const isTraced = channels.apply.hasSubscribers || channels.propose.hasSubscribers;
+    const split = isTraced ? null : this.#versions.defined?.evaluation?.split?.(command);
+    if (!split) return this.#applyCommand(command, entry);
+    const result = new EncodedResult(command, split.resultFrom, split.resultTo);
     const applying = this.#timed.apply(this.#stateMachine, split.command as Command, entry);
     return isPromiseLike(applying) ? Promise.resolve(applying).then(() => result) : result;
-  }
+  };
 
   #finishEntry(entry: Entry, outcome: Outcome): void {
     this.#appliedIndex = entry.index;

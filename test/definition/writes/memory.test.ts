@@ -58,8 +58,8 @@ it.each([
 ])('%s count toward the capacity', (_, call) =>
   withCluster(shop(), async (cluster) => {
     const { api } = await nearlyFill(cluster, shop());
-    await Promise.allSettled(Array.from({ length: 1000 }, (_, at) => call(api, at)));
-    await expect(call(api, 1000)).rejects.toMatchObject(failure('short-of-memory'));
+    await Promise.allSettled(Array.from({ length: 1500 }, (_, at) => call(api, at)));
+    await expect(call(api, 1500)).rejects.toMatchObject(failure('short-of-memory'));
   }),
 );
 

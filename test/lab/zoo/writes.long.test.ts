@@ -80,6 +80,7 @@ const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
   'date-fires-early': ['tables', /the timer alarm/],
   'date-leaves-the-delay': ['tables', /the timer alarm/],
   'migration-loses-its-timer': ['automatic', /the timer alarm:version 2, .* overdue/],
+  'encoded-result-is-read-as-text': ['busy', /a call threw/],
   'tree-changes-a-shared-child': ['tables', WRONG_DRAFT],
   'refusal-keeps-its-sequences': ['busy', /but the model has/],
 };

@@ -44,6 +44,9 @@ export const writesFeature: Feature = {
     'src/definition/writes/row-writes.js': {
       'an entry is applied in several slices': 'if (pause !== undefined)',
     },
+    'src/node/sessions/encoded-result.js': {
+      'a caller gets a result that has stayed encoded': 'return bytesOfKept(this.answer.bytes);',
+    },
     'src/definition/writes/logged-migrations.js': {
       "a migration's writes are applied": 'group.push(bytes.subarray(1));',
       'a migration sets a timer': 'this.#dates.set(name, dateMs);',

@@ -1,10 +1,12 @@
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import type { Envelope } from '../../../../src/definition/envelope.ts';
+import { splitEntry } from '../../../../src/definition/writes/split-entry.ts';
 import type {
   Draft,
   DraftContext,
   Evaluated,
   EvaluationHooks,
+  SplitEntry,
 } from '../../../../src/node/base/evaluation.ts';
 import type { Index, Term } from '../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../src/storage/library-format.ts';
@@ -27,6 +29,8 @@ export interface HandlerRun {
 export interface NumberedEntry {
   readonly run: number;
   readonly entry: Uint8Array;
+  /** Present if the node keeps the result encoded. The log does not hold this field. */
+  split?: SplitEntry;
 }
 
 /** How the ledger is embedded in its group. */
@@ -71,8 +75,12 @@ export class HandlerRuns {
     this.random = random;
   }
 
-  open({ run, entry }: NumberedEntry): { readonly run: HandlerRun; readonly entry: unknown } {
-    return { run: this.#runs[run] as HandlerRun, entry: codec.decode(entry) };
+  /** A split entry gets its result back, so that the model can check the bytes that the node keeps. */
+  open({ run, entry, split }: NumberedEntry): { readonly run: HandlerRun; readonly entry: unknown } {
+    const recorded = this.#runs[run] as HandlerRun;
+    if (split === undefined) return { run: recorded, entry: codec.decode(entry) };
+    const result = codec.decode(entry.subarray(split.resultFrom, split.resultTo));
+    return { run: recorded, entry: (split.command as unknown[]).with(3, [1, result]) };
   }
 
   /** Returns hooks whose drafts record the ledger's handlers, and pass the key-value map's commands on unchanged. */
@@ -80,12 +88,25 @@ export class HandlerRuns {
     return {
       ...inner,
       draft: (context) => this.#draftOf(inner, context, isEdited, source),
+      split: (bytes) => this.#split(bytes),
       isEntryOf: (logged, command) => {
         const { unwrap } = this.#embedding;
         const call = unwrap(logged);
         return isNumbered(call) && inner.isEntryOf(this.open(call).entry, unwrap(command));
       },
     };
+  }
+
+  /** The definition's own hook splits nothing here, because the ledger wraps its state machine and its entries. */
+  #split(bytes: Uint8Array): SplitEntry | null {
+    const command = codec.decode(bytes);
+    const call = this.#embedding.unwrap(command);
+    if (!isNumbered(call)) return null;
+    const split = splitEntry(call.entry);
+    if (split === null) return null;
+    const offset = Buffer.from(bytes).indexOf(call.entry);
+    call.split = split;
+    return { command, resultFrom: offset + split.resultFrom, resultTo: offset + split.resultTo };
   }
 
   #draftOf(inner: EvaluationHooks, context: DraftContext, isEdited: boolean, source: DrawSource): Draft {

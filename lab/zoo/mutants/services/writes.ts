@@ -166,6 +166,13 @@ export const writesMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'encoded-result-is-read-as-text',
+    description: 'A session keeps a result that has stayed encoded as UTF-8, which changes its bytes.',
+    file: 'src/node/sessions/encoded-result.js',
+    edits: [{ find: "toString('latin1', from, to)", plant: "toString('utf8', from, to)" }],
+  },
+  {
+    ...common,
     name: 'tree-changes-a-shared-child',
     description: 'A write copies only the root of a tree that shares its nodes.',
     file: 'src/definition/tables/tree.js',
