@@ -81,8 +81,9 @@ function runMixed(leading: ServiceLibrary, following: ServiceLibrary, replicate:
 
     for (let round = 0; round < 24; round += 1) {
       // Keys recur, so some calls are retries, and some replace a record that has expired but is not deleted yet.
-      const calls = Array.from({ length: 100 }, (_, at) => {
-        const id = (7919 * (100 * round + at)) % 900;
+      // A small round deletes only some of the records with one time, so its snapshot shows their order.
+      const calls = Array.from({ length: round % 2 === 0 ? 100 : 3 }, (_, at) => {
+        const id = (7919 * (100 * round + at)) % 450;
         const caller = callers[(at + round) % callers.length] ?? expect.unreachable();
         const call = caller.note(id, {
           idempotencyKey: `${'é'.repeat(id % 2)}${id}`,
