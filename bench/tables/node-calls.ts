@@ -1,5 +1,5 @@
 // The steps of the ladder below `start()`. The benchmark copies this file into a project in which `kontiki` is the build under test.
-import { RaftNode } from 'kontiki';
+import { ProposalDropped, RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { callsOf, defineBookings } from './kontiki-calls.ts';
@@ -40,7 +40,12 @@ export async function openCalls(options: NodeStep & Member): Promise<Partial<Cal
     ...(replicate !== undefined && !options.takesSnapshots && { snapshots: { due: () => false } }),
   });
   await node.ready(WHILE_STARTING);
-  const target = options.hasSessions ? await node.session(WHILE_STARTING) : node;
+  // The leader can change while the processes of all other clusters are starting.
+  const openSession = (): ReturnType<typeof node.session> =>
+    node
+      .session(WHILE_STARTING)
+      .catch((error) => (error instanceof ProposalDropped ? openSession() : Promise.reject(error)));
+  const target = options.hasSessions ? await openSession() : node;
   if (replicate !== undefined)
     return callsOf({
       propose: (call, limits) => target.propose(call, limits),

@@ -56,7 +56,8 @@ export async function measureInTurns(clusters: readonly Cluster[], load: Load): 
 
 /**
  * The next of Kontiki's turns goes to the cluster that has made the fewest calls. All of them thus get equal work, and so
- * have equally warm code, as many idempotency records and as many snapshots. A peer gets one turn in each round.
+ * have equally warm code, as many idempotency records and as many snapshots. A peer gets one turn in each round. The order is
+ * random, because a cluster's background work slows the turn after its own.
  */
 async function takeTurns(
   clusters: readonly Cluster[],
@@ -65,9 +66,9 @@ async function takeTurns(
   { isWarmUp } = { isWarmUp: false },
 ): Promise<Figures[]> {
   const tallies = clusters.map((cluster) => ({ cluster, calls: 0, turns: [] as Turn[] }));
-  const members = tallies.filter(({ cluster }) => !cluster.isPeer);
+  const members = shuffled(tallies).filter(({ cluster }) => !cluster.isPeer);
   for (let round = 0; round < rounds; round += 1)
-    for (const own of tallies) {
+    for (const own of shuffled(tallies)) {
       if (own.cluster.isPeer && isWarmUp && round > 0) continue;
       const next = own.cluster.isPeer ? own : members.reduce((a, b) => (b.calls < a.calls ? b : a));
       const turn = await run(next.cluster);
@@ -108,6 +109,13 @@ async function runTurn(
     elapsedMs: Math.max(...runs.map(({ elapsedMs }) => elapsedMs)),
     processorUs: (await usage()) - before,
   };
+}
+
+function shuffled<Item>(items: readonly Item[]): Item[] {
+  return items
+    .map((item) => ({ item, rank: Math.random() }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ item }) => item);
 }
 
 function sum(values: readonly number[]): number {
