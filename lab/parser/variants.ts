@@ -39,7 +39,7 @@ export function parseVariants(
     const own = machinesIn(value);
     const absent = [...anyMachines].filter((id) => !own.includes(id));
     // As overrides, the shorter lists appear in the results, and in the command that repeats one variant.
-    const found = parseVariant(document, [...variant, ...listsWithout(value, absent)], source);
+    const found = parseVariant(document, variant, source, listsWithout(value, absent));
     if (!Array.isArray(found)) return [found];
     for (const message of found) failing.set(message, [...(failing.get(message) ?? []), variant]);
     return [];
@@ -60,8 +60,18 @@ export function overlap(one: Override['path'], other: Override['path']): boolean
 
 export const describeOverride = ({ path, text }: Override): string => `--set ${path.join('.')}=${text}`;
 
-/** Returns the scenario, or the messages of its problems. */
-function parseVariant(document: YamlDocument, variant: Variant, source: ScenarioSource): Scenario | string[] {
+/**
+ * Returns the scenario, or the messages of its problems.
+ *
+ * @param implied - Further overrides, which a message must not blame, because the user has not typed them.
+ */
+function parseVariant(
+  document: YamlDocument,
+  typed: Variant,
+  source: ScenarioSource,
+  implied: Variant = [],
+): Scenario | string[] {
+  const variant = [...typed, ...implied];
   const { value, misplaced } = withOverrides(document, variant);
   if (misplaced.length > 0)
     return misplaced.map(({ path, why }) => `--set ${path.join('.')}: ${printable(source.file)} ${why}`);
@@ -70,7 +80,7 @@ function parseVariant(document: YamlDocument, variant: Variant, source: Scenario
     return { ...readScenario({ ...document, value }, [], source), variant: Object.fromEntries(settings) };
   } catch (error) {
     if (!(error instanceof ScenarioError)) throw error;
-    return error.problems.map((problem) => describeProblem(problem, variant, source.file));
+    return error.problems.map((problem) => describeProblem(problem, typed, source.file));
   }
 }
 

@@ -80,6 +80,11 @@ describe('three replicas or five', TIMEOUT, () => {
     expect((await run(['run', 'step.yaml', ...settings], files)).results[0].digest).toBe(results[0].digest);
   });
 
+  it("blame the variant, and the file's line, for a partition that has lost a side", async () => {
+    const { err } = await run(sizes, withStep('partition: [[n1, n2, n3], [n4, n5]]'));
+    expect(err).toMatch(/^step\.yaml:3:.*, with --set cluster\.replicas=3$/m);
+  });
+
   it.each(['partition: [n2, n6]', 'crash: n4', 'pause: [n4, n5]'])('refuse the step %s', async (step) => {
     expect(await run(sizes, withStep(step))).toMatchObject({
       code: 2,
