@@ -157,7 +157,7 @@ class Trials {
     this.#replay = options.replay === undefined ? null : parseReplay(options.replay);
     const machine = examineNewInstances(subject);
     const isCurrent = (this.#replay?.simulatedAs ?? 'current') === 'current';
-    subject.stopsAtTimers &&= isCurrent;
+    subject.mayStopAtTimers &&= isCurrent;
     subject.queryErrors = new QueryErrors(subject);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = machine.query.length === 0 ? fc.constant(undefined) : null;
@@ -264,7 +264,7 @@ class Trials {
     const parsed = parseReplay(replay);
     const { before, after } = this.#subject.versions;
     const keepsTime = parsed.kind === 'cluster' && before < after && !this.#search.activationsDropTime;
-    const isMarked = keepsTime || this.#subject.stopsAtTimers;
+    const isMarked = keepsTime || this.#subject.mayStopAtTimers;
     return withFingerprint(replay, fingerprintOf(this.#search, parsed), isMarked);
   }
 

@@ -39,6 +39,8 @@ export interface Checkpoint {
   readonly version: number;
   readonly tables: Tables;
   readonly isStamped: boolean;
+  /** The number of indexes that the stops at timers have used. */
+  readonly stops: number;
 }
 
 /** The starting version of an instance that has applied no entry, not even an activation. */
@@ -76,7 +78,11 @@ export class Instance {
   leaderDateMs: (() => number) | null = null;
   /** See `DatedMachine`. */
   lateTimer: LateTimer | null = null;
-  /** The circumstances that the last command had in a cluster. The timers that follow it share its index. */
+  /** Whether the current step of time has passed the deadline of a timer. */
+  isStepLate = false;
+  /** The number of further time records that the stops at timers have needed. */
+  #stops = 0;
+  /** The circumstances that the last command had in a cluster. */
   #repeated: CommittedCall | undefined;
   readonly #onDate: OnDate;
   #version: number;
@@ -140,7 +146,7 @@ export class Instance {
     this.#store = persistence === undefined ? null : new StoreDriver(persistence, this.#environment);
     this.#index = subject.startIndex;
     this.#timed = new TimedDriver(this.machine, !subject.hasModel, ({ index, term }) => ({
-      index: (subject.isDefined ? this.#repeated?.index : undefined) ?? index,
+      index: this.#shownIndex(index),
       term,
       ...this.#versionMeta[0],
       ...this.#withWatchedStamp(this.#nextStamp(index)),
@@ -154,7 +160,12 @@ export class Instance {
     this.ready.catch(() => {});
   }
 
-  /** A definition's date follows the time of its timers. Otherwise they would be days early or late by that date. */
+  /** Each stop has its own index, as it would in a log. A persistent state machine may compare the index with its position. */
+  #shownIndex(index: number): number {
+    return this.#store === null ? (this.#repeated?.index ?? index) + this.#stops : index;
+  }
+
+  /** With stops, a definition's date follows the time of its timers. Otherwise they would be days early or late by that date. */
   #stampAt(index: number): Stamp {
     const stamp = standaloneStamp(index);
     if (!(this.#subject.isDefined && this.#subject.stopsAtTimers)) return stamp;
@@ -245,10 +256,12 @@ export class Instance {
       version: this.#version,
       tables: this.#timed.freeze(),
       isStamped: this.stamps.isActive,
+      stops: this.#stops,
     };
   }
 
-  resume({ index, version, tables, isStamped }: Checkpoint): void {
+  resume({ index, version, tables, isStamped, stops }: Checkpoint): void {
+    this.#stops = stops;
     this.stamps.resume(isStamped);
     this.#activeVersion = version;
     this.#index = index;
@@ -438,9 +451,10 @@ export class Instance {
     const { codec, committed, startIndex } = this.#subject;
     const count = meta.index - startIndex;
     this.#repeated = position === undefined ? committed?.calls[count - 1] : undefined;
+    if (this.#repeated !== undefined) this.#stops = 0;
     const outcome = await this.#applyCommand(codec.decode(Buffer.from(bytes)), meta);
     const record =
-      position === undefined && outcome.kind === 'result'
+      position === undefined && (outcome.kind === 'result' || committed !== null)
         ? this.#timed.recordAfter(meta.index, committed ? timeAfter(committed, count) : undefined)
         : null;
     if (record !== null) await this.#passTime(meta, record);
@@ -449,19 +463,25 @@ export class Instance {
   }
 
   async #passTime(position: Position, { elapsedMs, settings }: TimeRecord): Promise<void> {
-    for (const stepMs of this.stepsOf(elapsedMs))
+    let isFirst = true;
+    for (const stepMs of this.stepsOf(elapsedMs)) {
+      if (!isFirst) this.#stops += 1;
+      isFirst = false;
       await this.#advance(position, { elapsedMs: stepMs, settings });
+    }
   }
 
   /** Divides a time of a standalone run into the steps of its time records. */
   stepsOf(elapsedMs: number, wallMs?: () => number): Iterable<number> {
     if (!this.#subject.stopsAtTimers) return [elapsedMs];
     return stepsBetweenTimers(elapsedMs, {
-      deadlinesWithin: (withinMs) => [
-        ...delaysOf(this.timedTables.timers, withinMs),
-        ...(wallMs === undefined ? [] : datesOf(this.machine, wallMs(), withinMs)),
-      ],
+      deadlinesWithin: (withinMs) => {
+        this.isStepLate = false;
+        const dates = wallMs === undefined ? [] : datesOf(this.machine, wallMs(), withinMs);
+        return [...delaysOf(this.timedTables.timers, withinMs), ...dates];
+      },
       onLate: (timer) => {
+        this.isStepLate = true;
         this.lateTimer = laterOf(this.lateTimer, timer);
       },
     });
@@ -579,13 +599,18 @@ export class Instance {
   async restore(content: Uint8Array, count: number, onError = failRestore, version?: number): Promise<void> {
     await this.ready;
     const index = this.#subject.startIndex + count;
-    const { tables = [], isStamped = this.stamps.isActive } = checkpointsOfSnapshots.get(content) ?? {};
+    const {
+      tables = [],
+      isStamped = this.stamps.isActive,
+      stops = 0,
+    } = checkpointsOfSnapshots.get(content) ?? {};
     this.resume({
       count,
       index,
       version: version ?? this.#version,
       tables,
       isStamped,
+      stops,
     });
     let isRead = false;
     const pieces = piecesOf(content, this.#store !== null, () => {

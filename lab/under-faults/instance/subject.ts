@@ -80,8 +80,12 @@ export class Subject {
   seeksCulprit = false;
   /** Whether a replayed handler has read its stamp, or an input's function the clock. The rows can then hold simulated dates. */
   hasSimulatedDates = false;
-  /** Whether the state machine has timers, and a standalone run stops the time at their deadlines. */
+  /** Whether the state machine has timers, and the test does not replay a string of 0.10.0. See confirm-invariant.ts. */
+  mayStopAtTimers = false;
+  /** Whether the standalone run in progress stops the time at the deadlines of timers. */
   stopsAtTimers = false;
+  /** Whether the standalone run in progress leaves the invariant out. */
+  skipsInvariant = false;
   /** See the field of `Trial`. It is set while such a case runs. */
   committed: Committed | null = null;
   /** Whether the invariant has read the simulated date in its last evaluation. */
@@ -219,7 +223,7 @@ export class Subject {
     const { min, max } = versionsOf(machine);
     const before = previous === undefined ? min : versionsOf(previous).max;
     this.#versions = { before, after: max };
-    this.stopsAtTimers = hasTimers(machine);
+    this.mayStopAtTimers = hasTimers(machine);
     this.logsWrites = internalsOf(machine)?.evaluation !== undefined;
     const deployed = previous && internalsOf(previous);
     if (this.logsWrites && deployed?.evaluation === undefined)
@@ -339,7 +343,7 @@ export class Subject {
   }
 
   #evaluateInvariant(state: DatedMachine): string | null | Promise<string | null> {
-    if (this.#options.invariant === undefined) return null;
+    if (this.#options.invariant === undefined || this.skipsInvariant) return null;
     let readMs: number | undefined;
     this.hasInvariantReadDate = false;
     const onRead = (dateMs: number): void => {
@@ -361,7 +365,7 @@ export class Subject {
   }
 
   #describeLateness({ lateTimer }: DatedMachine): string {
-    if (!lateTimer) return '';
-    return ` (${describeLateTimer(lateTimer, this.isDefined)}, because the test jumps over timers that keep repeating)`;
+    if (!lateTimer || !this.hasInvariantReadDate) return '';
+    return ` (${describeLateTimer(lateTimer, this.isDefined)}, because the test stops the time for only so many timers)`;
   }
 }

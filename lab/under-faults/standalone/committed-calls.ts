@@ -17,7 +17,7 @@ export async function shrinkCommitted(
 ): Promise<StandaloneFailure | null> {
   const found = await repeatAll(subject, outcome);
   if (found === null) return null;
-  const isSame = (fault: Fault): boolean => fault.kind === found.fault.kind && mayBe(fault, outcome);
+  const isSame = (fault: Fault): boolean => isLike(fault, outcome);
   let smallest = { ...found, trimmed: 0n };
   // A command can become unnecessary once an earlier one is gone, so the passes repeat.
   for (let before = -1n; smallest.trimmed !== before; ) {
@@ -37,7 +37,8 @@ export async function repeatCommitted(
   if (found === null) return null;
   const trial = withoutCommands(found.trial, trimmed);
   const fault = await faultOf(subject, trial);
-  return fault && { fault, trial, trimmed, seed: outcome.trial.seed, path: '', shrinks: null };
+  if (fault === null || !isLike(fault, outcome)) return null;
+  return { fault, trial, trimmed, seed: outcome.trial.seed, path: '', shrinks: null };
 }
 
 /** The calls first keep their inputs. Ids that come from the clock differ without the cluster, so the inputs' functions then run again. */
@@ -51,14 +52,14 @@ async function repeatAll(subject: Subject, outcome: ClusterOutcome): Promise<Fou
   for (const calls of subject.isDefined ? [commands.map(asResolved), commands] : [commands]) {
     const trial: Trial = { commands: calls, snapshotAfter, queries, committed };
     const fault = await faultOf(subject, trial);
-    if (fault !== null && mayBe(fault, outcome)) return { fault, trial };
+    if (fault !== null && isLike(fault, outcome)) return { fault, trial };
   }
   return null;
 }
 
-/** A handler may throw for an id that exists only in the cluster, which is not the failure that the cluster has found. */
-function mayBe({ kind, message }: Fault, { fault }: ClusterOutcome): boolean {
-  return kind !== 'throws' || (fault?.kind === 'throws' && siteIn(fault.message) === siteIn(message));
+/** Another failure must not replace the cluster's. A handler may throw, for example, for an id that exists only there. */
+function isLike({ kind, message }: Fault, { fault }: ClusterOutcome): boolean {
+  return kind === fault?.kind && (kind !== 'throws' || siteIn(fault.message) === siteIn(message));
 }
 
 function siteIn(message: string): string | undefined {

@@ -3,6 +3,7 @@ import { realNow } from '../../sandbox/real-clock.ts';
 import { type Fault, FaultFound, type FaultKind } from '../fault.ts';
 import { QueryWaits, type Subject } from '../instance/subject.ts';
 import type { ShrunkCommands } from '../replay.ts';
+import { withConfirmedInvariant } from '../timers/confirm-invariant.ts';
 import { runWritesTrial } from '../writes/writes-trial.ts';
 import { runStandaloneTrial } from './standalone-trial.ts';
 import type { Trial } from './trial.ts';
@@ -86,7 +87,22 @@ export function longTrial(search: StandaloneSearch, seed: number): Trial {
 }
 
 /** Runs one test case on the state machine, without a cluster, and returns the bug that it finds, or null. */
-export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | null> {
+export function faultOf(subject: Subject, trial: Trial): Promise<Fault | null> {
+  if (trial.committed !== undefined) return faultOfCommitted(subject, trial);
+  return withConfirmedInvariant(subject, () => faultWithCulprit(subject, trial));
+}
+
+/** The commands of a cluster have their timers fired in time from the start. */
+async function faultOfCommitted(subject: Subject, trial: Trial): Promise<Fault | null> {
+  [subject.committed, subject.stopsAtTimers] = [trial.committed ?? null, true];
+  try {
+    return await faultWithCulprit(subject, trial);
+  } finally {
+    [subject.committed, subject.stopsAtTimers] = [null, false];
+  }
+}
+
+async function faultWithCulprit(subject: Subject, trial: Trial): Promise<Fault | null> {
   const fault = await runOnce(subject, trial);
   const mayBlameTimer = fault?.kind === 'invariant' && fault.steps !== undefined && !subject.logsWrites;
   if (!mayBlameTimer || subject.seeksCulprit) return fault;
@@ -95,7 +111,6 @@ export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | n
 }
 
 async function runOnce(subject: Subject, trial: Trial): Promise<Fault | null> {
-  subject.committed = trial.committed ?? null;
   try {
     await (subject.logsWrites ? runWritesTrial : runStandaloneTrial)(subject, trial);
     return null;
@@ -104,7 +119,6 @@ async function runOnce(subject: Subject, trial: Trial): Promise<Fault | null> {
     subject.externalState.onFault();
     return error.fault;
   } finally {
-    subject.committed = null;
     await subject.releaseAll();
   }
 }

@@ -4,6 +4,7 @@ import { type Fault, StateMachineAtFault } from '../fault.ts';
 import { blameOutsideState } from '../outside-state.ts';
 import { type ShrunkCommands, type StandaloneReplay, withShrunkCommands } from '../replay.ts';
 import { RESUMED_UNTIL, SHRINK_UNTIL, STANDALONE_UNTIL, type TimeShares } from '../time-shares.ts';
+import { withConfirmedInvariant } from '../timers/confirm-invariant.ts';
 import { SEQUENCES } from '../warnings.ts';
 import { LargeTablesRun } from '../writes/large-tables.ts';
 import { LARGE_STATE_COMMANDS, LargeStateRun } from './large-state.ts';
@@ -156,12 +157,10 @@ export class StandalonePhase {
   /** Shrinks a failure by a binary search for its length, because the usual shrinking would take too long. */
   async #growState(seed: number, count: number, mayGrow: () => boolean, mayShrink = true): Promise<void> {
     const beganAt = realNow();
-    const Run = this.#search.subject.logsWrites ? LargeTablesRun : LargeStateRun;
-    const run = new Run(this.#search, seed);
-    const fault = await run.faultWithin(count, mayGrow);
+    const { fault, trial } = await this.#growOnce(seed, count, mayGrow);
     if (fault === null) return;
     const runMs = realNow() - beganAt;
-    let smallest = unshrunk(fault, run.trial, seed);
+    let smallest = unshrunk(fault, trial, seed);
     let passing = 0;
     let shrinks = 0;
     while (
@@ -170,15 +169,31 @@ export class StandalonePhase {
       this.#time.remainingMs(SHRINK_UNTIL) > runMs
     ) {
       const middle = Math.floor((passing + smallest.trial.snapshotAfter) / 2);
-      const shorter = new Run(this.#search, seed);
-      const found = await shorter.faultWithin(middle);
+      const { fault: found, trial: shorter } = await this.#growOnce(seed, middle, () => true);
       if (found?.kind !== fault.kind) passing = middle;
-      else smallest = { ...smallest, fault: found, trial: shorter.trial, shrinks: ++shrinks };
+      else smallest = { ...smallest, fault: found, trial: shorter, shrinks: ++shrinks };
     }
     this.#report(
       smallest,
       withShrunkCommands(`large:${seed}:${smallest.trial.snapshotAfter}`, { path: '', trimmed: 0n }),
     );
+  }
+
+  /** A run that confirms a failure has the length of the first, whatever the time. */
+  async #growOnce(
+    seed: number,
+    count: number,
+    mayGrow: () => boolean,
+  ): Promise<{ readonly fault: Fault | null; readonly trial: Trial }> {
+    const { subject } = this.#search;
+    const Run = subject.logsWrites ? LargeTablesRun : LargeStateRun;
+    const first = new Run(this.#search, seed);
+    let last: typeof first | null = null;
+    const fault = await withConfirmedInvariant(subject, () => {
+      last = last === null ? first : new Run(this.#search, seed);
+      return last === first ? first.faultWithin(count, mayGrow) : last.faultWithin(first.trial.snapshotAfter);
+    });
+    return { fault, trial: (last ?? first).trial };
   }
 
   /** Reports a failure of a random sequence. */

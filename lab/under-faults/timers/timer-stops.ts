@@ -1,5 +1,3 @@
-// Without a cluster, up to a month passes between two commands. If it passed at once, every timer would be weeks late, and
-// an invariant such as "no hold is a day old" would fail on correct code. The time therefore stops at each deadline.
 import type { LateTimer } from './late-timer.ts';
 import type { Deadline } from './pending-timers.ts';
 
@@ -7,9 +5,9 @@ import type { Deadline } from './pending-timers.ts';
  * A timer that repeats every second would need millions of stops. After this many between two commands it fires only at the
  * stops of other timers, which stay punctual.
  */
-export const STOPS_PER_TIMER = 10;
+const STOPS_PER_TIMER = 10;
 /** This limit is for timers that repeat under new names. */
-const STOPS_MAX = 100;
+const STOPS_MAX = 500;
 
 /** The timers of a standalone run. */
 export interface StoppedFor {

@@ -202,11 +202,10 @@ export class StandaloneLog {
     if (!this.#mayAwaitTimers) throw this.#suspected;
   }
 
-  /** Several timers can be due at one stop. An invariant that reads the date cannot hold before the last of them has fired. */
+  /** If a step has made timers late, an invariant that reads the date may not hold before the last of them has fired. */
   get #mayAwaitTimers(): boolean {
-    const { stopsAtTimers, hasInvariantReadDate } = this.#subject;
     const isDue = this.#isFiring && this.#leader.dueTimer(this.#wallMs) !== undefined;
-    return stopsAtTimers && hasInvariantReadDate && isDue;
+    return this.current.isStepLate && this.#subject.hasInvariantReadDate && isDue;
   }
 
   async #tryQueries(): Promise<void> {

@@ -84,6 +84,34 @@ it('with ids from the clock, the functions of the inputs choose their rows again
   expect(failure.message).toContain('These commands reproduce the failure without a cluster');
 });
 
+it('a timer fires between replayed commands that are refused, as it did in the cluster', async () => {
+  const stateMachine = defineStateMachine({
+    replicate: 'commands',
+    tables: { door: cell('new') },
+    commands: {
+      knock(db, _input, { timers }) {
+        if (db.door.get() === 'open') return void db.door.set('entered');
+        if (db.door.get() !== 'new') throw new CommandRefused('not now');
+        db.door.set('waiting');
+        timers.set('open', '', 400);
+        timers.set('shut', '', 1500);
+      },
+    },
+    timers: { open: (db) => void db.door.set('open'), shut: (db) => void db.door.set('shut') },
+    queries: {},
+  });
+  const run = underFaults({
+    stateMachine,
+    commands: { knock: fc.constant(0) },
+    invariant: (db) => db.door.get() !== 'entered',
+    replay: 'cluster:2#00000000v',
+    timeMs: 120_000,
+  });
+  await expect(run).rejects.toThrow(
+    /without a cluster:\n +1\. knock\(0\)\n +the timer open\(''\)\n +2\. knock/,
+  );
+});
+
 it('a failure that depends on a fault still needs the cluster', async () => {
   const stateMachine = defineStateMachine({
     replicate: 'writes',

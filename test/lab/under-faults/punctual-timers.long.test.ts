@@ -1,4 +1,4 @@
-import { cell, defineStateMachine, table } from 'kontiki';
+import { CommandRefused, cell, defineStateMachine, table } from 'kontiki';
 import { fc, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
 import { stepsBetweenTimers } from '../../../lab/under-faults/timers/timer-stops.ts';
@@ -66,7 +66,7 @@ describe.each(['writes', 'commands'])("with replicate: '%s'", (replicate) => {
 
   it('a chain beyond the limit of stops fails with the timer that was late', async () => {
     await expect(test(holds({ replicate, links: 12 }), { ...current('long:1'), timeMs: 1 })).rejects.toThrow(
-      /the timer release\('a\d'\) was 3\d days late, because the test jumps over timers that keep repeating/,
+      /the timer release\('a\d'\) was 3\d days late, because the test stops the time for only so many timers/,
     );
   });
 
@@ -81,7 +81,7 @@ it('timers with dates are punctual too', async () => {
   await test(holds({ isDated: true, links: 3, repeaters: 2 }), current('long:1'), 46 * MINUTE_MS);
 });
 
-it('a repeating timer that is due with a broken invariant is not blamed for it', async () => {
+it('a timer that breaks an invariant with a date is blamed, although another is due too', async () => {
   const stateMachine = defineStateMachine({
     replicate: 'writes',
     tables: { isBroken: cell(false) },
@@ -99,13 +99,78 @@ it('a repeating timer that is due with a broken invariant is not blamed for it',
   ).rejects.toThrow(/broken .*, after the timer breaks\(''\)/);
 });
 
-it('timers that repeat under new names get at most 100 stops', () => {
+it('an invariant with a date must also hold between two timers that are due together', async () => {
+  const stateMachine = defineStateMachine({
+    replicate: 'writes',
+    tables: { total: cell(0) },
+    commands: {
+      move(_db, _input, { timers }) {
+        for (const name of ['debit', 'credit']) timers.set(name, '', 1000);
+      },
+    },
+    timers: {
+      debit: (db) => void db.total.set(db.total.get() - 1),
+      credit: (db) => void db.total.set(db.total.get() + 1),
+    },
+    queries: {},
+  });
+  const invariant = (db) => Date.now() > 0 && db.total.get() === 0;
+  await expect(
+    underFaults({ stateMachine, commands: { move: fc.constant(undefined) }, invariant, runs: 0 }),
+  ).rejects.toThrow("after the timer debit('')");
+});
+
+describe.each(['writes', 'commands'])("with replicate: '%s', a test whose invariant holds", (replicate) => {
+  it('has the dates and the firings of 0.10.0', async () => {
+    const runWith = async (replay: string) => {
+      const stateMachine = holds({ replicate, repeaters: 2 });
+      const dates: number[] = [];
+      const invariant = () => void dates.push(Date.now());
+      await test(stateMachine, { replay, invariant });
+      return dates;
+    };
+    const dates = await runWith('long:1#00000000');
+    expect(dates.length).toBeGreaterThan(100);
+    expect(await runWith('long:1#00000000v')).toEqual(dates);
+  });
+});
+
+it('a timer that uses its index, and refuses in the end, passes beside an invariant with a date', async () => {
+  const stateMachine = defineStateMachine({
+    replicate: 'commands',
+    tables: { holds: table((hold) => hold.seat), bills: table((bill) => bill.index), billed: cell(0) },
+    commands: {
+      hold(db, seat, { timers, stamp }) {
+        db.holds.put({ seat, since: stamp.time, tries: 0 });
+        timers.set('bill', seat, MINUTE_MS);
+        timers.set('release', seat, 15 * MINUTE_MS);
+      },
+    },
+    timers: {
+      release: (db, seat) => void db.holds.delete(seat),
+      bill(db, seat, { timers, index }) {
+        const hold = db.holds.get(seat);
+        if (hold === undefined || hold.tries === 3) throw new CommandRefused('given up');
+        db.holds.put({ ...hold, tries: hold.tries + 1 });
+        db.bills.put({ index: `${index} ${seat}` });
+        db.billed.set(db.billed.get() + 1);
+        timers.set('bill', seat, MINUTE_MS);
+      },
+    },
+    queries: {},
+  });
+  const invariant = (db) =>
+    db.holds.list().every(({ since }) => Date.now() - since < DAY_MS) && db.bills.size === db.billed.get();
+  await test(stateMachine, { ...current('long:1'), invariant });
+});
+
+it('timers that repeat under new names get at most 500 stops', () => {
   let count = 0;
   const deadlinesWithin = () => [{ name: `round ${count++}`, inMs: 1000 }];
   const late: unknown[] = [];
   const steps = [...stepsBetweenTimers(DAY_MS, { deadlinesWithin, onLate: (timer) => late.push(timer) })];
-  expect(steps).toEqual([...Array(100).fill(1000), DAY_MS - 100_000]);
-  expect(late).toEqual([{ name: 'round 100', lateMs: DAY_MS - 101_000 }]);
+  expect(steps).toEqual([...Array(500).fill(1000), DAY_MS - 500_000]);
+  expect(late).toEqual([{ name: 'round 500', lateMs: DAY_MS - 501_000 }]);
 });
 
 describe.each([
