@@ -8,10 +8,14 @@ import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import { parseHeader, writeHeader } from '../../../src/storage/disk/format/block-header.ts';
 import { readIdentity } from '../../../src/storage/disk/metadata/identity-file.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
+import { fileStorage } from '../../../src/storage/index.ts';
+import { LogRecords } from '../../../src/storage/log-records.ts';
+import { liveGroups } from '../../../src/storage/offline/hosted-groups.ts';
 import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import { readOnlyDisk } from '../../../src/storage/offline/read-only-disk.ts';
 import type { Progress, ReadingOptions } from '../../../src/storage/offline/stopped-directory.ts';
 import { writeReplicaContent } from '../../fixtures/replica-content.ts';
+import { commandEntry, firstWrite } from '../../support/entries.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 
 let folder: string;
@@ -77,6 +81,38 @@ describe("inspecting a stopped replica's directory", () => {
       ),
     });
     expect(await readdir(folder)).toEqual(['n1']);
+  });
+
+  it('finds a damaged copy of the term and vote', async () => {
+    await writeReplicaContent(directory, { backend: 'files' });
+    const file = join(directory, 'hard-state-1');
+    await writeFile(file, (await readFile(file)).fill(0xff, 0, 16));
+    expect((await inspect()).findings).toMatchObject([
+      { file: 'hard-state-1', what: expect.stringContaining('in slot 0 is damaged') },
+    ]);
+  });
+
+  it('names the blocks that are missing from the middle of a log', async () => {
+    const instance = await fileStorage({ directory }).open({ id: 'n1' });
+    const log = await instance.openLog('a');
+    for (const index of [1, 2, 3]) {
+      const entries = [commandEntry(index, 1, Buffer.from(`command ${index}`))];
+      await log.write(
+        index === 1 ? firstWrite(1, entries) : { writeId: { boot: 1, sequence: index }, entries },
+      );
+    }
+    await instance.close();
+    const file = join(directory, 'shard-0', '000000000001.blocks');
+    const bytes = await readFile(file);
+    bytes.write('X', bytes.indexOf('command 2'));
+    await writeFile(file, bytes);
+    // One finding reports the bytes of the block, and one the hole in the log.
+    const blocks = { from: 2, to: 2 };
+    expect((await inspect()).findings).toMatchObject([{ blocks }, { blocks }]);
+  });
+
+  it('lists the groups of a host in the order of their names', () => {
+    expect([...liveGroups(['b', 'c', 'a'], new LogRecords()).keys()]).toEqual(['a', 'b', 'c']);
   });
 
   it('finds a block that has valid checksums but cannot be decoded', async () => {

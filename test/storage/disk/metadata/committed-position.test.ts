@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Disk } from '../../../../src/platform/disk.ts';
 import { commands, hardStateWithTerm, Writer } from '../../../../src/storage/conformance/requests.ts';
 import { WatermarkFile } from '../../../../src/storage/disk/metadata/watermark-file.ts';
@@ -125,5 +125,37 @@ describe.each(['files', 'level'] as const)('a crash of the %s backend', (backend
       expect(recovered?.committed?.index ?? 0).toBeLessThanOrEqual(recovered?.lastIndex ?? 0);
       return isFinished;
     });
+  });
+});
+
+describe('the watermark file', () => {
+  it('is not synced while watermarks keep coming, but soon after the last', async () => {
+    const { marks, operationsIn } = await openMarks();
+    const busy: unknown[] = [];
+    for (let durableNumber = 1; durableNumber <= 5; durableNumber += 1) {
+      marks.set('a', { durableNumber });
+      busy.push(...(await operationsIn(10)));
+    }
+    expect(busy).not.toContain('sync');
+    expect(await operationsIn(30)).toContain('sync');
+  });
+
+  it("gives an erased group's slots to the next group", async () => {
+    const memory = new MemoryDisk();
+    const { marks } = await openMarks(memory);
+    for (const group of ['a', 'b', 'c']) {
+      marks.set(group, { durableNumber: 1 });
+      await marks.erase([group]);
+    }
+    expect(memory.files.get('/mark')?.length).toBeLessThanOrEqual(2 * 512);
+  });
+
+  it('leaves no timer behind when it closes', async () => {
+    const clock = new ManualClock();
+    const [set, clear] = [vi.spyOn(clock, 'setTimer'), vi.spyOn(clock, 'clearTimer')];
+    const marks = await WatermarkFile.open(new MemoryDisk(), '/mark', 7, { clock, onFailed: () => {} });
+    marks.set('a', { durableNumber: 1 });
+    await marks.close();
+    expect([set.mock.calls.length, clear.mock.calls.length]).toEqual([1, 1]);
   });
 });

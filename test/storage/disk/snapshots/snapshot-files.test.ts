@@ -348,3 +348,15 @@ describe('a crash while snapshots are being written', () => {
     expect(counts['newer than told']).toBeGreaterThan(10);
   });
 });
+
+it('a snapshot whose verification was put off is still verified after a newer one has been written', async () => {
+  const disk = await written();
+  const bytes = disk.files.get(pathOf(disk, 2)) as Buffer;
+  bytes[bytes.length - 1] ^= 1;
+  const snapshots = snapshotsOn(disk);
+  const meta = (await snapshots.latest({ coveredIndex: 2 })) as SnapshotMeta;
+  // An empty read keeps the snapshot from being deleted, and verifies nothing.
+  await snapshots.read(meta, { offset: 0, length: 0 });
+  await snapshots.write(at(3), chunksAt(3));
+  await expect(snapshots.read(meta, { offset: 0, length: meta.size })).rejects.toThrow(SnapshotDamaged);
+});
