@@ -219,12 +219,15 @@ export class ShadowState {
   }
 
   #expectedLogEndingAt(end: LogPosition | null, floor: { readonly index: Index }): LogTerms {
+    const candidates: LogTerms[] = [];
     for (const possible of this.possible(floor)) {
       for (const log of [possible.expected, possible.persisted]) {
-        if (log.lastIndex === end?.index && log.lastTerm === end.term) return log;
+        if (log.lastIndex === end?.index && log.lastTerm === end.term) candidates.push(log.copy());
       }
     }
-    return this.lostUpTo(end) ?? this.expected;
+    // A pending compaction leaves the end as it is, so only the floor shows whether it has reached the disk.
+    const sameFloor = candidates.find(({ floorIndex }) => floorIndex === floor.index);
+    return sameFloor ?? candidates[0] ?? this.lostUpTo(end) ?? this.expected;
   }
 
   /**
