@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, linkSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, linkSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { fileStorage } from '../../src/storage/index.ts';
@@ -49,3 +49,16 @@ it.skipIf(process.platform === 'win32').each([
   change(directory);
   expect(await localFilesOf(storage).findLoss()).toBeNull();
 });
+
+it.skipIf(process.platform === 'win32')(
+  'a deleted directory is marked as lost by the time that it is abandoned',
+  async () => {
+    const directory = join(temporaryFolder(), 'data');
+    const storage = await fileStorage({ directory }).open({ id: 'a', onSpace() {} });
+    onTestFinished(() => storage.close());
+    rmSync(directory, { recursive: true });
+    const loss = await localFilesOf(storage).findLoss();
+    expect(await loss?.abandon(true)).toMatch(/damaged-1$/);
+    expect(existsSync(join(directory, 'identity'))).toBe(true);
+  },
+);
