@@ -24,7 +24,11 @@ export async function benchLadder(scratch: string, other: string | undefined, co
   const systems = steps();
   const writes = { ...LOADS.writes, warmSeconds: 8, seconds: 3 };
   console.log('\nDurable writes of 48 callers on three servers. Each step adds to the one before');
-  const trials = await runTrials(scratch, { systems, loads: { writes }, roundTripMs: 0 }, count);
+  const trials = await runTrials(
+    scratch,
+    { systems: asPeers(systems), loads: { writes }, roundTripMs: 0 },
+    count,
+  );
   const columns = [cellsOf(trials, 'writes', 'perSecond'), cellsOf(trials, 'writes', 'callUs')];
   printCells(`${count} fresh clusters`, ['writes/s', 'processor µs of each']);
   for (const [at, name] of Object.keys(systems).entries())
@@ -32,6 +36,16 @@ export async function benchLadder(scratch: string, other: string | undefined, co
       name,
       columns.map((cells) => cells[at] ?? ''),
     );
+}
+
+/** The steps differ tenfold in speed, so with equal work the fastest would get hardly any turn. */
+function asPeers(systems: Comparison['systems']): Comparison['systems'] {
+  return Object.fromEntries(
+    Object.entries(systems).map(([name, make]) => [
+      name,
+      (directory: string) => ({ ...make(directory), isPeer: true }),
+    ]),
+  );
 }
 
 function steps(): Comparison['systems'] {

@@ -45,8 +45,10 @@ export async function benchTables(
   );
   const trials = await runTrials(scratch, { systems, loads, roundTripMs }, TRIALS);
   printCells(`${TRIALS} fresh clusters`, Object.keys(systems));
-  for (const [name, { isHalf }] of Object.entries(loads))
+  for (const [name, { isHalf }] of Object.entries(loads)) {
     printBesideFirst(isHalf ? `${name}, p99 in ms` : name, trials, name, isHalf ? 'p99Ms' : 'perSecond');
+    if (other !== undefined) printBesideFirst("  servers' processor µs", trials, name, 'callUs');
+  }
 }
 
 function databases(other: string | undefined): Systems {
@@ -54,7 +56,10 @@ function databases(other: string | undefined): Systems {
   if (!isRedisInstalled) console.log('  Skipped Redis: `apt-get install redis-server` provides it');
   return {
     this: (directory) => kontiki(THIS_BUILD, directory),
-    ...(other !== undefined && { other: (directory) => kontiki(resolve(other), directory) }),
+    ...(other !== undefined && {
+      'this again': (directory) => kontiki(THIS_BUILD, directory),
+      other: (directory) => kontiki(resolve(other), directory),
+    }),
     ...postgresIfInstalled(),
     ...(isRedisInstalled && { Redis: redis }),
   };

@@ -23,6 +23,7 @@ export interface Load {
 }
 
 export interface Cluster {
+  /** Whether the cluster does other work than the rest, as a peer or a step of the ladder does. It then gets equal time. */
   readonly isPeer: boolean;
   /** Whether every write has an idempotency key. */
   readonly hasKeys: boolean;
@@ -40,15 +41,12 @@ interface Turn extends TimedCalls {
   readonly processorUs: number;
 }
 
-/** The rate of a peer is steadier, so it needs less time. */
-const PEER_SECONDS_MAX = 0.5;
-
 export const ask = callChild<ServerRequest, Required<ServerReply>>;
 
 export async function measureInTurns(clusters: readonly Cluster[], load: Load): Promise<Figures[]> {
   const rounds = load.seconds / load.turnSeconds;
   const closed = (cluster: Cluster): Promise<Turn> => runTurn(cluster, load, null);
-  const warmed = await takeTurns(clusters, load.warmSeconds / load.turnSeconds, closed, { isWarmUp: true });
+  const warmed = await takeTurns(clusters, load.warmSeconds / load.turnSeconds, closed);
   if (!load.isHalf) return takeTurns(clusters, rounds, closed);
   const perSecond = Math.min(...warmed.map((figures) => figures.perSecond)) / 2;
   return takeTurns(clusters, rounds, (cluster) => runTurn(cluster, load, perSecond));
@@ -63,13 +61,11 @@ async function takeTurns(
   clusters: readonly Cluster[],
   rounds: number,
   run: (cluster: Cluster) => Promise<Turn>,
-  { isWarmUp } = { isWarmUp: false },
 ): Promise<Figures[]> {
   const tallies = clusters.map((cluster) => ({ cluster, calls: 0, turns: [] as Turn[] }));
   const members = shuffled(tallies).filter(({ cluster }) => !cluster.isPeer);
   for (let round = 0; round < rounds; round += 1)
     for (const own of shuffled(tallies)) {
-      if (own.cluster.isPeer && isWarmUp && round > 0) continue;
       const next = own.cluster.isPeer ? own : members.reduce((a, b) => (b.calls < a.calls ? b : a));
       const turn = await run(next.cluster);
       next.calls += turn.latenciesMs.length;
@@ -83,13 +79,8 @@ async function takeTurns(
 }
 
 /** @param perSecond - The rate of an open loop on all servers together, or null for the callers of the load. */
-async function runTurn(
-  { servers, hasKeys, isPeer }: Cluster,
-  load: Load,
-  perSecond: number | null,
-): Promise<Turn> {
-  const { callers, isHttp, turnSeconds } = load;
-  const seconds = isPeer ? Math.min(turnSeconds, PEER_SECONDS_MAX) : turnSeconds;
+async function runTurn({ servers, hasKeys }: Cluster, load: Load, perSecond: number | null): Promise<Turn> {
+  const { callers, isHttp, turnSeconds: seconds } = load;
   const operation = hasKeys ? 'keyed' : load.operation;
   const usage = async (): Promise<number> =>
     sum(
