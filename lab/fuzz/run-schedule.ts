@@ -25,7 +25,7 @@ const FIXED_SLOTS: ReadonlyMap<number, Feature> = new Map([
   ...[43, 46, 48].map((slot) => [slot, serviceWritesFeature] as const),
   [49, tenantsFeature],
 ]);
-/** These runs have this focus unless the owner of their slot is due, which it never is in two cycles in a row. */
+/** These focuses borrow the slots of rarer ones, in the cycles in which those are not due. That is at least every second cycle. */
 const LENT_SLOTS: ReadonlyMap<number, Feature> = new Map([
   ...[2, 10, 23, 35].map((slot) => [slot, storageFeature] as const),
   [47, connectionsFeature],

@@ -2,7 +2,7 @@
  * The sizes of batches and buffers that a short simulation would never fill. The library only reads them. The
  * simulator overwrites them with small values while it runs a scenario with `cluster.sizes: small` or `tiny`.
  *
- * A size belongs here only if it affects no stored format and no result. It can change at any `await`,
+ * A size belongs here only if it affects no stored format and no call's result. It can change at any `await`,
  * because simulations can share a thread.
  */
 export const sizes = {

@@ -18,6 +18,15 @@ export interface Rot {
 /** The messages of the operations that the simulated disk and LevelDB fail on behalf of a fault. */
 const IO_ERROR = /\b(EIO|ENOSPC|EDQUOT): |IO error: (?!lock )/;
 
+/** The messages with which the storage's periodic check of its directory reports a missing file of each kind. */
+const MISSED_BY_WATCH: Partial<Record<RotTarget, RegExp>> = {
+  blocks: /\.blocks was deleted$/,
+  identity: /identity file was deleted$/,
+  'hard-state': /hard-state files were deleted$/,
+  // Other rot may have taken the second copy.
+  'hard-state-copy': /hard-state files were deleted$/,
+};
+
 /** Whether a failure goes back to an I/O error or a full disk. */
 export function stemsFromIoError(failure: unknown): boolean {
   return causesOf(failure).some(({ message }) => IO_ERROR.test(message));
@@ -59,14 +68,17 @@ function reportsLostFile(error: Error, { what, places }: Rot): boolean {
   return (
     (isOfTarget && codeOf(error) === 'ENOENT') ||
     (what === 'snapshots' && error instanceof SnapshotMismatch) ||
-    // The storage's periodic check of its directory has missed the file.
-    /(\.blocks|identity file|hard-state files) (was|were) deleted$/.test(error.message)
+    MISSED_BY_WATCH[what]?.test(error.message) === true
   );
 }
 
 /** Returns the error and its causes. A state machine may have thrown a value that is unsafe to inspect. */
 export function causesOf(failure: unknown): Error[] {
-  if (!isError(failure)) return [];
-  const causes = isInstance(failure, AggregateError) ? failure.errors : [failure.cause];
-  return [failure, ...causes.flatMap(causesOf)];
+  const errors = new Set([failure].filter(isError));
+  // The loop also visits the causes that it adds, and ends although they may form a cycle.
+  for (const error of errors) {
+    const causes: unknown[] = isInstance(error, AggregateError) ? error.errors : [error.cause];
+    for (const cause of causes.filter(isError)) errors.add(cause);
+  }
+  return [...errors];
 }

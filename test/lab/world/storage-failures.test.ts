@@ -103,3 +103,15 @@ describe('the causes of a failure', () => {
     expect(stemsFromIoError(failure(deviceError(code, segment)))).toBe(expected);
   });
 });
+
+it('a missing file excuses only the report of that kind of file', () => {
+  const excusedBy = (what) =>
+    stemsFromRot(new Error('shard-0/1.blocks was deleted'), { what, places: 'missing-file' });
+  expect(['blocks', 'indexes', 'identity', 'mark'].filter(excusedBy)).toEqual(['blocks']);
+});
+
+it('a cycle of causes is no I/O error', () => {
+  const error = new Error('a slip');
+  error.cause = error;
+  expect(stemsFromIoError(error)).toBe(false);
+});
