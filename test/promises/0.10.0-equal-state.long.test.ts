@@ -10,6 +10,7 @@ import { deploy, expectAgreement, lead, members } from './definition-cluster.ts'
 // records expire. With `replicate: 'writes'`, the leader decides that with the same code, and the results stay encoded.
 
 type Mode = 'writes' | 'commands';
+type Caller = { note(id: number, options: { idempotencyKey: string }): Promise<unknown> };
 type Note = { readonly id: number; readonly turn: number };
 
 /** Calls with different lifetimes make the times of the records arrive out of order. */
@@ -67,6 +68,20 @@ function noteSnapshots(
   });
 }
 
+/**
+ * Keys recur, so some calls are retries, and some replace a record that has expired but is not deleted yet. A small round
+ * deletes only some of the records with one time, so its snapshot shows their order.
+ */
+function callRound(callers: readonly Caller[], round: number): Promise<unknown> {
+  const calls = Array.from({ length: round % 2 === 0 ? 100 : 3 }, (_, at) => {
+    const id = (7919 * (100 * round + at)) % 450;
+    const caller = callers[(at + round) % callers.length] ?? expect.unreachable();
+    const call = caller.note(id, { idempotencyKey: `${'é'.repeat(id % 2)}${id}` });
+    return id % 7 === 0 ? expect(call).rejects.toMatchObject({ details: { id } }) : call;
+  });
+  return Promise.all(calls);
+}
+
 /** Runs the member `a`, which leads, with one build, and the others with another. Compares their snapshots after each round of calls. */
 function runMixed(leading: ServiceLibrary, following: ServiceLibrary, replicate: Mode): Promise<void> {
   return VirtualCluster.play(async (cluster) => {
@@ -80,17 +95,7 @@ function runMixed(leading: ServiceLibrary, following: ServiceLibrary, replicate:
     const callers = LIFETIMES_MS.map((ms) => desk(current, replicate, ms).bind(client));
 
     for (let round = 0; round < 24; round += 1) {
-      // Keys recur, so some calls are retries, and some replace a record that has expired but is not deleted yet.
-      // A small round deletes only some of the records with one time, so its snapshot shows their order.
-      const calls = Array.from({ length: round % 2 === 0 ? 100 : 3 }, (_, at) => {
-        const id = (7919 * (100 * round + at)) % 450;
-        const caller = callers[(at + round) % callers.length] ?? expect.unreachable();
-        const call = caller.note(id, {
-          idempotencyKey: `${'é'.repeat(id % 2)}${id}`,
-        });
-        return id % 7 === 0 ? expect(call).rejects.toMatchObject({ details: { id } }) : call;
-      });
-      await Promise.all(calls);
+      await callRound(callers, round);
       await cluster.settle();
       await Promise.all(cluster.nodes.map((node) => node.snapshot()));
       expect(written.get('a')).toMatch(`${cluster.leader.status().appliedIndex} `);
