@@ -107,7 +107,7 @@ function separateMemberScript(): Plugin {
   return {
     name: 'separate-member-script',
     resolveId: {
-      filter: { id: /^\.\/embedded\.ts$/ },
+      filter: { id: /\/embedded\.ts$/ },
       handler: () => ({ id: `dist:${file}`, external: true }),
     },
     renderChunk: {

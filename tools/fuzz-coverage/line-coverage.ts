@@ -25,7 +25,7 @@ const EXCLUDED: readonly RegExp[] = [
   // These files call the operating system or OpenSSL directly, and the simulator replaces or omits them.
   /^src\/platform\/(files|system)\/(node-[\w-]+|mapped-tables|leveldb\/[\w-]+)\.ts$/,
   /^src\/transport\/tcp\/(open-socket|tls\/(tls|tls-watch|tls-credentials|credentials-key|x509))\.ts$/,
-  /^src\/service\/(real-time|serve-member|temporary-directory|backup\/save-file|monitoring\/(default-logger|process-warnings))\.ts$/,
+  /^src\/service\/(real-time|serve-member|inputs\/temporary-directory|backup\/save-file|monitoring\/(default-logger|process-warnings))\.ts$/,
 ];
 
 export interface FileCoverage {
