@@ -1,5 +1,5 @@
 /**
- * Web Crypto, key derivation and compression use Node's thread pool, but only to compute. The simulation stands still
+ * Web Crypto, key derivation and compression use Node's thread pool, but only to compute. The simulation does not advance
  * until the result is ready, and delivers it after a fixed simulated time, so the machine's speed does not change a run.
  */
 

@@ -4,7 +4,7 @@ import { datesOf, delaysOf } from './pending-timers.ts';
 
 /**
  * Follows the replay of a cluster's log, and finds the timer that was furthest behind the handlers' date. The log's own time
- * cannot show that, because it stands still while the cluster has no leader, and ignores a jump of the date.
+ * cannot show that, because it does not advance while the cluster has no leader, and ignores a jump of the date.
  */
 export class Lateness {
   latest: LateTimer | null = null;
