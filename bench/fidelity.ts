@@ -53,16 +53,16 @@ export async function benchFidelity(runs: number): Promise<void> {
   await benchSlowDisks(runs);
 }
 
-/** With pauses, the calls of simulated clients spread over two batches as real ones do, which shows the cause of the difference. */
+/** At random intervals, the calls of simulated clients spread over two batches as real ones do, which shows the cause of the difference. */
 async function benchSlowDisks(runs: number): Promise<void> {
   console.log(`\nThe simulator beside real processes: 20 clients on disks of 20 to 30 ms, ${runs} runs`);
   row('', 'simulated', 'processes');
-  for (const [what, rate] of Object.entries({ 'without pauses': 100_000, 'with pauses of 20 ms': 1000 })) {
+  for (const [what, rate] of Object.entries({ 'at once': 100_000, 'every 20 ms': 1000 })) {
     const scenario = writesOf(`clients: 20, operations-per-second: ${rate}`, 'disk: {latency: 20ms..30ms}');
     const samples = await measureWrites(scenario, runs);
     const seconds = (runs * scenario.durationMs) / 1000;
-    row(`writes/s ${what}`, ...samples.map(({ length }) => (length / seconds).toFixed(0)));
-    row(`a write ${what}`, ...samples.map(formatMedian));
+    row(`writes/s, calling ${what}`, ...samples.map(({ length }) => (length / seconds).toFixed(0)));
+    row(`a write, calling ${what}`, ...samples.map(formatMedian));
   }
 }
 
