@@ -17,6 +17,7 @@ import {
   isStoringVote,
   onCandidateRefused,
   onStoringVote,
+  onVoteReceived,
   onVoteRefused,
   waitLonger,
 } from './slow-votes.ts';
@@ -247,6 +248,7 @@ function recordVote(context: Context, from: MemberId, granted: boolean): void {
     onVoteRefused(context);
     return;
   }
+  if (state.role === 'candidate' && !sameMember(from, state.self)) onVoteReceived(state);
   const won = isQuorum(currentConfiguration(state), (voter) =>
     state.votes.some((vote) => vote.granted && sameMember(vote.member, voter)),
   );

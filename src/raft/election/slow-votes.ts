@@ -26,8 +26,9 @@ import type { VoteWait } from './state.ts';
  * begin no term, and do not count.
  *
  * Without PreVote, terms also fail on healthy disks, because the replicas of a partition each campaign alone. The second
- * rule must not delay the election after the healing. It then applies only to a candidate, which keeps repeating its
- * requests, and only until a voter refuses it (see `onVoteRefused`).
+ * rule must not delay the election after the healing. It then applies to a candidate, which keeps repeating its requests,
+ * and only until a voter refuses it (see `onVoteRefused`). It applies to a voter only after a campaign of its own has failed
+ * despite another replica's vote (see `onVoteReceived`).
  */
 
 /** Split votes make one or two terms fail now and then, even on fast disks. */
@@ -44,6 +45,7 @@ export const noVoteWait: Readonly<VoteWait> = {
   storingSince: null,
   extraMs: 0,
   isOverdue: false,
+  wasSupported: false,
   storedMs: [0, 0],
 };
 
@@ -52,7 +54,7 @@ export function onTermEntered(state: RaftState): void {
   voteWait.isOverdue = false;
   voteWait.terms = Math.min(voteWait.terms + 1, FAILED_TERMS_TOLERATED + DOUBLINGS_MAX);
   // Only a candidate enters a term with a vote.
-  const doubles = options.preVote || hardState.votedFor !== null;
+  const doubles = options.preVote || hardState.votedFor !== null || voteWait.wasSupported;
   const factor = doubles ? 2 ** Math.max(0, voteWait.terms - FAILED_TERMS_TOLERATED) : 1;
   voteWait.extraMs = ((factor - 1) * (options.electionTimeoutMinMs + options.electionTimeoutMaxMs)) / 2;
   onStoringVote(state);
@@ -74,6 +76,15 @@ export function onStoringVote({ now, leader, voteWait }: RaftState): void {
  */
 export function onCandidateRefused(state: RaftState): void {
   if (state.hardState.votedFor === null) state.voteWait = { ...noVoteWait, terms: state.voteWait.terms };
+}
+
+/**
+ * Notes that another replica has voted for this candidate. Two replicas with fast disks may need the vote of a third with a
+ * slow one. Each must then wait longer as the other's voter too, or they would take turns to abandon each other's terms. A
+ * replica that is cut off from all others gets no vote, and so keeps the ordinary timeout as a voter.
+ */
+export function onVoteReceived({ voteWait }: RaftState): void {
+  voteWait.wasSupported = true;
 }
 
 /**

@@ -32,6 +32,8 @@ export interface VoteWait {
   extraMs: number;
   /** Whether the election timer of this term has expired, so that only extra time is left. */
   isOverdue: boolean;
+  /** Whether another replica has voted for this one since it last knew a leader. */
+  wasSupported: boolean;
   /** How long the last two writes of a term or a vote took, the latest first. A fast write counts as 0. */
   storedMs: readonly [number, number];
 }

@@ -3,6 +3,7 @@ import { noVoteWait } from '../../../src/raft/election/slow-votes.ts';
 import { Cluster } from '../cluster.ts';
 
 const ids = ['n1', 'n2', 'n3'];
+const fiveIds = [...ids, 'n4', 'n5'];
 const seeds = Array.from({ length: 10 }, (_, seed) => seed + 1);
 const STEP_MS = 20;
 
@@ -23,8 +24,8 @@ function timeToElect(cluster, writeMs = {}, passes = () => true) {
   return cluster.now - beganAt;
 }
 
-function withoutLeader(seed, options = {}) {
-  const cluster = new Cluster(ids, { seed, options }).ledBy('n1', 300);
+function withoutLeader(seed, options = {}, voters = ids) {
+  const cluster = new Cluster(voters, { seed, options }).ledBy('n1', 300);
   cluster.crash('n1');
   return cluster;
 }
@@ -124,7 +125,7 @@ describe('the ordinary timeout applies', () => {
 
   test("to the others while a candidate's disk hangs", () => {
     for (const seed of seeds) {
-      const cluster = new Cluster(['n1', 'n2', 'n3', 'n4', 'n5'], { seed }).ledBy('n1', 300);
+      const cluster = new Cluster(fiveIds, { seed }).ledBy('n1', 300);
       cluster.crash('n1');
       cluster.replica('n2').disk.persistsAtOnce = false;
       cluster.now += 500;
@@ -150,6 +151,24 @@ describe('without PreVote', () => {
     expect(Math.max(...timesMs)).toBeLessThanOrEqual(1000 + STEP_MS);
   });
 
+  test('so do four of five after a partition into pairs, whose members have voted for each other', () => {
+    const pairOf = ({ id }) => id < 'n4';
+    const timesMs = seeds.map((seed) => {
+      const cluster = withoutLeader(seed, options, fiveIds);
+      cluster.run(20_000 + 300 * seed, ({ from, to }) => pairOf(from) === pairOf(to));
+      return timeToElect(cluster);
+    });
+    expect(medianOf(timesMs)).toBeLessThan(400);
+    expect(Math.max(...timesMs)).toBeLessThanOrEqual(1000 + STEP_MS);
+  });
+
+  test('two voters with fast disks wait for the vote of a third with a slow one', () => {
+    for (const seed of seeds) {
+      const cluster = withoutLeader(seed, options, fiveIds);
+      expect(timeToElect(cluster, { n4: 1000, n5: 1000 }), `seed ${seed}`).toBeLessThan(15_000);
+    }
+  });
+
   /** Lets `n2` campaign alone until it has the longest extra time, and then get the vote of `n3` without learning of it. */
   function withUnheardVote() {
     const cluster = withoutLeader(1, options);
@@ -163,7 +182,7 @@ describe('without PreVote', () => {
     return cluster;
   }
 
-  test('a voter keeps the ordinary timeout, however many terms have failed', () => {
+  test('a voter that has had no votes itself keeps the ordinary timeout, however many terms have failed', () => {
     const cluster = withUnheardVote();
     cluster.crash('n2');
     cluster.run(1000);
