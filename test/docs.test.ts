@@ -3,6 +3,7 @@ import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defaultRaftOptions } from 'kontiki';
 import { expect, it } from 'vitest';
+import { mutants } from '../lab/zoo/mutants.ts';
 import manifest from '../package.json' with { type: 'json' };
 import { referencePages } from '../tools/reference/pages.ts';
 import { blocksOf } from './support/doc-programs.ts';
@@ -93,6 +94,13 @@ it("the README's map names files that exist", () => {
   const named = read('README.md').match(/(?<=`)(?:src|lab)\/[\w./-]+(?=`)/g) ?? [];
   expect(named.length).toBeGreaterThan(10);
   expect(named.filter((path) => !resolves(path))).toEqual([]);
+});
+
+it('the README claims no more scenarios and planted bugs than exist', () => {
+  const claimed = (what) => Number(new RegExp(`(\\d+) ${what}`).exec(read('README.md'))[1]);
+  const scenarios = readdirSync(join(root, 'scenarios')).filter((name) => name.endsWith('.yaml'));
+  expect(claimed('fault scenarios')).toBeLessThanOrEqual(scenarios.length);
+  expect(claimed('planted bugs')).toBeLessThan(mutants.length);
 });
 
 it('examples/README.md lists every example', () => {
