@@ -42,8 +42,8 @@ export class ServiceRefusals {
   readonly #ledger: QueueLedger;
   /** The term in which the SQL leader has refused small writes, and when it did so first and last. */
   #full: { readonly term: number; readonly sinceMs: number; lastAtMs: number } | null = null;
-  /** When the leader of any group has last told a successor to campaign. */
-  #handedOverAtMs = Number.NEGATIVE_INFINITY;
+  /** When the leader of any group has last stepped down for a documented cause. See `#endsLeadership`. */
+  #steppedDownAtMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
 
   constructor(context: ServiceRun, disks: DiskRule, isHealthy: (machine: NodeId) => boolean) {
@@ -82,8 +82,8 @@ export class ServiceRefusals {
 
   observe(member: NodeId, group: ServiceGroup, observation: Observation): void {
     this.#lags.observe(member, group, observation);
-    if (observation.kind === 'sent' && observation.envelope.message.kind === 'TimeoutNow')
-      this.#handedOverAtMs = this.#context.run.cluster.nowMs;
+    if (this.#endsLeadership(member, group, observation))
+      this.#steppedDownAtMs = this.#context.run.cluster.nowMs;
   }
 
   sample(): void {
@@ -95,6 +95,18 @@ export class ServiceRefusals {
   /** The last checks delete and restore the members' data, which no fault of the timeline shows. */
   stop(): void {
     this.#isStopped = true;
+  }
+
+  /**
+   * Returns whether a leader tells a successor to campaign, or fails to write to a disk that lacks room. Such a replica
+   * reopens its storage as a follower (docs/reference/disk-space.md#limits), too quickly for a sample of its health to see it.
+   */
+  #endsLeadership(member: NodeId, group: ServiceGroup, observation: Observation): boolean {
+    if (observation.kind === 'sent') return observation.envelope.message.kind === 'TimeoutNow';
+    if (observation.kind !== 'write-failed') return false;
+    const { run, viewOf } = this.#context;
+    const isLeader = viewOf(group)?.leaderships.at(-1)?.replica === member;
+    return isLeader && !this.#disks.hasRoom(member, NO_DEMAND, run.cluster.nowMs);
   }
 
   #judgeSql(call: SqlCall, error: unknown): void {
@@ -180,8 +192,8 @@ export class ServiceRefusals {
     if (this.#isStopped) return;
     run.examined.add(refusalsChecker);
     if (sinceMs >= dueMs || !hasSteadyLeader || this.#lags.behindAtMs(id) >= dueMs) return;
-    // A group has no leader between a hand-over and the election that follows it.
-    if (this.#handedOverAtMs >= dueMs) return;
+    // A group has no leader from then until the next election ends.
+    if (this.#steppedDownAtMs >= dueMs) return;
     if (!this.#roomyMembers(NO_DEMAND, askedAtMs).includes(id)) return;
     run.report(
       refusalsChecker,
