@@ -88,6 +88,8 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   readonly #joining = new Set<NodeId>();
   /** Machines whose durable Raft state (term, vote, acknowledgements) has ever been hit by bit rot. */
   readonly #durableStateRotted = new Set<NodeId>();
+  /** Machines from which bit rot has ever taken a whole snapshot file. */
+  readonly #lostSnapshot = new Set<NodeId>();
 
   constructor(options: ClusterOptions<AnyMachine>) {
     const { scenario, nowMs, schedule, found } = options;
@@ -185,13 +187,13 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    * - the replica was asked to close;
    * - an injected fault made its state machine throw;
    * - a membership change removed it, or is adding it and may have to be retried (docs/reference/errors.md);
-   * - bit rot hit its durable Raft state, so that it must rejoin as a new server at its next start.
+   * - bit rot forces it to rejoin as a new server at its next start.
    */
   mayStop(machine: NodeId, error: unknown): boolean {
     if (error === null) return this.#supervisor.isClosing(machine);
     if (error instanceof StateMachineFailed) return this.machine(machine).hasThrown && followsThrow(error);
     if (error instanceof Removed) return this.#supervisor.isLeaving(machine) || this.#joining.has(machine);
-    return error instanceof Retired && this.#durableStateRotted.has(machine);
+    return this.#isRetiredByRot(machine, error);
   }
 
   /** Reports a violation if the observation shows a replica stopping without a legitimate reason. */
@@ -268,6 +270,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
     const damagedCount = this.machine(replica).rotDisk(what, places);
     if (damagedCount === 0) return false;
     if (holdsDurableState(what)) this.#durableStateRotted.add(replica);
+    if (what === 'snapshots' && places === 'missing-file') this.#lostSnapshot.add(replica);
     this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'rotted', what, places: damagedCount });
     return true;
   }
@@ -391,9 +394,19 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   #needsRestart(machine: NodeId, error: unknown): boolean {
     const requiresRestart =
       error instanceof StateMachineFailed ||
-      (error instanceof Retired && this.#durableStateRotted.has(machine)) ||
+      this.#isRetiredByRot(machine, error) ||
       (error instanceof Removed && this.#joining.has(machine));
     return requiresRestart && this.mayStop(machine, error) && this.machines.has(machine);
+  }
+
+  /**
+   * A follower acknowledges a snapshot as soon as the file is durable, which is before its log records the new floor. If
+   * the file disappears in between, the disk is in an earlier, valid state, and only the leader can notice the loss.
+   */
+  #isRetiredByRot(machine: NodeId, error: unknown): boolean {
+    if (!(error instanceof Retired)) return false;
+    if (this.#durableStateRotted.has(machine)) return true;
+    return error.reason === 'rolled-back' && this.#lostSnapshot.has(machine);
   }
 }
 
