@@ -6,10 +6,10 @@ const scenario = parseScenario('duration: 30s\nexpect: {refusals-have-causes: tr
 const ids = ['n1', 'n2', 'n3'];
 
 /**
- * Three healthy members have had the leader n1 for 20 s when one of them fails to write. Returns the objections to a
- * readiness probe of n2 that fails a second later.
+ * Three healthy members have elected n1 at the start, and one of them fails to write at the given times. Returns the
+ * objections to a readiness probe of n2 that fails after 21 s.
  */
-async function objectionsAfterFailedWrite({ on, tight }: { on: string; tight: string | null }) {
+async function objectionsAfterFailedWrite({ on, tight, atMs = [20_000] }) {
   const objections: string[] = [];
   const voters = ids.map((id) => ({ id, incarnation: id }));
   const cluster = {
@@ -27,8 +27,10 @@ async function objectionsAfterFailedWrite({ on, tight }: { on: string; tight: st
   const context = { run, spec: {}, groups: () => [view], viewOf: () => view };
   const refusals = new ServiceRefusals(context, disks, () => true);
   refusals.sample();
-  cluster.nowMs = 20_000;
-  refusals.observe(on, 'default', { kind: 'write-failed', error: new Error('ENOSPC') });
+  for (const nowMs of atMs) {
+    cluster.nowMs = nowMs;
+    refusals.observe(on, 'default', { kind: 'write-failed', error: new Error('ENOSPC') });
+  }
   cluster.nowMs = 21_000;
 
   const ended = new AbortController();
@@ -50,6 +52,8 @@ it('a member may be unready after the leader has failed to write to a disk witho
 it.each([
   ['a leader whose disk has room', { on: 'n1', tight: null }],
   ['a follower without room', { on: 'n3', tight: 'n3' }],
+  ['a leader ten seconds earlier', { on: 'n1', tight: 'n1', atMs: [11_000] }],
+  ['a former leader', { on: 'n1', tight: 'n1', atMs: [11_000, 20_000] }],
 ])('the failed write of %s does not explain why another member is unready', async (_name, failure) => {
   expect(await objectionsAfterFailedWrite(failure)).toEqual([expect.stringContaining('n2 is not ready')]);
 });

@@ -12,6 +12,7 @@ import {
   whySpaceSufficed,
 } from '../../../../checkers/liveness/refusal-causes.ts';
 import { SteadyMajority } from '../../../../world/availability/steady-majority.ts';
+import type { Leadership } from '../../../../world/group-view.ts';
 import { followCalls } from '../../../../world/simulated/follow-calls.ts';
 import type { Running, ServiceRun } from '../contract.ts';
 import { ApplyLags } from './apply-lags.ts';
@@ -44,6 +45,8 @@ export class ServiceRefusals {
   #full: { readonly term: number; readonly sinceMs: number; lastAtMs: number } | null = null;
   /** When the leader of any group has last stepped down for a documented cause. See `#endsLeadership`. */
   #steppedDownAtMs = Number.NEGATIVE_INFINITY;
+  /** The leaderships whose leader has failed to write. */
+  readonly #failedLeaderships = new Set<Leadership>();
   #isStopped = false;
 
   constructor(context: ServiceRun, disks: DiskRule, isHealthy: (machine: NodeId) => boolean) {
@@ -98,15 +101,18 @@ export class ServiceRefusals {
   }
 
   /**
-   * Returns whether a leader tells a successor to campaign, or fails to write to a disk that lacks room. Such a replica
-   * reopens its storage as a follower (docs/reference/disk-space.md#limits), too quickly for a sample of its health to see it.
+   * Returns whether a leader tells a successor to campaign, or fails to write to a disk that lacks room. A leader whose write
+   * fails reopens its storage as a follower (docs/reference/disk-space.md#limits), too quickly for a sample of its health to
+   * see it. Its later failures are those of a follower, so they do not excuse an election that never ends.
    */
   #endsLeadership(member: NodeId, group: ServiceGroup, observation: Observation): boolean {
     if (observation.kind === 'sent') return observation.envelope.message.kind === 'TimeoutNow';
     if (observation.kind !== 'write-failed') return false;
     const { run, viewOf } = this.#context;
-    const isLeader = viewOf(group)?.leaderships.at(-1)?.replica === member;
-    return isLeader && !this.#disks.hasRoom(member, NO_DEMAND, run.cluster.nowMs);
+    const leadership = viewOf(group)?.leaderships.at(-1);
+    if (leadership?.replica !== member || this.#failedLeaderships.has(leadership)) return false;
+    this.#failedLeaderships.add(leadership);
+    return !this.#disks.hasRoom(member, NO_DEMAND, run.cluster.nowMs);
   }
 
   #judgeSql(call: SqlCall, error: unknown): void {
