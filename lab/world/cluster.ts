@@ -13,6 +13,7 @@ import type { RotPlaces, RotTarget, Scenario } from '../scenario/scenario.ts';
 import type { DurationRange } from '../scenario/values/duration-range.ts';
 import { LATENCIES_PER_TIMEOUT } from './availability/healthy-quorum.ts';
 import { addUntilHealed } from './fault-effects/holds.ts';
+import { LostSnapshots } from './fault-effects/lost-snapshots.ts';
 import { GroupView } from './group-view.ts';
 import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
 import {
@@ -73,6 +74,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   remoteOperator: RemoteOperator | null = null;
   /** Whether a replica is trying a migration, or waits for a leader that went silent during its trial. */
   awaitsTrial: (replica: NodeId) => boolean = () => false;
+  readonly lostSnapshots = new LostSnapshots();
   readonly #operator: Operator;
   readonly #supervisor: Supervisor;
   /** The links of each active partition. */
@@ -88,8 +90,6 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   readonly #joining = new Set<NodeId>();
   /** Machines whose durable Raft state (term, vote, acknowledgements) has ever been hit by bit rot. */
   readonly #durableStateRotted = new Set<NodeId>();
-  /** Machines from which bit rot has ever taken a whole snapshot file. */
-  readonly #lostSnapshot = new Set<NodeId>();
 
   constructor(options: ClusterOptions<AnyMachine>) {
     const { scenario, nowMs, schedule, found } = options;
@@ -270,7 +270,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
     const damagedCount = this.machine(replica).rotDisk(what, places);
     if (damagedCount === 0) return false;
     if (holdsDurableState(what)) this.#durableStateRotted.add(replica);
-    if (what === 'snapshots' && places === 'missing-file') this.#lostSnapshot.add(replica);
+    if (what === 'snapshots' && places === 'missing-file') this.lostSnapshots.onFileDeleted(replica);
     this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'rotted', what, places: damagedCount });
     return true;
   }
@@ -376,6 +376,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
 
   #onObservation(replica: NodeId, observation: Observation): void {
     this.observe(replica, observation);
+    this.lostSnapshots.observe(replica, 'default', observation);
     // The state of another build may lack `stall`.
     if (observation.kind === 'step' && observation.state.stall?.diskNearlyFull)
       this.machine(replica).effects.note('disk-full');
@@ -399,14 +400,9 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
     return requiresRestart && this.mayStop(machine, error) && this.machines.has(machine);
   }
 
-  /**
-   * A follower acknowledges a snapshot as soon as the file is durable, which is before its log records the new floor. If
-   * the file disappears in between, the disk is in an earlier, valid state, and only the leader can notice the loss.
-   */
   #isRetiredByRot(machine: NodeId, error: unknown): boolean {
-    if (!(error instanceof Retired)) return false;
-    if (this.#durableStateRotted.has(machine)) return true;
-    return error.reason === 'rolled-back' && this.#lostSnapshot.has(machine);
+    if (error instanceof Retired && this.#durableStateRotted.has(machine)) return true;
+    return this.lostSnapshots.explains(machine, error);
   }
 }
 

@@ -47,7 +47,16 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   'job-in-a-full-store': ['lab/features/service/job-workload.js', "error.reason !== 'store-full'", 'true'],
   'power-cut-after-a-killed-writer': ['lab/world/simulated/service/sql-files.js', 'if (power || ', 'if ('],
   'preferred-leader-fails-late': ['lab/features/progress/lasting-faults.js', 'led.length === 0', 'true'],
-  'received-snapshot-goes-missing': ['lab/world/cluster.js', 'this.#lostSnapshot.has(machine)', 'false'],
+  'received-snapshot-goes-missing': [
+    'lab/world/cluster.js',
+    'this.lostSnapshots.explains(machine, error)',
+    'false',
+  ],
+  'received-snapshot-of-a-service-goes-missing': [
+    'lab/features/service/data-losses.js',
+    'cluster.lostSnapshots.explains(id, error)',
+    'false',
+  ],
   'removed-member-returns-for-a-restore': [
     'lab/features/service/services.js',
     '!this.#instances.includes(one)',

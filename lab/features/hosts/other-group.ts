@@ -90,6 +90,7 @@ export class OtherGroup implements AdditionalGroup {
   observeReplica(machine: NodeId, observation: Observation): void {
     const { cluster } = this.#run;
     this.observe({ atMs: cluster.nowMs, replica: machine, kind: 'replica', observation });
+    cluster.lostSnapshots.observe(machine, this.name, observation);
     if (observation.kind !== 'stopped' || this.membership.explainsStop(machine, observation.error)) return;
     if (observation.error !== null || !cluster.machine(machine).hasClosed(this.name))
       cluster.checkStop(machine, observation);

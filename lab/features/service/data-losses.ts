@@ -45,7 +45,8 @@ export class DataLosses {
   handle(id: NodeId, failure: unknown): boolean {
     const { cluster } = this.#run;
     const error = failure instanceof MemberFailed ? failure.cause : failure;
-    if (error instanceof Retired && error.reason === 'rolled-back') return this.#rolledBack.has(id);
+    if (error instanceof Retired && error.reason === 'rolled-back')
+      return this.#rolledBack.has(id) || cluster.lostSnapshots.explains(id, error);
     if (!cluster.machine(id).hasRotted && !this.#deleted.has(id)) return false;
     if (error instanceof Retired) return error.reason === 'quarantined';
     return error instanceof StateMachineFailed && error.reason === 'snapshot-lost';

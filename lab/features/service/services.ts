@@ -366,6 +366,7 @@ export class Services implements Extension {
   }
 
   #onObservation(replica: NodeId, group: ServiceGroup, observation: Observation): void {
+    this.#run.cluster.lostSnapshots.observe(replica, `service/${group}`, observation);
     if (group === this.subject?.group) this.subject.observe(replica, observation);
     this.#group(group)?.observe({ atMs: this.#run.cluster.nowMs, replica, kind: 'replica', observation });
     for (const part of this.#parts) part.observe?.(replica, group, observation);
