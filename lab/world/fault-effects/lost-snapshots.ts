@@ -3,7 +3,7 @@ import type { Observation } from '../../../src/node/base/observation.ts';
 import type { Incarnation, NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 
-/** What is known about the storage of one replica, until the replica becomes a new server. */
+/** The record of one replica's storage, which lasts until the replica becomes a new server. */
 interface StorageRecord {
   readonly incarnation: Incarnation;
   /** The index of the last snapshot that the replica has received from a leader. */
