@@ -18,11 +18,15 @@ const releases = {
   '0.8.0': 'e9990dfb002eda9375bcb9834373afa9cce42ffa',
   '0.9.0': 'ecda25dc1026c0e168150a740c0aaa24ef7b7a1f',
   '0.10.0': 'bdf1678a2b779637743c4d0b25400668a63ec201',
+  '0.11.0': 'c564d5a5704bae1875c116a184d8b8fcc80d8b79',
 } as const;
 
 export type ReleaseName = keyof typeof releases;
 
 export const releaseNames = Object.keys(releases) as readonly ReleaseName[];
+
+/** The last release in the list. Its programs keep working, and a cluster upgrades from it one member at a time. */
+export const previousRelease = releaseNames.at(-1) as ReleaseName;
 
 export const noHistory =
   'not run: releases are built from the history of this repository, which this copy does not have ' +
