@@ -79,8 +79,6 @@ storage:
 transport:
   owns: [src/transport, test/transport]
   tests:
-    - test/promises/0.1.0-2-frames.test.ts
-    - test/promises/0.2.0-frames.test.ts
     - test/transport/address.test.ts
     - test/transport/client-multiplexer.test.ts
     - test/transport/frame.test.ts

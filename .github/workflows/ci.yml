@@ -61,5 +61,5 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
-      - run: npm run test:long conformance promises/0.3.0-stored .0-programs
+      - run: npm run test:long conformance promises/0.3.0-stored
       - run: npm run lab

@@ -1,55 +1,40 @@
 import { join } from 'node:path';
-import * as present from 'kontiki';
-import * as presentStorage from 'kontiki/storage';
-import * as presentTransport from 'kontiki/transport';
+import { RaftHost, RaftNode } from 'kontiki';
+import { fileStorage } from 'kontiki/storage';
+import { memoryNetwork, tcpTransport } from 'kontiki/transport';
 import { expect, it } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { Total } from '../node/nodes.ts';
-import { OwnStorage } from '../promises/programs/own-storage.ts';
-import { builtRelease, noHistory } from '../promises/releases.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { electedAmong } from '../support/replicas.ts';
 import type { Node } from '../support/simulated-hosts.ts';
 import { eventually, until } from '../support/waiting.ts';
-
-type Release = typeof present & typeof presentStorage & typeof presentTransport;
+import { OwnStorage } from './own-storage.ts';
 
 const raft = { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600, heartbeatIntervalMs: 50 };
 const reconnect = { toMs: 100 };
 
-async function first(): Promise<Release | null> {
-  const folder = await builtRelease('0.1.0-1');
-  if (folder === null) return null;
-  const paths = ['index', 'storage/index', 'transport/index'].map((path) => `${folder}/dist/src/${path}.js`);
-  return Object.assign({}, ...(await Promise.all(paths.map((path) => import(path)))));
-}
-
-it('a multi-group host can open the data directory of a standalone node of 0.1.0-1, and that node can open it again afterwards', async (context) => {
-  const release = await first();
-  if (release === null) return context.skip(noHistory);
+it('a multi-group host can open the data directory of a standalone node, and that node can open it again afterwards', async () => {
   const root = temporaryFolder();
   const members = (await freePorts(3)).map((port, at) => ({
     id: `n${at + 1}`,
     address: `127.0.0.1:${port}`,
   }));
-  const optionsOf = (id: string, { fileStorage, tcpTransport }: Release) => ({
+  const optionsOf = (id: string) => ({
     id,
     storage: fileStorage({ directory: join(root, id) }),
     transport: tcpTransport({ listen: members.find((one) => one.id === id)?.address ?? '', reconnect }),
   });
   const group = () => ({ stateMachine: new Total(), bootstrap: { members }, raft });
-  const openStandalone = (id: string): Promise<Node> =>
-    release.RaftNode.open({ ...optionsOf(id, release), ...group() }) as Promise<Node>;
+  const openStandalone = (id: string): Promise<Node> => RaftNode.open({ ...optionsOf(id), ...group() });
   const leaderOf = (nodes: readonly Node[]): Promise<Node> => electedAmong(nodes);
 
-  const oldNodes = await Promise.all(members.map(({ id }) => openStandalone(id)));
-  expect(await (await leaderOf(oldNodes)).propose(1)).toBe(1);
-  const { incarnation, clusterId } = oldNodes[0]?.status() ?? {};
-  await oldNodes[0]?.close();
+  const standalone = await Promise.all(members.map(({ id }) => openStandalone(id)));
+  expect(await (await leaderOf(standalone)).propose(1)).toBe(1);
+  const { incarnation, clusterId } = standalone[0]?.status() ?? {};
+  await standalone[0]?.close();
 
-  const host = await present.RaftHost.open(
-    optionsOf('n1', { ...present, ...presentStorage, ...presentTransport } as Release),
-  );
+  const host = await RaftHost.open(optionsOf('n1'));
   const refused: unknown[] = [];
   host.on('transport', (event) => event.kind !== 'connected' && refused.push(event));
   const node: Node = await host.open('default', group());
@@ -59,7 +44,7 @@ it('a multi-group host can open the data directory of a standalone node of 0.1.0
   const other: Node = await host.open('other', alone);
   await other.waitForLeader();
   expect(await other.propose(5)).toBe(5);
-  const others = oldNodes.slice(1);
+  const others = standalone.slice(1);
   await eventually(() => (node.status().leader === null ? undefined : true));
   expect(await (await leaderOf([node, ...others])).propose(1)).toBe(2);
   expect(await node.read('total')).toBe(2);
@@ -76,10 +61,10 @@ it('a multi-group host can open the data directory of a standalone node of 0.1.0
 });
 
 it('a multi-group host works with a custom storage that can reopen a log only by reopening the whole storage', async () => {
-  const host = await present.RaftHost.open({
+  const host = await RaftHost.open({
     id: 'n1',
     storage: new OwnStorage(),
-    transport: presentTransport.memoryNetwork().transport('n1'),
+    transport: memoryNetwork().transport('n1'),
   });
   const options = () => ({
     stateMachine: new Total(),

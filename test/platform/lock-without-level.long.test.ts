@@ -4,13 +4,14 @@ import { readdir, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, type TestContext } from 'vitest';
-import { builtRelease, noHistory } from '../promises/releases.ts';
+import { previousRelease } from '../../tools/releases.ts';
+import { releaseFolder } from '../promises/libraries.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const HOLDER = fileURLToPath(new URL('./lock-holder.mjs', import.meta.url));
 
-type Build = 'without LevelDB' | 'with LevelDB' | '0.1.0-1' | '0.1.0-2';
+type Build = 'without LevelDB' | 'with LevelDB' | 'of the previous release';
 
 let folder: string;
 let directory: string;
@@ -26,8 +27,7 @@ afterEach(() => {
 });
 
 async function start(context: TestContext, build: Build, mode: 'files' | 'level' | 'reader' = 'files') {
-  const isRelease = build === '0.1.0-1' || build === '0.1.0-2';
-  const root = isRelease ? ((await builtRelease(build)) ?? context.skip(noHistory)) : ROOT;
+  const root = build === 'of the previous release' ? await releaseFolder(previousRelease, context) : ROOT;
   // The loader of LevelDB's binary takes the processor type from this variable.
   const env = build === 'without LevelDB' ? { ...process.env, npm_config_arch: 'none' } : process.env;
   const child = spawn(process.execPath, [HOLDER, root, directory, mode], { env, stdio: 'pipe' });
@@ -45,15 +45,12 @@ async function start(context: TestContext, build: Build, mode: 'files' | 'level'
 const hideAbstractSocket = (): Promise<void> => utimes(join(directory, 'lock', 'LOCK'), 1, 1);
 
 describe.runIf(process.platform === 'linux')('a process that cannot load LevelDB', () => {
-  it.for([
-    ['without LevelDB', /^in-use/],
-    ['with LevelDB', /^in-use/],
-    ['0.1.0-2', /^in-use/],
-    ['0.1.0-1', /^not-writable.*CURRENT/],
-  ] as const)('keeps out a process until it is killed: %s', async ([build, refusal], context) => {
+  const builds = ['without LevelDB', 'with LevelDB', 'of the previous release'] as const;
+
+  it.for(builds)('keeps out a process %s until it is killed', async (build, context) => {
     const holder = await start(context, 'without LevelDB');
     expect(holder.outcome).toBe('holds');
-    expect((await start(context, build)).outcome).toMatch(refusal);
+    expect((await start(context, build)).outcome).toMatch(/^in-use/);
     await holder.kill();
     expect((await start(context, build)).outcome).toBe('holds');
   });
@@ -70,8 +67,8 @@ describe.runIf(process.platform === 'linux')('a process that cannot load LevelDB
     expect(await readdir(join(directory, 'lock'))).toEqual(['LOCK']);
   });
 
-  it("is refused while 0.1.0-1, which has only LevelDB's lock, holds the directory", async (context) => {
-    const holder = await start(context, '0.1.0-1');
+  it('is refused while a process with LevelDB holds the directory', async (context) => {
+    const holder = await start(context, 'with LevelDB');
     expect((await start(context, 'without LevelDB')).outcome).toMatch(/^in-use/);
     expect((await start(context, 'without LevelDB', 'reader')).outcome).toMatch(/^ELOCKED/);
     await holder.kill();

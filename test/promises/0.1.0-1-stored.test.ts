@@ -6,11 +6,11 @@ import { RaftNode, type RaftNodeOptions } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
-import { runProgram } from '../../lab/cli/program.ts';
+import { runProgram } from '../../cli/program.ts';
 import recorded from '../fixtures/0.1.0-1/clusters/recorded.json' with { type: 'json' };
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { eventually } from '../node/nodes.ts';
-import { type Add, type Counted, Counters } from './programs/counter.ts';
+import { type Add, type Counted, Counters } from './stored/counters.ts';
 
 // What 0.1.0-1 stored opens whole (docs/promises.md).
 

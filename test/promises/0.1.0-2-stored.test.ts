@@ -1,7 +1,7 @@
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { runProgram } from '../../lab/cli/program.ts';
+import { runProgram } from '../../cli/program.ts';
 import json from '../fixtures/0.1.0-2/directories/recorded.json' with { type: 'json' };
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { checkBackup, checkDeployment, type Recorded, temporaryFolder } from './check-directories.ts';

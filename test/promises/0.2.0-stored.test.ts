@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { SessionToken } from 'kontiki';
 import { expect, it, type TestContext } from 'vitest';
 import { connectSqlite, sqliteDriverName } from '../../bench/support/sqlite-driver.ts';
-import { runProgram } from '../../lab/cli/program.ts';
+import { runProgram } from '../../cli/program.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import {
   contentsOf,

@@ -5,7 +5,7 @@ import type { RaftNode, SessionToken } from 'kontiki';
 import type { FileStorageOptions } from 'kontiki/storage';
 import { expect, onTestFinished } from 'vitest';
 import type { Library } from './libraries.ts';
-import { Bank, type Transfer } from './programs/0.1.0-2/bank.ts';
+import { Bank, type Transfer } from './stored/bank.ts';
 
 /** What `test/fixtures/0.1.0-2/write-directories.mjs` wrote. */
 export interface Recorded {
@@ -60,7 +60,7 @@ export async function checkDeployment(
   const bootstrap = { members: ids.map((id) => ({ id, address: id })) };
   const opened: Node[] = [];
   const open = async (group: string): Promise<[Node, ...Node[]]> => {
-    const options = () => ({ ...nodeOptions(kontiki), bootstrap });
+    const options = () => ({ ...nodeOptions(), bootstrap });
     const nodes = await Promise.all(
       isHost
         ? hosts.map((host) => host.open(group, options()))
@@ -110,7 +110,7 @@ export async function checkBackup(kontiki: Library, folder: string, contents: Co
     group: 'orders',
     storage: kontiki.fileStorage({ directory: join(out, 'n1') }),
     transport: kontiki.memoryNetwork().transport('n1:1'),
-    ...nodeOptions(kontiki),
+    ...nodeOptions(),
   });
   onTestFinished(() => node.close());
   await node.waitForLeader();
@@ -118,8 +118,8 @@ export async function checkBackup(kontiki: Library, folder: string, contents: Co
 }
 
 /** An election needs several syncs in a row, so the timeouts allow for a disk that other tests keep busy. */
-const nodeOptions = (kontiki: Library) => ({
-  stateMachine: new Bank(kontiki.CommandRefused),
+const nodeOptions = () => ({
+  stateMachine: new Bank(),
   forwardProposals: true,
   requestTimeoutMs: 60_000,
   raft: { electionTimeoutMinMs: 2000, electionTimeoutMaxMs: 3000, heartbeatIntervalMs: 200 },

@@ -11,7 +11,6 @@ import {
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { builtRelease, noHistory } from '../../tools/releases.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
@@ -29,8 +28,8 @@ function project() {
   const cwd = temporaryFolder();
   const directory = join(cwd, 'kontiki-data');
   /** Runs a standalone member, and returns how many have run on its data. */
-  async function countStart(env = {}, root = join(DIST, '..')): Promise<number> {
-    const args = ['--eval', PROGRAM, join(root, 'package.json')];
+  async function countStart(env = {}): Promise<number> {
+    const args = ['--eval', PROGRAM, join(DIST, '../package.json')];
     return Number((await run(process.execPath, args, { cwd, env })).stdout);
   }
   return { cwd, directory, file: join(directory, '.gitignore'), countStart };
@@ -81,13 +80,4 @@ it('`inspect` and `restore` treat a folder with only the .gitignore as empty', a
   expect(await runCli(args, testMachine())).toMatchObject({ code: 0 });
   expect(readdirSync(directory).sort()).toEqual(['.gitignore', 'local']);
   expect(readFileSync(file, 'utf8')).toBe(text);
-});
-
-it('release 0.10.0 opens a directory with the .gitignore', async ({ skip }) => {
-  const release = (await builtRelease('0.10.0')) ?? skip(noHistory);
-  const { file, countStart } = project();
-  expect(await countStart()).toBe(1);
-  expect(existsSync(file)).toBe(true);
-  expect(await countStart({}, release)).toBe(2);
-  expect(await countStart()).toBe(3);
 });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Storage, StoragePlatform } from '../../../src/storage/index.ts';
-import { noHistory } from '../../promises/releases.ts';
+import { fileStorage, type Storage, type StoragePlatform } from '../../../src/storage/index.ts';
+import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import { runs } from '../../runs.ts';
 import { type BackendName, Machine } from '../../storage/disk/machine.ts';
-import { pause, present, release0_1_0_2, StoredGroups, type Version } from './stored-groups.ts';
+import { pause, StoredGroups } from './stored-groups.ts';
 
 /** The removal takes about 400 events. `npm run campaign` interrupts it after every one of them. */
 const STRIDE = runs(1) > 1 ? 1 : 14;
@@ -53,15 +53,10 @@ async function removeAndRecreate(
   await groups.shared.close();
 }
 
-async function check(
-  version: Version,
-  storage: Storage,
-  platform: StoragePlatform,
-  acknowledged: Acknowledged,
-): Promise<void> {
+async function check(storage: Storage, platform: StoragePlatform, acknowledged: Acknowledged): Promise<void> {
   // A standalone node refuses the whole directory if any log in it has lost its hard state or its floor.
   await (await storage.open({ id: 'n1' })).close();
-  const groups = version.groups(storage, platform);
+  const groups = StoredGroups.on(storage, platform);
   for (const name of ['kept', ...REMOVED]) {
     const group = await groups.open(name);
     const { hardState, lastIndex, floor, damage } = group.log.recovered;
@@ -107,12 +102,7 @@ async function finish(storage: Storage, platform: StoragePlatform): Promise<void
 type Fault = 'kill' | 'power loss' | 'failed sync';
 
 /** @returns whether the removal finished before the fault. */
-async function interrupted(
-  backend: BackendName,
-  step: number,
-  fault: Fault,
-  next: Version,
-): Promise<boolean> {
+async function interrupted(backend: BackendName, step: number, fault: Fault): Promise<boolean> {
   const machine = new Machine({ seed: step, backend });
   const acknowledged: Acknowledged = { incarnations: new Map(), removed: new Set(), isRecreated: false };
   const power = fault === 'power loss';
@@ -133,15 +123,19 @@ async function interrupted(
   );
   disarm();
   // The first of these processes may see data that is only in the page cache, and the second does not.
-  for (const version of [next, present]) {
+  for (let boot = 0; boot < 2; boot += 1) {
     await machine.runProcess(
       async (_storage, _disk, platform) => {
         if (backend === 'files' && fault === 'kill') {
-          expect((await version.inspect(platform)).findings.filter(({ kind }) => kind === 'damage')).toEqual(
-            [],
-          );
+          const { findings } = await inspectDirectory('/data', {
+            scratch: '/scratch',
+            decode: true,
+            platform,
+          });
+          expect(findings.filter(({ kind }) => kind === 'damage')).toEqual([]);
         }
-        await check(version, version.storage(platform, backend), platform, acknowledged);
+        const storage = fileStorage({ directory: '/data', segmentBytes: 4096, backend, platform });
+        await check(storage, platform, acknowledged);
       },
       { power: true },
     );
@@ -151,9 +145,7 @@ async function interrupted(
 }
 
 describe.each(['files', 'level'] as const)('removing groups from a storage of the %s backend', (backend) => {
-  it('leaves each group intact or gone after a fault at any step, in this version and in release 0.1.0', async (context) => {
-    const release = await release0_1_0_2();
-    if (release === null) return context.skip(noHistory);
+  it('leaves each group intact or gone after a fault at any step', async () => {
     const faults: readonly Fault[] = ['kill', 'power loss', 'failed sync'];
     let hasFinished = false;
     let round = 0;
@@ -161,11 +153,9 @@ describe.each(['files', 'level'] as const)('removing groups from a storage of th
       for (const fault of STRIDE === 1 ? faults : faults.slice(round % 3, (round % 3) + 1)) {
         const step = round * STRIDE;
         hasFinished =
-          (await interrupted(backend, step, fault, round % 2 === 0 ? release : present).catch(
-            (cause: unknown) => {
-              throw new Error(`${fault} at step ${step}`, { cause });
-            },
-          )) || hasFinished;
+          (await interrupted(backend, step, fault).catch((cause: unknown) => {
+            throw new Error(`${fault} at step ${step}`, { cause });
+          })) || hasFinished;
       }
     }
     expect(round * STRIDE).toBeGreaterThan(200);

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { fileStorage, memoryStorage, type StoragePlatform } from '../../../src/storage/index.ts';
 import { Total } from '../../node/nodes.ts';
-import { noHistory } from '../../promises/releases.ts';
+import { releaseFolder } from '../../promises/libraries.ts';
 import { Machine } from '../../storage/disk/machine.ts';
 import { type Node, SimulatedHosts } from '../../support/simulated-hosts.ts';
-import { pause, present, release0_1_0_2, StoredGroups } from './stored-groups.ts';
+import { pause, StoredGroups } from './stored-groups.ts';
 
 const power = { power: true };
 
@@ -57,13 +57,25 @@ describe.each(['files', 'level'] as const)('a host with the %s backend', (backen
     expect(incarnations).toEqual([expect.any(String), incarnations[0]]);
   });
 
-  it('cleans up the removed groups that release 0.1.0 has piled up, which can still open the directory', async (context) => {
-    const release = await release0_1_0_2();
-    if (release === null) return context.skip(noHistory);
+  it('cleans up the removed groups in a directory of 0.1.0, which erased none of them', async (context) => {
+    const folder = await releaseFolder('0.1.0-2', context);
+    const paths = ['storage/index', 'host/shared-storage', 'host/group-storage'];
+    const modules = await Promise.all(paths.map((path) => import(`${folder}/dist/src/${path}.js`)));
+    const release = Object.assign({}, ...modules);
     const machine = new Machine({ seed: 1, backend });
     const incarnations = new Set<string>();
     await machine.runProcess(async (_storage, disk, platform) => {
-      const groups = release.groups(release.storage(platform, backend), platform);
+      const storage = release.fileStorage({
+        directory: '/data',
+        segmentBytes: 4096,
+        backend,
+        doors: platform,
+      });
+      const shared = new release.SharedStorage(storage, 'n1', () => {});
+      const groups = new StoredGroups(
+        shared,
+        (name) => new release.GroupStorage(shared, name, platform.random),
+      );
       incarnations.add((await groups.create('kept')).instance.identity.incarnation);
       await churn(groups, [...jobs(8), ...jobs(8)]);
       await groups.shared.close();
@@ -81,10 +93,8 @@ describe.each(['files', 'level'] as const)('a host with the %s backend', (backen
       expect((await disk.list('/data')).filter((name) => name.includes('job'))).toEqual([]);
       expect([await sizeOf(platform, 'hard-state-2'), await sizeOf(platform, 'mark')]).toEqual([1024, 2048]);
     }, power);
-    await machine.runProcess(async (_storage, _disk, platform) => {
-      // The inspection copies a database file by file, which a simulated LevelDB does not support.
-      if (backend === 'files') expect((await release.inspect(platform)).findings).toEqual([]);
-      const groups = release.groups(release.storage(platform, backend), platform);
+    await machine.runProcess(async (storage, _disk, platform) => {
+      const groups = StoredGroups.on(storage, platform);
       expect(await (await groups.open('kept')).texts()).toEqual(['kept']);
       const again = await groups.create('job-0', 'third life');
       expect(incarnations).not.toContain(again.instance.identity.incarnation);

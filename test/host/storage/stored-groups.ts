@@ -3,10 +3,7 @@ import { SharedStorage } from '../../../src/host/shared-storage.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { LogStorage, Storage, StorageInstance } from '../../../src/storage/contract.ts';
-import { fileStorage, type StoragePlatform } from '../../../src/storage/index.ts';
-import { type Inspection, inspectDirectory } from '../../../src/storage/offline/inspection.ts';
-import { builtRelease } from '../../promises/releases.ts';
-import type { BackendName } from '../../storage/disk/machine.ts';
+import type { StoragePlatform } from '../../../src/storage/index.ts';
 import { commandEntry } from '../../support/entries.ts';
 
 type Platform = Pick<StoragePlatform, 'clock' | 'random'>;
@@ -87,41 +84,6 @@ export class StoredGroup {
 }
 
 export const writeId = { boot: 1, sequence: 1 };
-
-/** The parts that the tests use of one version of Kontiki, on the directory of a simulated `Machine`. */
-export interface Version {
-  storage(platform: StoragePlatform, backend: BackendName): Storage;
-  groups(storage: Storage, platform: Platform): StoredGroups;
-  inspect(platform: StoragePlatform): Promise<Inspection>;
-}
-
-const layout = { directory: '/data', segmentBytes: 4096 };
-const reading = { scratch: '/scratch', decode: true };
-
-export const present: Version = {
-  storage: (platform, backend) => fileStorage({ ...layout, backend, platform }),
-  groups: StoredGroups.on,
-  inspect: (platform) => inspectDirectory('/data', { ...reading, platform }),
-};
-
-/** Returns the second build of release 0.1.0, or null if the repository does not have its commit. */
-export async function release0_1_0_2(): Promise<Version | null> {
-  const folder = await builtRelease('0.1.0-2');
-  if (folder === null) return null;
-  const paths = ['storage/index', 'storage/offline/inspection', 'host/shared-storage', 'host/group-storage'];
-  const old = Object.assign(
-    {},
-    ...(await Promise.all(paths.map((path) => import(`${folder}/dist/src/${path}.js`)))),
-  );
-  return {
-    storage: (doors, backend) => old.fileStorage({ ...layout, backend, doors }),
-    groups(storage, { random }) {
-      const shared = new old.SharedStorage(storage, 'n1', () => {});
-      return new StoredGroups(shared, (group) => new old.GroupStorage(shared, group, random));
-    },
-    inspect: (doors) => old.inspectDirectory('/data', { ...reading, doors }),
-  };
-}
 
 export function pause({ clock }: Pick<Platform, 'clock'>, ms: number): Promise<void> {
   return new Promise((resolve) => clock.setTimer(ms, resolve));

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
+import { previousRelease } from '../../../tools/releases.ts';
 import { extreme, ordinary } from '../../common/codec/shapes.mjs';
 import { releaseFolder } from '../../promises/libraries.ts';
 import { runCli } from '../../support/cli.ts';
@@ -219,13 +220,10 @@ describe('with unequal heaps', TIMEOUT, () => {
     cluster.expectAllToRun();
   });
 
-  it.for([
-    ['this release', { name: 'ProposalDropped', reason: 'too-large' }],
-    ['0.10.0', { name: 'CommandRefused', reason: 'short-of-memory' }],
-  ] as const)(
+  it.for(['this release', 'the previous release'])(
     'a small leader refuses only that call of a large follower of %s',
-    async ([release, error], context) => {
-      const project = release === '0.10.0' ? await releaseFolder(release, context) : undefined;
+    async (release, context) => {
+      const project = release === 'this release' ? undefined : await releaseFolder(previousRelease, context);
       const cluster = await realCluster([
         { heapMiB: 256 },
         { heapMiB: 2048, project },
@@ -234,7 +232,11 @@ describe('with unequal heaps', TIMEOUT, () => {
       const outcomes = await Promise.all([1, 25_000, 2].map((count) => cluster.callFrom(1, count)));
       expect(outcomes).toMatchObject([
         1,
-        { ...error, message: expect.stringContaining('heap of the leader, which has 256 MiB') },
+        {
+          name: 'ProposalDropped',
+          reason: 'too-large',
+          message: expect.stringContaining('heap of the leader, which has 256 MiB'),
+        },
         2,
       ]);
       expect(await cluster.rawClient('machine').read(call('calls', encode(null)))).toEqual([1, 2]);

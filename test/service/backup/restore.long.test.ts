@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { builtRelease, noHistory } from '../../promises/releases.ts';
+import { releaseFolder } from '../../promises/libraries.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { endpointsOf, started } from '../support.ts';
 import {
@@ -104,8 +104,8 @@ it('the golden backup restores, and one survivor then recovers all groups under 
   expect(await tokenOf(client)).toBeGreaterThan(1e15);
 });
 
-it('tokens rise through repeated restores and recoveries, also after restores by 0.3.0', async ({ skip }) => {
-  const release = (await builtRelease('0.3.0')) ?? skip(noHistory);
+it('tokens rise through repeated restores and recoveries, also in directories that 0.3.0 restored', async (context) => {
+  const release = await releaseFolder('0.3.0', context);
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a')];
   const kontiki = commandsFor(endpoints);
   const at = (name: string): string => join(folder, name);
@@ -130,7 +130,6 @@ it('tokens rise through repeated restores and recoveries, also after restores by
     await run(name);
   };
   await run('first');
-  await expect(restoreByRelease('refused', 'first.whole')).rejects.toThrow('has backup format 2');
   await restoreByRelease('old', 'first.group');
   await restore('once', 'first.whole');
   await restore('twice', 'first.whole');

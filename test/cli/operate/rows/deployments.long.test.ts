@@ -15,7 +15,6 @@ import { RawCalls } from '../../../admin/raw-calls.ts';
 import { shop } from '../../../definition/writes/shop.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { Total } from '../../../node/nodes.ts';
-import { release0_7_0 } from '../../../promises/0.3.0-workloads.ts';
 import { DIST, endpointsOf, moduleWith, started } from '../../../service/support.ts';
 import { kontiki, runCli } from '../../../support/cli.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
@@ -39,18 +38,18 @@ const commandsWith =
   (...args) =>
     runCli(args, testMachine({ variables }));
 
-async function serve(stateMachine, { group, library = { RaftNode, memoryStorage, tcpTransport } } = {}) {
+async function serve(stateMachine, { group } = {}) {
   const [endpoint] = await endpointsOf('a');
   const address = endpoint.slice(2);
   const shared = {
     id: 'a',
-    storage: library.memoryStorage(),
-    transport: library.tcpTransport({ listen: address }),
+    storage: memoryStorage(),
+    transport: tcpTransport({ listen: address }),
     ...served,
   };
   const own = { stateMachine, bootstrap: { members: [{ id: 'a', address }] } };
   const host = group && (await RaftHost.open(shared));
-  const node = await (host ? host.open(group, own) : library.RaftNode.open({ ...shared, ...own }));
+  const node = await (host ? host.open(group, own) : RaftNode.open({ ...shared, ...own }));
   onTestFinished(() => (host ?? node).close());
   await node.ready();
   return { node, endpoint, run: commandsWith({ KONTIKI_ENDPOINTS: endpoint, KONTIKI_GROUP: group }) };
@@ -191,15 +190,7 @@ it('the backup of another state machine is refused', async () => {
   );
 });
 
-it('a member of 0.7.0 and its backup are refused with the reason', async (context) => {
-  const library = await release0_7_0(context);
-  const old = library.defineStateMachine({ tables: {}, commands: {}, queries: {} });
-  const { node, run } = await serve(old.create(), { library });
-  expect(await run('rows')).toMatchObject({
-    code: 1,
-    err: expect.stringContaining('a runs a release of Kontiki that has no'),
-  });
-  expect((await kontiki('rows', '--backup', await backupOf(node))).err).toContain(
-    'not active when the backup was taken',
-  );
+it('a backup in format 1 of definitions, which names no tables, is refused with the reason', async () => {
+  const backup = join(import.meta.dirname, '../../../fixtures/0.7.0/additions/warehouse.backup');
+  expect((await kontiki('rows', '--backup', backup)).err).toContain('not active when the backup was taken');
 });

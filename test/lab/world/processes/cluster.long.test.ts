@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startTimeOf } from '../../../../lab/world/processes/process-start-time.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
-import { builtRelease, noHistory } from '../../../promises/releases.ts';
+import { previousRelease } from '../../../../tools/releases.ts';
+import { releaseFolder } from '../../../promises/libraries.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 import { isWindows, temporaryDirectoryVariable } from '../../../windows.ts';
 
@@ -96,11 +97,8 @@ timeline:
   if (result?.violation !== null) expect(result?.violation).toMatchObject({ undecided: true });
 });
 
-it('a replica that runs 0.1.0-1 works in a cluster whose other replicas run the current version', async ({
-  skip,
-}) => {
-  const release = await builtRelease('0.1.0-1');
-  if (release === null) return skip(noHistory);
+it('`--replica` runs one replica with the previous release', async (context) => {
+  const release = await releaseFolder(previousRelease, context);
   const folder = temporaryFolder();
   const [file, json] = [join(folder, 'mixed.yaml'), join(folder, 'results.json')];
   writeFileSync(file, 'duration: 2s\n');

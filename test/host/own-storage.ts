@@ -39,7 +39,7 @@ interface Group {
   lastRead: Snapshot | null;
 }
 
-/** A storage as a user wrote it by the contract of the first release, and by nothing newer: in memory. */
+/** A storage in memory that implements only the required members of the contract. */
 export class OwnStorage implements Storage {
   isOpen = false;
   identity: StorageIdentity | null = null;

@@ -1,6 +1,6 @@
 import { CommandRefused, type StateMachine } from 'kontiki';
 
-// The programs in this folder were written for the second release, and compile and run with it.
+// The state machine whose nodes and hosts are recorded in test/fixtures/0.1.0-2.
 
 export interface Transfer {
   readonly account: string;
@@ -9,16 +9,10 @@ export interface Transfer {
 
 export class Bank implements StateMachine<Transfer, number, string, number> {
   balances = new Map<string, number>();
-  readonly #refusal: typeof CommandRefused;
-
-  /** @param refusal - The `CommandRefused` class of the release that runs this state machine. */
-  constructor(refusal: typeof CommandRefused = CommandRefused) {
-    this.#refusal = refusal;
-  }
 
   apply({ account, amount }: Transfer): number {
     const balance = (this.balances.get(account) ?? 0) + amount;
-    if (balance < 0) throw new this.#refusal('insufficient funds', { missing: -balance });
+    if (balance < 0) throw new CommandRefused('insufficient funds', { missing: -balance });
     this.balances.set(account, balance);
     return balance;
   }
