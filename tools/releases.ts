@@ -58,7 +58,7 @@ export async function builtRelease(name: ReleaseName): Promise<string | null> {
     await git('read-tree', commit);
     await git('checkout-index', '--all', `--prefix=${building}/`);
     const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-    const settings = ['--noCheck', '--declaration', 'false', '--sourceMap', 'false'];
+    const settings = ['--noCheck', '--sourceMap', 'false'];
     await run(process.execPath, [compiler, '-p', join(building, 'tsconfig.build.json'), ...settings]);
     // Since 0.9.0, a program that imports `kontiki` loads bundles, which the compiler does not write.
     const bundler = join(building, 'dist', 'tools', 'bundle', 'main.js');
