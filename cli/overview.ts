@@ -4,9 +4,9 @@ export const OVERVIEW = `Usage: kontiki <command> [options]
 Kontiki is an embeddable Raft library for Node.js, with a fault-injection lab.
 This program creates and operates clusters, and tests code under faults.
 
-  kontiki init app --template typescript  replicate a state machine
-  kontiki run partition-leader            cut off a simulated leader
-  kontiki fuzz --machine <file>           test a property of your state machine
+  kontiki init app               replicate a state machine
+  kontiki run partition-leader   cut off a simulated leader
+  kontiki fuzz --machine <file>  test a property of your state machine
 
 Commands:
   init, certs      create a project, and its TLS certificates

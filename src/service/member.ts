@@ -162,7 +162,7 @@ export class Member {
     const owner: HostOwner = {
       clients: this.#listenerFor(transport, isServed),
       hasNewAddress: this.#settings.listen === null,
-      expendableGroups: isolates && this.#settings.isolationKeepsExitCode ? ['sql', 'machine'] : [],
+      expendableGroups: isolates ? ['sql', 'machine'] : [],
       attach: (given) => {
         control = given;
       },

@@ -23,12 +23,6 @@ import type { TlsOptions } from '../transport/index.ts';
 /** The groups of a service: coordination, the SQL database, and the application's own state machine. */
 export type ServiceGroup = 'default' | 'sql' | 'machine';
 
-/**
- * The key of an internal option of `start`, with which an isolated group leaves the exit code alone. Without it, a member on the
- * application's thread sets that code to 1, as in release 0.10.0.
- */
-export const ISOLATION_KEEPS_EXIT_CODE = Symbol('isolation keeps exit code');
-
 /** The options of a node that the service does not supply itself. */
 type NodeOptions = Omit<AnyGroupOptions, (typeof SUPPLIED)[number]>;
 

@@ -19,7 +19,7 @@ import { existingPath } from './inputs/paths.ts';
 import { cleanValue, type Found, SettingsReader, type Variables } from './inputs/reader.ts';
 import { withSourceFallback } from './inputs/tsx.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
-import { ISOLATION_KEEPS_EXIT_CODE, isUrl, type ServiceOptions, serviceOptions } from './options.ts';
+import { isUrl, type ServiceOptions, serviceOptions } from './options.ts';
 
 /** All that a member needs to start. It is plain data, so that it can reach the worker. */
 export interface MemberSettings {
@@ -50,7 +50,6 @@ export interface MemberSettings {
   } | null;
   readonly node: ServiceOptions['node'];
   readonly onGroupFailure?: ServiceOptions['onGroupFailure'];
-  readonly isolationKeepsExitCode?: boolean;
   /** The URL of the application's module. */
   readonly module: string | null;
 }
@@ -116,7 +115,6 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     storage: options.storage,
     node: options.node,
     onGroupFailure: options.onGroupFailure,
-    isolationKeepsExitCode: ISOLATION_KEEPS_EXIT_CODE in options,
     module: moduleUrl(options.module),
   };
   (role === 'client' || hasData(place.directory) ? warnings : problems).push(...doubts);

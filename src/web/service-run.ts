@@ -4,7 +4,7 @@ import { messageOf } from '../platform/thrown-value.ts';
 import { aFunction, type OptionTable } from '../raft/option-validation.ts';
 import { REFUSES_BUILD_OUTPUT } from '../service/inputs/build-output.ts';
 import { cleanValue } from '../service/inputs/reader.ts';
-import { ISOLATION_KEEPS_EXIT_CODE, type ServiceOptions, serviceOptions } from '../service/options.ts';
+import { type ServiceOptions, serviceOptions } from '../service/options.ts';
 import { SERVICE_CLOSED, type Service, start } from '../service/service.ts';
 import { logFailure } from './failure-log.ts';
 
@@ -67,11 +67,7 @@ export class ServiceRun {
       // Invalid options fail here, because a framework would only log an error of the module's evaluation.
       assertOptions(this.#options, sharedOptions);
       const { onStarted: _started, onFailure: _failure, ...options } = this.#options;
-      const own = {
-        signal: this.#closing.signal,
-        [REFUSES_BUILD_OUTPUT]: true,
-        [ISOLATION_KEEPS_EXIT_CODE]: true,
-      };
+      const own = { signal: this.#closing.signal, [REFUSES_BUILD_OUTPUT]: true };
       this.service = await start({ ...options, ...own });
     } catch (error) {
       this.#fail('the service cannot start', { error, mayRestart: nodeEnv() !== 'production' });

@@ -104,7 +104,7 @@ describe.skipIf(process.platform === 'win32')('a signal', () => {
   it.each([
     ['sharedService(options)()', '', 0],
     ['sharedService(options)()', 'process.exitCode = 1;', 1],
-    ['start({ ...options, handleSignals: true })', '', 1],
+    ['start({ ...options, handleSignals: true })', '', 0],
   ])('after an isolation in %s and %j gives the exit code %d', async (call, own, code) => {
     const { ended } = run(`import { start } from 'kontiki/service'; ${LISTENING} ${own}
       const options = { module: { machine: failing }, onGroupFailure: 'isolate' };

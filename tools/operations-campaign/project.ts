@@ -14,7 +14,7 @@ const STEP_MS_MAX = 180_000;
 const DOCUMENTED_PORTS = [1, 2, 3, 4, 5].flatMap((n) => [`700${n}`, `800${n}`]);
 
 /**
- * The project that `kontiki init` creates, with its servers and an operator's shell. Every documented port in its
+ * The template `counters` of `kontiki init`, with its servers and an operator's shell. Every documented port in its
  * files and commands is replaced by a free one.
  */
 export class Project {
@@ -27,7 +27,8 @@ export class Project {
 
   static async create(parent: string, env: CliEnvironment, signal: AbortSignal): Promise<Project> {
     const folder = join(parent, 'counters');
-    if (initCommand({ folder }, { ...env, print: () => {} }) !== 0) throw new Error('`kontiki init` failed');
+    if (initCommand({ folder, template: 'counters' }, { ...env, print: () => {} }) !== 0)
+      throw new Error('`kontiki init` failed');
     const modules = join(folder, 'node_modules');
     mkdirSync(join(modules, '.bin'), { recursive: true });
     symlinkSync(packageFolder, join(modules, 'kontiki'));

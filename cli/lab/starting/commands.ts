@@ -23,13 +23,14 @@ export const init = {
   description: 'Create a small working project with three servers and a test.',
   parameters: {
     '[folder]': { help: 'project directory; created if it does not exist', default: '.' },
-    '--template <name>': 'typescript, service, counters (the default) or coordination',
+    '--template <name>': 'typescript (the default), service, counters or coordination',
   },
   help: `
-  kontiki init hotel --template typescript
+  kontiki init hotel
+  kontiki init shop --template service
 
 Templates:
-  typescript    start here: a hotel from defineStateMachine, with timers and tests
+  typescript    a hotel from defineStateMachine, with timers and tests
   service       a Fastify service with a job, flags, a lock and container files
   counters      a hand-written state machine, with a fault-injection test
   coordination  a job that runs on one instance at a time, and watched configuration`,

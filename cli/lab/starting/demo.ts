@@ -25,9 +25,9 @@ partitioned and a process crashes. Network, disks and time are simulated; the re
 
 const NEXT_STEPS = `
 Next:
-  npx kontiki run partition-leader            run a built-in scenario and see its verdict
-  npx kontiki list                            list all built-in scenarios
-  npx kontiki init app --template typescript  create a project with three servers and tests
+  npx kontiki run partition-leader  run a built-in scenario and see its verdict
+  npx kontiki list                  list all built-in scenarios
+  npx kontiki init app              create a project with three servers and tests
 `;
 
 /** `kontiki demo`: simulates a partition and a crash, and prints the events as they happen. */

@@ -67,18 +67,11 @@ const CONTAINER_FILES: Readonly<Record<string, readonly string[]>> = {
   'kubernetes.yaml': ['kubernetes.yaml'],
 };
 
-/** Scripts rely on this default, so `init` keeps it, and only recommends another template. */
-const DEFAULT_TEMPLATE = 'counters';
-const DEFAULT_ADVICE =
-  `The default template, ${DEFAULT_TEMPLATE}, has a hand-written state machine. For a new service, prefer\n` +
-  'defineStateMachine: run `npx kontiki init FOLDER --template typescript` with another folder.\n\n';
-
 /** `kontiki init`: creates a small working project in a directory. It changes no existing file, except to extend an ignore file. */
 export function initCommand(
-  { folder: directory, template: requested }: ArgumentsOf<typeof init>,
+  { folder: directory, template = 'typescript' }: ArgumentsOf<typeof init>,
   env: CliEnvironment,
 ): ExitCode {
-  const template = requested ?? DEFAULT_TEMPLATE;
   const chosen = templates.get(template);
   if (chosen === undefined) {
     const names = [...templates.keys()].join(', ').replace(/, (\w+)$/, ' or $1');
@@ -109,7 +102,6 @@ export function initCommand(
     const others = writeGitIgnore(folder, compiled !== undefined);
     if (files.includes('Dockerfile')) others.push(...writeDockerIgnore(folder));
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, chosen));
-    if (requested === undefined) env.print(DEFAULT_ADVICE);
     env.print(formatNextSteps([...programs, ...folders, ...others], folder, chosen));
   } catch (error) {
     env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);

@@ -121,15 +121,10 @@ export class WriteGroups {
   };
 }
 
-/**
- * Errors keep the form that programs know. A write with named values was sent alone until 0.5.0, so its error
- * has a `statementIndex`. One with a list of values was already grouped then, and its error has none.
- */
+/** A grouped write fails with the error that it would get alone. */
 function resultOf(outcome: Outcome, statement: WireStatement): WireResult {
-  if (!('code' in outcome)) return outcome;
-  const [, values] = statement;
-  const error = new SqlError(outcome);
-  throw Array.isArray(values) ? error : locatedInBatch(error, [statement], 0);
+  if ('code' in outcome) throw locatedInBatch(new SqlError(outcome), [statement], 0);
+  return outcome;
 }
 
 function lacksSpace(outcome: Outcome): boolean {

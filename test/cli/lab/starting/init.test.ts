@@ -27,7 +27,7 @@ const linkedFrom = (folder: string): string =>
 it('init creates the directory, and writes a project with start and test scripts', () => {
   const folder = join(temporaryFolder(), 'new', 'my theatre');
   const machine = testMachine();
-  expect(initCommand({ folder }, machine)).toBe(0);
+  expect(initCommand({ folder, template: 'counters' }, machine)).toBe(0);
   expect(readdirSync(folder).sort()).toEqual(project);
   for (const file of ['server.mjs', 'kontiki.yaml'])
     expect(readFileSync(join(folder, file), 'utf8')).toContain("group: 'my-theatre'");
@@ -44,13 +44,12 @@ it('init writes the chosen template, and names its group after the directory', (
   expect(readFileSync(join(folder, 'server.mjs'), 'utf8')).toContain("group: 'reports'");
 });
 
-it('init recommends the template with a definition only if none was chosen', () => {
-  const byDefault = testMachine();
-  initCommand({ folder: temporaryFolder() }, byDefault);
-  expect(byDefault.printed.join('')).toContain('--template typescript');
-  const byChoice = testMachine();
-  initCommand({ folder: temporaryFolder(), template: 'counters' }, byChoice);
-  expect(byChoice.printed.join('')).not.toContain('--template typescript');
+it('init writes the template `typescript` if none is chosen', () => {
+  const [byDefault, byChoice] = [temporaryFolder(), temporaryFolder()];
+  expect(initCommand({ folder: byDefault }, testMachine())).toBe(0);
+  initCommand({ folder: byChoice, template: 'typescript' }, testMachine());
+  expect(readdirSync(byDefault)).toContain('hotel.ts');
+  expect(readdirSync(byDefault)).toEqual(readdirSync(byChoice));
 });
 
 it("the template `typescript` has container files, and keeps the folder's own", () => {
@@ -85,7 +84,7 @@ it('init refers to this checkout correctly from a directory behind a symbolic li
   mkdirSync(join(root, 'a', 'b', 'c'), { recursive: true });
   symlinkSync(join(root, 'a', 'b', 'c'), join(root, 'link'), 'junction');
   const folder = join(root, 'link', 'counters');
-  expect(initCommand({ folder }, testMachine())).toBe(0);
+  expect(initCommand({ folder, template: 'counters' }, testMachine())).toBe(0);
   expect(readdirSync(linkedFrom(folder))).toContain('lab');
 });
 
@@ -105,7 +104,7 @@ it.each([
       JSON.stringify({ dependencies: { kontiki: specifier } }),
     );
     const folder = join(root, 'first', 'counters');
-    expect(initCommand({ folder }, testMachine())).toBe(0);
+    expect(initCommand({ folder, template: 'counters' }, testMachine())).toBe(0);
     expect(dependencyIn(folder)).toBe(expected);
     expect(readdirSync(folder).filter((file) => !project.includes(file))).toEqual(copied);
   },
@@ -117,7 +116,7 @@ it('init leaves an existing package.json unchanged, and omits the install step i
   writeFileSync(join(folder, 'node_modules', 'kontiki', 'index.js'), '');
   writeFileSync(join(folder, 'package.json'), '{"name":"mine"}');
   const machine = testMachine();
-  expect(initCommand({ folder }, machine)).toBe(0);
+  expect(initCommand({ folder, template: 'counters' }, machine)).toBe(0);
   expect(readFileSync(join(folder, 'package.json'), 'utf8')).toBe('{"name":"mine"}');
   expect(machine.printed.join('')).not.toMatch(/cannot import kontiki|npm install/);
 });
@@ -126,7 +125,7 @@ it('init writes nothing if one of the project files already exists', () => {
   const folder = temporaryFolder();
   writeFileSync(join(folder, 'server.mjs'), 'mine');
   const machine = testMachine();
-  expect(initCommand({ folder }, machine)).toBe(2);
+  expect(initCommand({ folder, template: 'counters' }, machine)).toBe(2);
   expect(machine.errors.join('')).toContain('already contains server.mjs. Nothing was written');
   expect(readdirSync(folder)).toEqual(['server.mjs']);
 });

@@ -38,11 +38,19 @@ it('a full group is sent before a later write', () =>
     expect((await cluster.runs()).map((name) => name[0])).toEqual([...'abcdef']);
   }));
 
-it('a grouped write with named values fails with the error that it gets alone', () =>
+it.each([
+  ['named values', ':name', { name: 'a' }],
+  ['a list of values', '?', ['a']],
+  ['no values', "'a'", undefined],
+])('a grouped write with %s fails with the error that it gets alone', (_, value, args) =>
   play(async (db) => {
-    const fail = () => insert(db, 'a').catch((error: SqlError) => ({ ...error, message: error.message }));
+    const fail = () =>
+      db
+        .execute(`INSERT INTO runs VALUES (${value})`, args)
+        .catch((error: SqlError) => ({ ...error, message: error.message }));
     await insert(db, 'a');
     const alone = await fail();
     expect(alone).toMatchObject({ code: 'SQLITE_CONSTRAINT', statementIndex: 0 });
     expect(await Promise.all([fail(), fail(), fail()])).toEqual([alone, alone, alone]);
-  }));
+  }),
+);
