@@ -1,4 +1,5 @@
 import { printable } from '../src/platform/printable.ts';
+import { shortened } from '../src/tooling/table.ts';
 import type { CliEnvironment } from './environment.ts';
 
 /** The minimum time between progress updates: `REDRAW_MS` on a terminal, `REPEAT_MS` otherwise. */
@@ -49,7 +50,7 @@ export class ProgressLine {
       return;
     }
     // A line as wide as the terminal would wrap, and could then not be overwritten.
-    this.#env.printError(`\r\x1b[K${text.slice(0, columns - 1)}`);
+    this.#env.printError(`\r\x1b[K${shortened(text, columns - 1)}`);
     this.#isVisible = true;
   }
 }

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -93,4 +94,24 @@ it("importing kontiki loads neither the lab's dependencies, optional peer depend
   expect(heavyIn(library)).toEqual([]);
   // The other entry points do load such code, which shows that the check would have seen it in the library.
   expect(heavyIn(all)).toEqual(expect.arrayContaining(['zod', '@opentelemetry', 'service']));
+});
+
+it("no entry point loads the command line's table layout", async () => {
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const names = Object.keys(exports).flatMap((path) =>
+    path.endsWith('.json') ? [] : `kontiki${path.slice(1)}`,
+  );
+  const program = `
+    import { createRequire } from 'node:module';
+    for (const name of ${JSON.stringify(names)}) await import(name);
+    console.log(JSON.stringify(Object.keys(createRequire(import.meta.url).cache)));`;
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
+    cwd: root,
+  });
+  const dist = join(root, 'dist');
+  const loaded = JSON.parse(stdout).flatMap((file) =>
+    modulesIn(dist, relative(dist, file).replaceAll('\\', '/')),
+  );
+  expect(loaded).toContain('src/tooling/quantities.js');
+  expect(loaded).not.toContain('src/tooling/table.js');
 });

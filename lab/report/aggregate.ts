@@ -1,4 +1,5 @@
 import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/tooling/quantities.ts';
+import { padded } from '../../src/tooling/table.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { remarksOf } from './omissions.ts';
 import { rerunCommand } from './replay.ts';
@@ -98,7 +99,7 @@ export function formatBriefly(results: readonly RunResult[], nameWidth: number, 
   );
   const line = [
     titleOf(results, style),
-    style.strong((results[0]?.scenario ?? '').padEnd(nameWidth)),
+    style.strong(padded(results[0]?.scenario ?? '', nameWidth)),
     ...(results.length > 1 ? [seedsLine(results)] : []),
     `could not commit for ${formatMoment(stallMs).padStart(8)}`,
     ineffective === 0 ? faults : `${faults}, and ${formatCount(ineffective)} that had no effect`,

@@ -1,5 +1,6 @@
 import { printable } from '../../src/platform/printable.ts';
 import { formatMoment } from '../../src/tooling/quantities.ts';
+import { table } from '../../src/tooling/table.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { wasMachineTooBusy } from './machine-too-busy.ts';
 import { remarksOf } from './omissions.ts';
@@ -19,6 +20,8 @@ export function comparisonOf({ simulated, processes }: ParityResult): 'agreed' |
 }
 
 const HEADINGS = ['', 'verdict', 'leaders', 'acknowledged', 'unavailable', 'median', 'p99'];
+/** The tables of several scenarios line up with each other. */
+const LAYOUT = { rightAligned: [1, 2, 3, 4, 5, 6], widthsMin: [10, 11, 11, 11, 11, 11, 11] };
 
 /**
  * Formats a comparison of one scenario's results in the simulator and on real processes, with a line for
@@ -26,15 +29,13 @@ const HEADINGS = ['', 'verdict', 'leaders', 'acknowledged', 'unavailable', 'medi
  */
 export function formatPair(pair: ParityResult, style: Style): string {
   const { simulated, processes } = pair;
-  const lines = [HEADINGS, lineOf('simulated', simulated), lineOf('processes', processes)];
+  const rows = [HEADINGS, lineOf('simulated', simulated), lineOf('processes', processes)];
   const comparison = comparisonOf(pair);
   const title = (comparison === 'agreed' ? style.good : style.bad)(comparison.toUpperCase());
   const violations = [simulated, processes].flatMap(({ violation }) => violation?.message ?? []);
   return [
     `${title}  ${style.strong(nameOf(simulated))}  seed ${simulated.seed}`,
-    ...lines.map(
-      (line) => `  ${line.map((cell, at) => (at === 0 ? cell.padEnd(10) : cell.padStart(13))).join('')}`,
-    ),
+    ...table(rows, LAYOUT).map((line) => `  ${line}`),
     ...timeoutLines([simulated]).map((line) => `  unavailable: ${line}`),
     ...remarksOf([simulated, processes]).flatMap(([label, remarks]) =>
       remarks.map((one) => `  ${label}: ${one}`),

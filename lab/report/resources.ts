@@ -1,4 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
+import { table } from '../../src/tooling/table.ts';
 import type { ResourceSample } from '../world/results/run-result.ts';
 
 const ROWS = 12;
@@ -27,12 +28,9 @@ export function formatResources(samples: readonly ResourceSample[]): string {
     ...replicas.map((replica) => cell(part, replica)),
   ]);
   const heading = ['from', ...replicas.map((replica) => `${replica}: memory, files, disk`)];
-  return [heading, ...lines]
-    .map((line) =>
-      `  ${line.map((text, at) => (at === 0 ? text.padEnd(8) : text.padEnd(26))).join('')}`.trimEnd(),
-    )
-    .join('\n')
-    .concat('\n');
+  return table([heading, ...lines])
+    .map((line) => `  ${line}\n`)
+    .join('');
 }
 
 /**

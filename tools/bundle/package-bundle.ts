@@ -5,6 +5,7 @@ import { relative } from 'node:path';
 import type { BuildOptions, Plugin } from 'rolldown';
 import { entryFiles } from './entry-files.ts';
 import { entryPoints, specifierOf } from './entry-points.ts';
+import { INLINED_PACKAGE, inlinedLicence } from './inlined-package.ts';
 import { sharedFastCheck } from './shared-fast-check.ts';
 import { staleChunks } from './stale-chunks.ts';
 
@@ -22,7 +23,7 @@ const PROGRAMS = [
     .map((feature) => `lab/features/${feature}/in-replica.js`)
     .filter((file) => existsSync(sourceOf(file))),
 ];
-const PACKAGES = /^(node:|@|[\w-]+(\/|$))/;
+const PACKAGES = new RegExp(`^(?!${INLINED_PACKAGE}$)(node:|@|[\\w-]+(/|$))`);
 
 /** One build has all entry points and programs, so that they share their chunks, and so their classes. */
 export const packageBundle: BuildOptions = {
@@ -39,6 +40,7 @@ export const packageBundle: BuildOptions = {
     requiredPackages(),
     separateMemberScript(),
     sharedFastCheck,
+    inlinedLicence,
     entryFiles,
     staleChunks,
   ],

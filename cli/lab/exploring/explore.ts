@@ -10,6 +10,7 @@ import { mutants } from '../../../lab/zoo/mutants.ts';
 import { plant } from '../../../lab/zoo/plant.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { formatCount, formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused, interruptible, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -210,8 +211,8 @@ async function replayTrace(
 /** Searches each scope once for each of its mutants, and prints a table of the counterexamples. */
 async function findMutants(run: Run): Promise<ExitCode> {
   const { env, signal, scopes } = run;
-  const print = (mutant: string, scope: string, states: string, result: string): void =>
-    env.print(`${mutant.padEnd(40)}${scope.padEnd(12)}${states.padStart(8)}  ${result}\n`);
+  const print = (...row: string[]): void =>
+    env.print(`${table([row], { rightAligned: [2], widthsMin: [38, 10, 8] })[0]}\n`);
   print('mutant', 'scope', 'states', 'shortest counterexample');
   let [found, missed, unfinished] = [0, 0, 0];
   for (const scope of scopes) {

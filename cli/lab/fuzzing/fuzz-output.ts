@@ -7,6 +7,7 @@ import type { Counterexample } from '../../../lab/fuzz/shard-result.ts';
 import { replayCommand } from '../../../lab/report/replay.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
+import { table } from '../../../src/tooling/table.ts';
 import { type CliEnvironment, FileRefused, type PreparedFile } from '../../environment.ts';
 
 export function formatRuns(runs: number, inconclusive: number): string {
@@ -29,9 +30,10 @@ export function formatReach(
     `${(Math.floor((1_000 * part) / (of || 1)) / 10).toFixed(1)}%`;
   const counts = [...situations].sort((a, b) => a[1] - b[1]);
   const reachedIn = (least: number): number => counts.filter(([, times]) => times >= least).length;
-  const rows = counts.map(
-    ([name, times]) => `${formatCount(times).padStart(8)} ${percent(times, runs).padStart(6)}  ${name}\n`,
-  );
+  const rows = table(
+    counts.map(([name, times]) => [formatCount(times), percent(times, runs), name]),
+    { rightAligned: [0, 1], widthsMin: [8] },
+  ).map((line) => `${line}\n`);
   return (
     `${formatCount(missed)} of ${formatCounted(planned, 'planned fault')} missed (${percent(missed, planned)}); ` +
     `${reachedIn(1)} of ${formatCounted(counts.length, 'situation')} reached, ${reachedIn(runs / 100)} in at least 1% of the runs\n` +

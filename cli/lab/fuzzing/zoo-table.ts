@@ -1,12 +1,15 @@
 import type { Detection } from '../../../lab/zoo/detection.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
+import { table } from '../../../src/tooling/table.ts';
+
+const lineOf = (row: readonly (string | number)[]): string =>
+  `${table([row], { rightAligned: [1, 2, 3, 4, 5], widthsMin: [32, 6, 5, 7, 7, 6] })[0]}\n`;
 
 /**
  * The heading of the table that `kontiki zoo` prints, with one row per mutant (a build with one deliberate
  * bug).
  */
-export const zooHeading =
-  'mutant                            caught  runs  seconds  slowest  faults  caught by\n';
+export const zooHeading = lineOf(['mutant', 'caught', 'runs', 'seconds', 'slowest', 'faults', 'caught by']);
 
 /**
  * Formats the table row of one mutant (a build with one deliberate bug): how many fuzzing campaigns found the
@@ -17,17 +20,15 @@ export function zooRow(name: string, results: readonly Detection[]): string {
   const seconds = results.map(secondsOf);
   const faults = faultsAfterShrinking(results);
   const checkers = [...new Set(hits.map(({ checker }) => checker))].join(', ');
-  return `${[
-    name.padEnd(32),
-    `${hits.length} of ${results.length}`.padStart(7),
-    formatCount(median(results.map(({ runs }) => runs))).padStart(5),
-    median(seconds).toFixed(1).padStart(8),
-    Math.max(...seconds)
-      .toFixed(1)
-      .padStart(8),
-    (faults === null ? '-' : `${faults}`).padStart(7),
-    ` ${checkers || 'none'}`,
-  ].join(' ')}\n`;
+  return lineOf([
+    name,
+    `${hits.length} of ${results.length}`,
+    formatCount(median(results.map(({ runs }) => runs))),
+    median(seconds).toFixed(1),
+    Math.max(...seconds).toFixed(1),
+    faults ?? '-',
+    checkers || 'none',
+  ]);
 }
 
 /**

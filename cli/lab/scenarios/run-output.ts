@@ -1,4 +1,5 @@
 // What `kontiki run` prints about its finished runs.
+
 import { formatAggregate, formatBriefly } from '../../../lab/report/aggregate.ts';
 import type { ComparedRuns } from '../../../lab/report/comparison/figures.ts';
 import { formatComparison, formatVariantRemarks } from '../../../lab/report/comparison/table.ts';
@@ -7,6 +8,7 @@ import { formatVerdict, titleOf } from '../../../lab/report/terminal.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { widthOf } from '../../../src/tooling/table.ts';
 import type { TalliedRuns, Tally } from './comparing/tally.ts';
 import type { RunRequest } from './run-request.ts';
 
@@ -33,7 +35,7 @@ export function formatRuns(
         verdict === 'passed' && notExpressed.length + notes.length + testOutput.length === 0,
     )
   )
-    return formatBriefly(results, Math.max(...scenarios.map(({ name }) => name.length)), palette);
+    return formatBriefly(results, Math.max(...scenarios.map(({ name }) => widthOf(name))), palette);
   const [only] = results;
   return only !== undefined && results.length === 1
     ? formatVerdict(only, palette)

@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused, interruptible, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -180,16 +181,15 @@ function writeNewFiles(outcomes: readonly Outcome[]): void {
 }
 
 function formatText(outcomes: readonly Outcome[]): string {
-  const width = Math.max(...outcomes.map(({ certificatePath }) => certificatePath.length));
-  const lines = outcomes.map(({ action, certificatePath, profile, certificate }) => {
+  const rows = outcomes.map(({ action, certificatePath, profile, certificate }) => {
     const day = expiryOf(certificate).slice(0, 10);
     const validity = hasExpired(certificate)
       ? `EXPIRED on ${day}; to renew it, delete it and run this command again`
       : `valid until ${day}`;
-    return `${action.padEnd(7)}  ${certificatePath.padEnd(width)}  ${profile.role.padEnd(9)}  ${validity}\n`;
+    return [action, certificatePath, profile.role, validity];
   });
   return (
-    `${lines.join('')}\nGive each member, client and admin ca.pem and its own .pem and .key files.\n` +
+    `${table(rows).join('\n')}\n\nGive each member, client and admin ca.pem and its own .pem and .key files.\n` +
     'Keep ca.key off the servers and out of version control: it can sign any certificate.\n'
   );
 }

@@ -10,6 +10,7 @@ import {
   type Member,
   members,
 } from '../../../src/raft/membership/configuration.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -19,7 +20,6 @@ import { clusterViewOf, type GroupView } from './cluster-view.ts';
 import type { memberAbort, memberAdd, memberList, memberRemove, memberReplace } from './commands.ts';
 import { withGroup } from './diagnosis/diagnosis.ts';
 import { describeProgress } from './formats.ts';
-import { table } from './output.ts';
 import { changesOfGroups, type Verb, viewsOfGroups } from './service-members.ts';
 import { STATUS_TIMEOUT_MS } from './status.ts';
 

@@ -1,4 +1,5 @@
 import type { Admin } from '../../../src/client/index.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -14,7 +15,6 @@ import {
   pendingMigrations,
 } from './diagnosis/migration-findings.ts';
 import { InvalidInput } from './failures.ts';
-import { table } from './output.ts';
 import { STATUS_TIMEOUT_MS } from './status.ts';
 
 interface MigrationList {

@@ -16,21 +16,6 @@ export function printableJson(value: unknown, indent = 2): string {
   return json.split('\n').map(printable).join('\n');
 }
 
-/** Returns the lines of a table with left-aligned columns. The first row is normally the heading. */
-export function table(rows: readonly (readonly (string | number)[])[]): string[] {
-  const cells = rows.map((row) => row.map((cell) => printable(String(cell))));
-  const widths: number[] = [];
-  for (const row of cells) {
-    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, cell.length);
-  }
-  return cells.map((row) =>
-    row
-      .map((cell, column) => (column === row.length - 1 ? cell : cell.padEnd(widths[column] ?? 0)))
-      .join('  ')
-      .trimEnd(),
-  );
-}
-
 /**
  * The output of a command for a running cluster. Any text may come from the cluster, so every method escapes it.
  * Results go to stdout, and everything else to stderr.

@@ -1,5 +1,6 @@
 import { type Admin, AdminRefused } from '../../../src/client/index.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
+import { table } from '../../../src/tooling/table.ts';
 import { dateOf } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
@@ -13,7 +14,7 @@ import { type Diagnosis, diagnose, type Finding, finding } from './diagnosis/dia
 import { diagnoseService, viewService } from './diagnosis/service-diagnosis.ts';
 import { failureOf, InvalidInput } from './failures.ts';
 import { formatBytes } from './formats.ts';
-import { shellWord, table } from './output.ts';
+import { shellWord } from './output.ts';
 
 /** The default of `--timeout`. It is short, because a member that is down delays the whole table by this much. */
 export const STATUS_TIMEOUT_MS = 3000;

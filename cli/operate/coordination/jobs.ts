@@ -1,11 +1,11 @@
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { Coordinator, JobOutcome, JobStatus } from '../../../src/coordination/index.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { CommandFailed } from '../cluster/failures.ts';
-import { table } from '../cluster/output.ts';
 import type { jobs } from './commands.ts';
 import { coordinatorCommand } from './coordinator-command.ts';
 

@@ -1,13 +1,13 @@
 import { types } from 'node:util';
 import { CoordinationRefused, type Coordinator, type Entry } from '../../../src/coordination/index.ts';
 import { prefixEnd, successor } from '../../../src/coordination/key-order.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { InvalidInput } from '../cluster/failures.ts';
-import { table } from '../cluster/output.ts';
 import { pipedText } from '../cluster/piped-input.ts';
 import type { kvDel, kvGet, kvPut, kvWatch } from './commands.ts';
 import { coordinatorCommand, selectorOf } from './coordinator-command.ts';

@@ -1,11 +1,11 @@
 import type { Coordinator, LockOwner } from '../../../src/coordination/index.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { CommandFailed } from '../cluster/failures.ts';
-import { table } from '../cluster/output.ts';
 import type { locks } from './commands.ts';
 import { coordinatorCommand, selectorOf } from './coordinator-command.ts';
 

@@ -7,12 +7,12 @@ import {
   type PlacementResult,
   type PlacementStep,
 } from '../../../src/client/index.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { clusterCommand } from '../cluster/cluster-command.ts';
 import { InvalidInput } from '../cluster/failures.ts';
-import { table } from '../cluster/output.ts';
 import type {
   hostsBalance,
   hostsDrain,

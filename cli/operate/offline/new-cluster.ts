@@ -1,5 +1,6 @@
 import { correctionOf, doubtAboutHost, parseEndpoints } from '../../../src/service/inputs/endpoints.ts';
 import type { NewCluster, NewMember } from '../../../src/storage/index.ts';
+import { table } from '../../../src/tooling/table.ts';
 import { parseAddress } from '../../../src/transport/address.ts';
 
 /** Parses the values of `--member`, each of the form `id=host:port`. Appends any errors to `problems`. */
@@ -33,10 +34,14 @@ export function formatNewCluster(
   { clusterId, group, members }: NewCluster,
   settings: { readonly out: string; readonly backend: string; readonly shards: number },
 ): string {
-  const width = Math.max(...members.map(({ id }) => id.length));
-  const lines = members.map(
-    ({ id, address, incarnation }) =>
-      `  ${id.padEnd(width)}  at ${address}  ${settings.out}/${id}  (incarnation ${incarnation})`,
+  const lines = table(
+    members.map(({ id, address, incarnation }) => [
+      '',
+      id,
+      `at ${address}`,
+      `${settings.out}/${id}`,
+      `(incarnation ${incarnation})`,
+    ]),
   );
   const shards = settings.shards === 1 ? '' : `, shards: ${settings.shards}`;
   const ofGroup = group === 'default' ? '' : ` of group ${group}`;

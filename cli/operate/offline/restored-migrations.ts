@@ -4,8 +4,8 @@ import { DEFAULT_DRIVER, loadDriver } from '../../../src/sqlite/database/driver-
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { withBackupGroups } from '../../../src/storage/offline/backup-file.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { table } from '../../../src/tooling/table.ts';
 import { type CliEnvironment, messageOf } from '../../environment.ts';
-import { table } from '../cluster/output.ts';
 
 type GroupMigrations = BackupMigrations & { readonly group: string };
 

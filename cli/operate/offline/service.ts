@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SettingsReader } from '../../../src/service/inputs/reader.ts';
 import type { NewCluster, NewMember } from '../../../src/storage/index.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { CliEnvironment } from '../../environment.ts';
-import { table } from '../cluster/output.ts';
 import { parseMembers } from './new-cluster.ts';
 
 export const isStorage = (path: string): boolean => existsSync(join(path, 'identity'));
@@ -23,6 +23,7 @@ export function newMembersOf(
   if (given !== undefined) return parseMembers(given, problems);
   const reader = new SettingsReader<'endpoints'>({}, isService ? env.variables : {});
   const endpoints = reader.find('endpoints');
+  problems.push(...reader.problems);
   if (endpoints) return parseMembers([endpoints.value], problems, endpoints.source);
   problems.push(
     `required option '--member <id=host:port>' not specified${isService ? ', and KONTIKI_ENDPOINTS is not set' : ''}`,

@@ -1,6 +1,7 @@
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type { Correction, Preview } from '../../../src/definition/admin/protocol.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
+import { table } from '../../../src/tooling/table.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { CommandFailed } from '../cluster/failures.ts';
 import type { Output } from '../cluster/output.ts';
@@ -86,7 +87,10 @@ function valueIn(item: Uint8Array): unknown {
 
 /** The list of fields exposes a partial row, and a field that the application has written since the row was printed. */
 function describe(sides: Sides): string[] {
-  const lines = Object.entries(sides).map(([side, value]) => `  ${side.padEnd(7)} ${formatValue(value)}`);
+  const lines = table(
+    Object.entries(sides).map(([side, value]) => ['', side, formatValue(value)]),
+    { widthsMin: [0, 6] },
+  );
   const { before, after } = sides;
   if (!hasFields(before) || !hasFields(after)) return lines;
   const fields = Object.keys({ ...before, ...after }).flatMap((name) => {

@@ -6,11 +6,11 @@ import type {
   TableSummary,
 } from '../../../src/definition/admin/protocol.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
+import { table } from '../../../src/tooling/table.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { CommandFailed, InvalidInput } from '../cluster/failures.ts';
 import { formatBytes } from '../cluster/formats.ts';
-import { table } from '../cluster/output.ts';
 import type { RowSink, RowSource } from './row-source.ts';
 import { type KeyedRow, rowTable } from './row-table.ts';
 import { formatKey, formatValue } from './row-text.ts';

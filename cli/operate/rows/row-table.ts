@@ -1,5 +1,5 @@
 import { partsOf } from '../../../src/definition/admin/selection.ts';
-import { table } from '../cluster/output.ts';
+import { shortened, table } from '../../../src/tooling/table.ts';
 import { formatKey, formatValue, hasFields } from './row-text.ts';
 
 export type KeyedRow = readonly [sortKey: string, row: unknown];
@@ -12,8 +12,7 @@ const WIDTH_MAX = 60;
 export function rowTable(rows: readonly KeyedRow[], isOnlyRow: boolean): string[] {
   const names = [...new Set(rows.flatMap(([, row]) => (hasFields(row) ? Object.keys(row) : [])))];
   const hasColumns = names.length <= COLUMNS_MAX && rows.every(([, row]) => hasFields(row));
-  const fit = (text: string): string =>
-    isOnlyRow || text.length <= WIDTH_MAX ? text : `${text.slice(0, WIDTH_MAX - 3).toWellFormed()}...`;
+  const fit = (text: string): string => (isOnlyRow ? text : shortened(text, WIDTH_MAX, '...'));
   const cellsOf = (row: unknown): string[] =>
     hasColumns && hasFields(row)
       ? names.map((name) => (Object.hasOwn(row, name) ? shown(row[name]) : ''))

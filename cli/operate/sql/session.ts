@@ -4,8 +4,9 @@ import { roleOf, SqlError } from '../../../src/sqlite/database/protocol/statemen
 import type { ResultSet, SqlClient, Value } from '../../../src/sqlite/index.ts';
 import { lineAt } from '../../../src/sqlite/rules/sql-text.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { table } from '../../../src/tooling/table.ts';
 import { CommandFailed } from '../cluster/failures.ts';
-import { type Output, table } from '../cluster/output.ts';
+import type { Output } from '../cluster/output.ts';
 import { batchesOf, queryOf, type Step, stepsOf } from './script.ts';
 
 /** Runs the input of `kontiki sql`, and prints the results. */

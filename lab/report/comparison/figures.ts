@@ -178,3 +178,14 @@ function formatBytes(bytes: number | null): string {
     ? `${withThreeDigits(bytes / 1024)} KiB`
     : `${withThreeDigits(bytes / 1024 ** 2)} MiB`;
 }
+
+/** Splits columns into the runs of neighbours that share a group. */
+export function groupsOf(columns: readonly Column[]): Column[][] {
+  const groups: Column[][] = [];
+  for (const column of columns) {
+    const last = groups.at(-1);
+    if (last?.[0]?.group === column.group) last.push(column);
+    else groups.push([column]);
+  }
+  return groups;
+}

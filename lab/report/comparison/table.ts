@@ -1,12 +1,12 @@
 import { printable } from '../../../src/platform/printable.ts';
+import { padded, table, widthOf } from '../../../src/tooling/table.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import { type Remark, remarksOf } from '../omissions.ts';
 import { rerunCommand, settingsOf } from '../replay.ts';
 import type { Style } from '../style.ts';
 import { remarkRows } from '../terminal.ts';
-import { type Column, type ComparedRuns, columnsOf, footnotesOf } from './figures.ts';
+import { type Column, type ComparedRuns, columnsOf, footnotesOf, groupsOf } from './figures.ts';
 
-const GAP = '  ';
 const GROUP_GAP = '    ';
 
 /** Formats a table with one row for each scenario or variant. Ends with a newline. */
@@ -80,27 +80,18 @@ function failureRemarks(results: readonly RunResult[]): Remark[] {
   });
 }
 
-/** Splits columns into the runs of neighbours that share a group. */
-export function groupsOf(columns: readonly Column[]): Column[][] {
-  const groups: Column[][] = [];
-  for (const column of columns) {
-    const last = groups.at(-1);
-    if (last?.[0]?.group === column.group) last.push(column);
-    else groups.push([column]);
-  }
-  return groups;
-}
-
 /** Returns lines of equal width: the group's heading, the columns' headings, and the rows. */
 function linesOfGroup(columns: readonly Column[]): string[] {
-  const padded = columns.map(({ heading, cells, isText }) => {
-    const width = Math.max(heading.length, ...cells.map(({ length }) => length));
-    return [heading, ...cells].map((cell) => (isText ? cell.padEnd(width) : cell.padStart(width)));
-  });
-  const lines = [
-    columns[0]?.group ?? '',
-    ...(padded[0] ?? []).map((_, line) => padded.map((cells) => cells[line]).join(GAP)),
-  ];
-  const width = Math.max(...lines.map(({ length }) => length));
-  return lines.map((line) => line.padStart(width));
+  const lines = table(
+    [
+      columns.map(({ heading }) => heading),
+      ...(columns[0]?.cells ?? []).map((_, row) => columns.map(({ cells }) => cells[row] ?? '')),
+    ],
+    { rightAligned: columns.flatMap(({ isText }, at) => (isText ? [] : at)) },
+  );
+  const group = columns[0]?.group ?? '';
+  const width = Math.max(...lines.map(widthOf));
+  // A group's heading that is wider than its columns moves them to the right.
+  const indent = ' '.repeat(Math.max(0, group.length - width));
+  return [group.padStart(width), ...lines.map((line) => indent + padded(line, width))];
 }

@@ -6,13 +6,13 @@ import {
   columnsOf,
   footnotesOf,
   formatMs,
+  groupsOf,
   ifCalled,
   labelColumns,
   largestOf,
   percentileOfValues,
   stallOf,
 } from '../comparison/figures.ts';
-import { groupsOf } from '../comparison/table.ts';
 import { element, escapeHtml } from './markup.ts';
 
 interface Measure {

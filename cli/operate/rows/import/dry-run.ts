@@ -1,7 +1,7 @@
 import { formatCount, formatCounted } from '../../../../src/tooling/quantities.ts';
+import { table as tableOf } from '../../../../src/tooling/table.ts';
 import { type ExitCode, exitCode } from '../../../exit-code.ts';
 import type { ClusterContext } from '../../cluster/cluster-command.ts';
-import { table as tableOf } from '../../cluster/output.ts';
 import type { ClusterRows } from '../cluster-rows.ts';
 import { batchesIn, bytesOf, describeProgress } from './batches.ts';
 import { checkTable, type RequestedImport, withKeyHint } from './import-rows.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Output, table } from '../../../../cli/operate/cluster/output.ts';
+import { Output } from '../../../../cli/operate/cluster/output.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
 
 const HOSTILE = 'a\x1b[2J\x9b\x7f\r\n\u202e\u2028é';
@@ -23,14 +23,5 @@ describe('the output of the commands for a running cluster', () => {
     new Output(env, true).record({ [HOSTILE]: HOSTILE }, []);
     expect(env.printed[0]).toMatch(/^[ -~é]*\n$/);
     expect(JSON.parse(env.printed.join(''))).toEqual({ [HOSTILE]: HOSTILE });
-  });
-
-  it('aligns the columns of a table by the escaped text', () => {
-    expect(
-      table([
-        ['ID', 'TERM'],
-        ['a\n', 3],
-      ]),
-    ).toEqual(['ID       TERM', 'a\\u000a  3']);
   });
 });

@@ -47,7 +47,7 @@ describe('kontiki restore', () => {
     expect(content).toBe('the state');
     expect(printed).toContain(`Restored the state after entry 42 (term 7) of cluster ${CLUSTER}, 9 bytes.`);
     expect(printed).toContain(`Created cluster ${identity.clusterId}.`);
-    expect(printed).toContain(`m2  at [::1]:7001  ${out}/m2  (incarnation ${identity.incarnation})`);
+    expect(printed).toContain(`m2  at [::1]:7001     ${out}/m2  (incarnation ${identity.incarnation})`);
     expect(printed).toContain("fileStorage({ directory, backend: 'files' })");
     expect(machine.listening()).toBe(false);
   });
