@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import type { Readable } from 'node:stream';
 import type { ClientOptions } from '../src/client/index.ts';
+import { NotUtf8 } from '../src/platform/bytes/utf8-text.ts';
 import { printableBlock } from '../src/platform/printable.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
@@ -37,11 +38,11 @@ export interface CliEnvironment {
   /** Wall time in milliseconds. The results of a run never depend on it. */
   now(): number;
   /**
-   * Returns the contents of a text file.
+   * Returns the contents of a text file in UTF-8.
    *
-   * @param format - The format that error messages ask for. Default: a scenario in YAML.
+   * @param format - Selects the default of `bytesMax`. Default: `yaml`.
    * @param bytesMax - Default: 1 MiB for `text`, 16 MiB for `yaml` and 256 MiB for `json`.
-   * @throws FileRefused if the file cannot be read, or is too large.
+   * @throws FileRefused if the file cannot be read, is too large, or is not UTF-8 text.
    */
   readText(path: string, format?: 'yaml' | 'json' | 'text', bytesMax?: number): string;
   /**
@@ -65,13 +66,20 @@ export interface CliEnvironment {
   onInterrupt(callback: () => void): () => void;
 }
 
-/** Returns the text of the regular file that an output would replace, or null if there is no such text. */
-export function existingText(path: string, env: CliEnvironment): string | null {
+/**
+ * Returns whether an output would replace a regular file whose text `isInput` recognizes. A file in another encoding
+ * counts too, because it cannot be an earlier output.
+ */
+export function replacesInput(
+  path: string,
+  env: CliEnvironment,
+  isInput: (text: string) => boolean,
+): boolean {
   try {
     // Reading a pipe or a device could block.
-    return statSync(path).isFile() ? env.readText(path, 'json') : null;
-  } catch {
-    return null;
+    return statSync(path).isFile() && isInput(env.readText(path, 'json'));
+  } catch (error) {
+    return error instanceof FileRefused && error.cause instanceof NotUtf8;
   }
 }
 

@@ -14,6 +14,8 @@ import {
 } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, parse } from 'node:path';
+import { WriteStream } from 'node:tty';
+import { NotUtf8, utf8Text } from '../src/platform/bytes/utf8-text.ts';
 import { formatCount } from '../src/tooling/quantities.ts';
 import { type CliEnvironment, FileRefused, messageOf, type PreparedFile } from './environment.ts';
 import { holdsPem } from './secrets.ts';
@@ -57,46 +59,29 @@ export function nodeEnvironment(): CliEnvironment {
   };
 }
 
-/**
- * Whether output should be coloured, following https://no-color.org and https://force-color.org. An empty
- * environment variable counts as unset.
- */
-export function supportsColour(
-  isTerminal: boolean,
-  env: Readonly<Record<string, string | undefined>>,
-): boolean {
-  if (env.NO_COLOR) return false;
-  if (env.FORCE_COLOR) return env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
-  return isTerminal && env.TERM !== 'dumb';
+/** Node.js knows the terminals, but would let `FORCE_COLOR` override `NO_COLOR`. */
+export function supportsColour(isTerminal: boolean, env: NodeJS.ProcessEnv): boolean {
+  return !env.NO_COLOR && (isTerminal || Boolean(env.FORCE_COLOR)) && WriteStream.prototype.hasColors(env);
 }
 
-const FORMAT_NAMES = { yaml: 'a scenario in YAML', json: 'JSON', text: 'a text file' } as const;
 const BYTES_MAX = { yaml: 16 * 2 ** 20, json: 256 * 2 ** 20, text: 2 ** 20 } as const;
 
-function readText(
+/** See `CliEnvironment.readText`. */
+export function readText(
   path: string,
-  format: keyof typeof FORMAT_NAMES = 'yaml',
+  format: keyof typeof BYTES_MAX = 'yaml',
   bytesMax: number = BYTES_MAX[format],
 ): string {
-  return decodeText(readBytes(path, bytesMax), path, format);
+  return decodeText(readBytes(path, bytesMax), path);
 }
 
-/** @param source - Names the bytes in an error. @throws FileRefused if they are not text. */
-export function decodeText(bytes: Uint8Array, source: string, format: keyof typeof FORMAT_NAMES): string {
-  const encoding = encodingOf(bytes);
+/** @param source - Names the bytes in an error. @throws FileRefused if they are not UTF-8 text. */
+export function decodeText(bytes: Uint8Array, source: string): string {
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    return utf8Text(bytes);
   } catch (error) {
-    throw new FileRefused(`${source}: found invalid ${encoding}, expected ${FORMAT_NAMES[format]}`, {
-      cause: error,
-    });
+    throw error instanceof NotUtf8 ? new FileRefused(`${source} ${error.message}`, { cause: error }) : error;
   }
-}
-
-/** Windows PowerShell writes redirected output as UTF-16 with a byte order mark. */
-export function encodingOf(head: Uint8Array): 'UTF-8' | 'UTF-16LE' | 'UTF-16BE' {
-  const mark = ((head[0] ?? 0) << 8) | (head[1] ?? 0);
-  return mark === 0xfffe ? 'UTF-16LE' : mark === 0xfeff ? 'UTF-16BE' : 'UTF-8';
 }
 
 /** @throws FileRefused if the file cannot be read, or is too large. */

@@ -51,6 +51,7 @@ platform:
     - test/platform/slices.test.ts
     - test/platform/thrown-value.test.ts
     - test/platform/timer.test.ts
+    - test/platform/utf8-text.test.ts
     - test/platform/windows-disk.test.ts
 
 # Acknowledged entries and votes survive a crash, damage is detected, and released formats open.

@@ -18,3 +18,8 @@ export function printableBlock(text: string, indent = '  '): string {
     return character === '\t' ? character : escaped(character);
   });
 }
+
+/** Returns the code point of a character in Unicode's notation, such as `U+201C`. */
+export function codePointOf(character: string): string {
+  return `U+${character.codePointAt(0)?.toString(16).toUpperCase().padStart(4, '0')}`;
+}

@@ -16,7 +16,13 @@ import { type CertificateFile, findCertificateFile } from './inputs/certificate-
 import { DEFAULT_DIRECTORY, dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints.ts';
 import { existingPath } from './inputs/paths.ts';
-import { cleanValue, type Found, SettingsReader, type Variables } from './inputs/reader.ts';
+import {
+  cleanValue,
+  type Found,
+  SettingsReader,
+  typographicQuoteIn,
+  type Variables,
+} from './inputs/reader.ts';
 import { withSourceFallback } from './inputs/tsx.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
 import { isUrl, type ServiceOptions, serviceOptions } from './options.ts';
@@ -77,6 +83,8 @@ class Sources extends SettingsReader<Shared> {
     // A test must not join the cluster that the developer's shell names, and may run in Kubernetes.
     super(options, options.temporary ? { NODE_ENV: variables.NODE_ENV } : variables);
     this.options = options;
+    // A member would otherwise take such a value for development.
+    this.problems.push(...typographicQuoteIn({ source: 'NODE_ENV', value: cleanValue(variables.NODE_ENV) }));
   }
 
   get isProduction(): boolean {
@@ -104,7 +112,7 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     role,
     isTemporary: options.temporary,
     isDefaultDirectory:
-      sources.find('directory') === undefined && place.directory === resolve(DEFAULT_DIRECTORY),
+      sources.read('directory').value === '' && place.directory === resolve(DEFAULT_DIRECTORY),
     waitForDirectoryMs: options.waitForDirectoryMs,
     members,
     allowStandalone: members === null && problems.length === 0 && sources.isOn('allowStandalone'),
@@ -132,7 +140,10 @@ function roleOf(sources: Sources): MemberSettings['role'] {
   const { value = 'member', source } = sources.find('role') ?? {};
   const role = value.toLowerCase();
   if (role === 'member' || role === 'client') return role;
-  throw new InvalidOptions([`${source}: expected member or client, found ${formatValue(value)}`]);
+  throw new InvalidOptions([
+    ...sources.problems,
+    `${source}: expected member or client, found ${formatValue(value)}`,
+  ]);
 }
 
 function checkTemporary({ options, isProduction, problems }: Sources): void {

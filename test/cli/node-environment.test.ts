@@ -11,13 +11,12 @@ describe('whether output is coloured, given', () => {
     ['a terminal', true, {}, true],
     ['a pipe', false, {}, false],
     ['a terminal with NO_COLOR', true, { NO_COLOR: '1' }, false],
-    ['a terminal with an empty NO_COLOR', true, { NO_COLOR: '' }, true],
     ['a dumb terminal', true, { TERM: 'dumb' }, false],
     ['a pipe with FORCE_COLOR', false, { FORCE_COLOR: '1' }, true],
     ['a terminal with FORCE_COLOR=0', true, { FORCE_COLOR: '0' }, false],
     ['NO_COLOR and FORCE_COLOR', true, { NO_COLOR: '1', FORCE_COLOR: '1' }, false],
   ])('%s', (_, terminal, env, shown) => {
-    expect(supportsColour(terminal, env)).toBe(shown);
+    expect(supportsColour(terminal, { TERM: 'xterm', ...env })).toBe(shown);
   });
 });
 

@@ -44,6 +44,14 @@ describe('KONTIKI_CERTS on the command line', () => {
   });
 });
 
+it('a member names a certificate file in UTF-16, and accepts any bytes around the PEM blocks', async () => {
+  const options = { id: 'n1', endpoints: await endpointsOf('n1'), thread: 'main' } as const;
+  const certs = secret({ 'tls.crt': Buffer.from(`\ufeff${own.cert}`, 'utf16le') });
+  await expect(started({ ...options, certs })).rejects.toThrow(/tls\.crt has no line .* as UTF-8/);
+  const commented = secret({ 'ca.crt': Buffer.from(`# Zürich\r\n${root.cert}\x1a`, 'latin1') });
+  expect(await (await started({ ...options, certs: commented })).readiness()).toMatchObject({ ok: true });
+});
+
 describe.each([
   ['pkcs8', createPrivateKey(own.key)],
   ['sec1', generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey],

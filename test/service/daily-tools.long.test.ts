@@ -59,7 +59,7 @@ it("a query of the schema shows only the user's objects, unless it asks for the 
 
 it('`kontiki sql` runs a piped script atomically', async () => {
   const { give, column } = await standalone();
-  expect(await give(Buffer.from('\ufeffSELECT id FROM posts;\r\n', 'utf16le'))).toMatchObject({
+  expect(await give(Buffer.from('\ufeffSELECT id FROM posts;\r\n'))).toMatchObject({
     code: 0,
     out: 'id\n1\n',
   });

@@ -32,15 +32,7 @@ it.each([
   [
     'DIRECTORY',
     DATA,
-    [
-      `"${DATA}"`,
-      `'${DATA}' # kept`,
-      `“${DATA}”`,
-      `${DATA} # kept\r`,
-      '~/data',
-      '"$HOME/data"',
-      pathToFileURL(DATA).href,
-    ],
+    [`"${DATA}"`, `'${DATA}' # kept`, `${DATA} # kept\r`, '~/data', '"$HOME/data"', pathToFileURL(DATA).href],
   ],
   [
     'ENDPOINTS',
@@ -91,6 +83,31 @@ it.each(["'data'", "''", '~/data', 'data # kept'])(
     });
   },
 );
+
+it.each(
+  ['DIRECTORY', 'ENDPOINTS', 'ID', 'ROLE', 'INSECURE', 'LISTEN', 'ZONE', 'CERTS']
+    .map((name) => `KONTIKI_${name}`)
+    .concat('NODE_ENV'),
+)('%s in typographic quotes is refused with the character', (name) => {
+  expect(() => read({ ...CLUSTER, [name]: '“a”' })).toThrow(
+    `${name}: found the typographic quote “ (U+201C)`,
+  );
+});
+
+it('a typographic apostrophe is part of a value', () => {
+  const directory = join(HOME, 'James’');
+  expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: directory })).toMatchObject({ directory, warnings: [] });
+});
+
+it('a folder whose name has typographic quotes stays in use if it has the data', () => {
+  const folder = temporaryFolder();
+  vi.spyOn(process, 'cwd').mockReturnValue(folder);
+  const directory = withData(join(folder, '“data”'));
+  expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: '“data”' })).toMatchObject({
+    directory,
+    warnings: [expect.stringContaining('U+201C')],
+  });
+});
 
 it.each(['$DATA/a', '"/data', '~app/data', '/disk #2/data'])(
   'the unclear directory %s is refused',

@@ -5,7 +5,7 @@ import { formatJunit, type JunitCase } from '../../../lab/report/junit.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
-import { type CliEnvironment, existingText, FileRefused, refuse } from '../../environment.ts';
+import { type CliEnvironment, FileRefused, refuse, replacesInput } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { expandFiles } from '../../file-patterns.ts';
 import type { merge } from './commands.ts';
@@ -38,8 +38,8 @@ export function mergeCommand(args: ArgumentsOf<typeof merge>, env: CliEnvironmen
   const shards = files.flatMap((file) => readShard(file, env, problems) ?? []);
   problems.push(...conflictsOf(shards));
   // In `--junit shard-*.json`, the option takes the first result as its value, so `files` does not list it.
-  const replaced = args.junit === undefined ? null : existingText(args.junit, env);
-  if (replaced !== null && typeof parseShardResult(replaced) !== 'string')
+  const isResult = (text: string): boolean => typeof parseShardResult(text) !== 'string';
+  if (args.junit !== undefined && replacesInput(args.junit, env, isResult))
     problems.push(
       `--junit ${args.junit}: this file is one of the results and would be overwritten; choose another file`,
     );

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import type { ArgumentsOf } from '../../command.ts';
-import { type CliEnvironment, existingText } from '../../environment.ts';
+import { type CliEnvironment, replacesInput } from '../../environment.ts';
 import { expandFiles } from '../../file-patterns.ts';
 import { integerOption, JOBS_MAX, SEED_MAX } from '../../option-values.ts';
 import { run } from './commands.ts';
@@ -154,8 +154,7 @@ export function readRunRequest(
  * option takes the first scenario as its value.
  */
 function isScenarioFile(path: string, env: CliEnvironment): boolean {
-  const text = /\.ya?ml$/i.test(path) ? existingText(path, env) : null;
-  return text !== null && !/^\s*(<|\{\s*"version"|$)/.test(text);
+  return /\.ya?ml$/i.test(path) && replacesInput(path, env, (text) => !/^\s*(<|\{\s*"version"|$)/.test(text));
 }
 
 function isOption(argument: string): boolean {

@@ -1,6 +1,8 @@
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { packageFolder } from '../../../src/tooling/package.ts';
+import { FileRefused, messageOf } from '../../environment.ts';
+import { readText } from '../../node-environment.ts';
 
 /** The npm dependency with which a new project installs this copy of Kontiki. */
 export interface DependencySpecifier {
@@ -48,13 +50,22 @@ function foldersUpFrom(folder: string): string[] {
 function declaredDependency(folder: string): { specifier: string; path: string | null }[] {
   const manifest = join(folder, 'package.json');
   if (!existsSync(manifest)) return [];
-  const { dependencies, devDependencies } = JSON.parse(readFileSync(manifest, 'utf8')) as Manifest;
+  const { dependencies, devDependencies } = readManifest(manifest);
   const specifier = dependencies?.kontiki ?? devDependencies?.kontiki;
   if (specifier === undefined) return [];
   const [, local] = /^(?:file:|link:|(?=\.))(.*)$/.exec(specifier) ?? [];
   if (local === undefined) return [{ specifier, path: null }];
   const path = resolve(folder, local);
   return existsSync(path) ? [{ specifier, path }] : [];
+}
+
+function readManifest(path: string): Manifest {
+  const text = readText(path, 'json');
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    throw new FileRefused(`${path} is not JSON (${messageOf(cause)})`, { cause });
+  }
 }
 
 type Manifest = Readonly<

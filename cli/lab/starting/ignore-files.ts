@@ -1,6 +1,7 @@
 // Keeps the keys, backups and data that the guides create in a project out of version control and container images.
-import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readText } from '../../node-environment.ts';
 
 /** Keys and backups are matched in every folder. A name that source code could have too is matched only at the project's root. */
 const IGNORED: readonly string[] = [
@@ -52,13 +53,13 @@ export function writeDockerIgnore(folder: string): string[] {
 /** An existing file keeps its lines, and gets the patterns that it lacks before them, so that its exceptions still win. */
 function addPatterns(folder: string, file: string, patterns: readonly string[]): string[] {
   const path = join(folder, file);
-  const before = existsSync(path) ? readFileSync(path, 'utf8') : '';
+  const before = existsSync(path) ? readText(path, 'text') : '';
   const lines = before.split('\n').map((line) => line.trim());
   const missing = patterns.filter((pattern) => !lines.includes(pattern));
   if (missing.length === 0) return [];
   // The user's lines must survive a full disk, and a link must stay a link.
   const target = existsSync(path) ? realpathSync(path) : path;
-  writeFileSync(`${target}.partial`, `${missing.join('\n')}\n${before.replace(/^\uFEFF/, '')}`);
+  writeFileSync(`${target}.partial`, `${missing.join('\n')}\n${before}`);
   renameSync(`${target}.partial`, target);
   return [before === '' ? file : `${file} (added lines)`];
 }

@@ -4,7 +4,7 @@ import { basename, join, relative, resolve } from 'node:path';
 import { quote } from '../../../lab/report/replay.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import type { ArgumentsOf } from '../../command.ts';
-import { type CliEnvironment, messageOf } from '../../environment.ts';
+import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import type { init } from './commands.ts';
 import { dependencySpecifier } from './dependency-specifier.ts';
@@ -96,15 +96,17 @@ export function initCommand(
   }
   try {
     mkdirSync(folder, { recursive: true });
-    for (const file of programs) copyFileSync(join(source, file), join(folder, file));
-    for (const name of folders) copyFolder(join(source, name), join(folder, name));
-    setGroupName(folder, programs, template);
+    // These steps read the user's files. They come first, so that the command can be repeated after it has refused one.
     const others = writeGitIgnore(folder, compiled !== undefined);
     if (files.includes('Dockerfile')) others.push(...writeDockerIgnore(folder));
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, chosen));
+    for (const file of programs) copyFileSync(join(source, file), join(folder, file));
+    for (const name of folders) copyFolder(join(source, name), join(folder, name));
+    setGroupName(folder, programs, template);
     env.print(formatNextSteps([...programs, ...folders, ...others], folder, chosen));
   } catch (error) {
-    env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);
+    const context = error instanceof FileRefused ? '' : `cannot write to ${directory}: `;
+    env.printError(`${context}${messageOf(error)}\n`);
     return exitCode.badInput;
   }
   return exitCode.ok;

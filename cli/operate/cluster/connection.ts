@@ -114,6 +114,8 @@ export async function resolveConnection(
   const configFile = given('config');
   const problemsBefore = problems.length;
   for (const name of [...FILE_SETTINGS, 'config'] as const) problems.push(...pemProblems(name, given(name)));
+  const [timeout, certs] = [given('timeout'), given('certs')];
+  problems.push(...reader.problems);
   const config =
     configFile === undefined || problems.length > problemsBefore
       ? {}
@@ -125,7 +127,6 @@ export async function resolveConnection(
   );
   const members = membersOf(endpoints);
   checkEndpoints(endpoints, env, problems);
-  const timeout = given('timeout');
   const timeoutMs = timeout && durationOption(timeout.source, timeout.value, problems);
   if (timeoutMs === 0) problems.push(`${timeout?.source}: expected a duration greater than 0`);
   // With a config file from a variable, KONTIKI_GROUP is the ordinary way to choose among the groups of its hosts.
@@ -147,7 +148,7 @@ export async function resolveConnection(
     clusterId: clusterId?.value,
     allowUnrelatedHosts: args.allowUnrelatedHosts,
     overridden: configFile && by !== '' ? { file: configFile.value, by, settings } : undefined,
-    tls: readTls({ ca, cert, key }, given('certs'), env, problems),
+    tls: readTls({ ca, cert, key }, certs, env, problems),
     requestTimeoutMs: timeoutMs && Math.ceil(timeoutMs),
     platform: env.clientPlatform,
   };
@@ -229,6 +230,10 @@ async function readConfig(
     problems.push(
       `${file.value}: found a Markdown code fence, expected only YAML or JSON: delete the lines with \`\`\``,
     );
+    return {};
+  }
+  if (text.includes('\x1a')) {
+    problems.push(`${file.value}: found the character Ctrl-Z (U+001A): delete it`);
     return {};
   }
   // The parser is loaded only when needed, because `kontiki --help` imports this module.

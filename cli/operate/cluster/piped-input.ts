@@ -33,7 +33,7 @@ export async function pipedText(env: CliEnvironment, limits: PipeLimits): Promis
   const bytes = await readToEnd(input, bytesMax, endSilence).finally(endSilence);
   if (bytes.length > bytesMax)
     throw new InvalidInput(`${STANDARD_INPUT}: found more than the limit of ${formatCount(bytesMax)} bytes`);
-  return bytes.length === 0 ? null : decodeText(bytes, STANDARD_INPUT, 'text');
+  return bytes.length === 0 ? null : decodeText(bytes, STANDARD_INPUT);
 }
 
 /** Stops early once the input has passed `bytesMax`. */

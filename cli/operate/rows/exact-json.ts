@@ -4,12 +4,16 @@ import { InvalidInput } from '../cluster/failures.ts';
 import { endOfString, type JsonScan, scanJson } from './json-scan.ts';
 import { tooLarge } from './row-item.ts';
 
+// biome-ignore lint/suspicious/noControlCharactersInRegex: DOS tools end a file with this character.
+export const CTRL_Z_HINT = [/\x1a/, 'delete the character Ctrl-Z (U+001A)'] as const;
+
 /** No pattern may take more than linear time, even on a long run of blank lines. */
 const HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
   [/^$/, 'it is empty'],
-  [/\0/, 'save it as UTF-8'],
+  CTRL_Z_HINT,
   [/^(```|~~~)/m, 'delete the lines of the Markdown code fence'],
-  [/[{[:,]\s*['“”„]/, 'use straight double quotes'],
+  [/[{[:,]\s*'/, 'use straight double quotes'],
+  [/[‘’“”„]/, 'use straight double quotes instead of typographic ones, such as “ (U+201C)'],
   [/,\s*[}\]]/, 'delete the comma before the closing bracket'],
   [/(^|[ \t,])\/[/*]/m, 'delete the comments'],
   [/[:,[]\s*(NaN|-?Inf)/, 'write such a number as {"$number":"NaN"} or {"$number":"Infinity"}'],
@@ -28,8 +32,7 @@ const HINT_CHARACTERS_MAX = 4 * 2 ** 20;
  * @throws InvalidInput
  */
 export function parseExactJson(given: string, source: string): unknown {
-  // DOS tools end a file with Ctrl-Z.
-  const text = (given.endsWith('\x1a') ? given.slice(0, -1) : given).trim();
+  const text = given.trim();
   const scan = scanJson(text);
   if (scan.excess !== null) refuseExcess(scan, source);
   const json = parse(text, source);

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { formatValue } from '../../raft/option-validation.ts';
 import { expandPath } from './paths.ts';
-import type { Found, Variables } from './reader.ts';
+import { type Found, typographicQuoteIn, type Variables } from './reader.ts';
 
 export const DEFAULT_DIRECTORY = 'kontiki-data';
 
@@ -30,7 +30,9 @@ export function dataDirectory({ value, literal, source }: Found, variables: Vari
     const doubt = `${setting} may end with a comment; remove that, or put the path in quotes`;
     return { path, doubt };
   }
-  if (/^([~$%{=`"'“‘]|file:|\w{2,}:\/\/)|["”]$/i.test(expanded))
+  const [quote] = typographicQuoteIn({ source, value });
+  if (quote !== undefined) return { path, doubt: `${quote}. It is read as the folder ${path}` };
+  if (/^([~$%{=`"']|file:|\w{2,}:\/\/)|"$/i.test(expanded))
     return { path, doubt: `${setting} is read as the folder ${path}; write a plain absolute path` };
   if (/\$[{(A-Z]|%[A-Z_]+%|\{\{/.test(expanded))
     return {

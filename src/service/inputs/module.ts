@@ -77,12 +77,19 @@ export function tlsOf({ certs }: MemberSettings, module: MemberModule): (() => T
       'module: it exports `tls`, and KONTIKI_CERTS or `certs` is set too; use one of them',
     ]);
   return () => {
-    const key = readFileSync(certs.key);
+    const key = readPem(certs.key);
     const problem = encryptedKeyProblem(certs.key, String(key));
     if (problem !== null)
       throw new Error(
         `${problem}. To keep it encrypted, export \`tls\` from \`module\` instead of setting KONTIKI_CERTS`,
       );
-    return { ca: readFileSync(certs.ca), cert: readFileSync(certs.cert), key };
+    return { ca: readPem(certs.ca), cert: readPem(certs.cert), key };
   };
+}
+
+/** OpenSSL decodes the bytes and skips whatever surrounds the blocks, but its errors name no file. */
+function readPem(path: string): Buffer {
+  const bytes = readFileSync(path);
+  if (bytes.includes('-----BEGIN ')) return bytes;
+  throw new Error(`${path} has no line "-----BEGIN ...": save it in PEM format, as UTF-8`);
 }

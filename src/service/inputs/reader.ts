@@ -1,6 +1,7 @@
 // Reads the settings of the service and of the command line. A shell removes quotes and comments, but Docker's
 // `--env-file`, systemd and the forms of hosting platforms pass on some of them as part of the value.
 import { didYouMean } from '../../common/did-you-mean.ts';
+import { codePointOf } from '../../platform/printable.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 
 export type Variables = Readonly<Record<string, string | undefined>>;
@@ -49,13 +50,14 @@ export class SettingsReader<Name extends string> {
     this.#prefix = prefix;
   }
 
-  /** An empty variable counts as not set. */
+  /** An empty variable counts as not set. A value in typographic quotes adds a problem. */
   find(name: Name): Found | undefined {
     const found = this.read(name);
+    this.problems.push(...typographicQuoteIn(found).filter((problem) => !this.problems.includes(problem)));
     return found.value !== '' || this.#given[name] !== undefined ? found : undefined;
   }
 
-  /** Like `find`, but returns an empty value for a setting that is missing. */
+  /** Like `find`, but checks nothing, and returns an empty value for a setting that is missing. */
   read(name: Name): Found {
     if (this.#given[name] !== undefined) {
       const literal = String(this.#given[name]);
@@ -67,7 +69,7 @@ export class SettingsReader<Name extends string> {
   }
 
   isOn(name: Name): boolean {
-    const { value, source } = this.read(name);
+    const { value = '', source } = this.find(name) ?? {};
     if (/^(true|1|yes|y|on)$/i.test(value)) return true;
     if (!/^(false|0|no|n|off|)$/i.test(value))
       this.problems.push(`${source}: expected true or false, found ${formatValue(value)}`);
@@ -94,10 +96,19 @@ export function cleanValue(text = ''): string {
   return unquoted(text) ?? text.replace(/(^|\s)#.*/g, '').trim();
 }
 
-/** Returns undefined unless one pair of quotes encloses the value. A word processor makes them typographic. */
+/** Returns undefined unless one pair of quotes encloses the value. */
 function unquoted(text: string): string | undefined {
-  const [, double, single] = /^(?:["“]([^"”]*)["”]|['‘]([^'’]*)['’])(?:\s*#.*)?$/.exec(text.trim()) ?? [];
+  const [, double, single] = /^(?:"([^"]*)"|'([^']*)')(?:\s*#.*)?$/.exec(text.trim()) ?? [];
   return (double ?? single)?.trim();
+}
+
+/** Returns the problem of a value whose quotes a word processor has replaced, as a list of at most one. */
+export function typographicQuoteIn({ source, value }: Pick<Found, 'source' | 'value'>): string[] {
+  const quote = /^[“”„‘]|”$|’$(?<=^'.*)/.exec(value)?.[0];
+  if (quote === undefined) return [];
+  return [
+    `${source}: found the typographic quote ${quote} (${codePointOf(quote)}); use straight quotes, or none`,
+  ];
 }
 
 function variableOf(name: string): string {

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { InvalidOptions } from '../../common/errors.ts';
 import { printableBlock } from '../../platform/printable.ts';
-import { cleanValue } from '../inputs/reader.ts';
+import { cleanValue, typographicQuoteIn } from '../inputs/reader.ts';
 import type { ServiceOptions } from '../options.ts';
 
 const SYNONYMS: Readonly<Record<string, string>> = { warning: 'warn', off: 'silent', none: 'silent' };
@@ -11,7 +11,11 @@ export function defaultLogger(): NonNullable<ServiceOptions['logger']> {
   const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'];
   const name = cleanValue(process.env.KONTIKI_LOG_LEVEL).toLowerCase() || 'warn';
   const lowest = levels.indexOf(SYNONYMS[name] ?? name);
-  if (lowest < 0) throw new InvalidOptions([`KONTIKI_LOG_LEVEL: expected one of ${levels.join(', ')}`]);
+  if (lowest < 0)
+    throw new InvalidOptions([
+      ...typographicQuoteIn({ source: 'KONTIKI_LOG_LEVEL', value: name }),
+      `KONTIKI_LOG_LEVEL: expected one of ${levels.join(', ')}`,
+    ]);
   const method = (level: string) => (first: unknown, text?: string) => {
     if (levels.indexOf(level) < lowest) return;
     const { group, err } = Object(first);

@@ -1,5 +1,6 @@
 // Finds SQL that would run, but probably not as its author means it. Reading it differently would change the hashes of
 // applied migrations, and would be a guess. So it is held back until the author has corrected or confirmed it.
+import { codePointOf } from '../../platform/printable.ts';
 import {
   hasStatements,
   isWord,
@@ -225,9 +226,8 @@ function strayCharacterIn(sql: string): string | null {
   for (const { source, at, isSpace } of piecesOf(sql)) {
     const character = isSpace || /^['"`[]/.test(source) ? undefined : STRAY_CHARACTER.exec(source)?.[0];
     if (character === undefined) continue;
-    const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
     const kind = /\p{P}/u.test(character) ? 'a typographic quote' : 'a non-breaking or invisible space';
-    return `has ${kind} (U+${code}) in line ${lineAt(sql, at)}, which SQLite takes for part of a name: use plain ones`;
+    return `has ${kind} (${codePointOf(character)}) in line ${lineAt(sql, at)}, which SQLite takes for part of a name: use plain ones`;
   }
   return null;
 }

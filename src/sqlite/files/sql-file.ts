@@ -1,47 +1,26 @@
 // Reads the SQL files of `kontiki sql --file`, `kontiki sql-import` and migration folders.
-import { isUtf8 } from 'node:buffer';
-import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { NotUtf8, utf8Text } from '../../platform/bytes/utf8-text.ts';
 import { hasStatements, lineAt, lineCommentsOf, statementsOf } from '../rules/sql-text.ts';
 
 /** The SQL of a file, or the reason why it must not run. The reason is worded to follow the file's name. */
 export type SqlText =
-  | { readonly sql: string; readonly problem?: undefined }
-  | { readonly sql?: undefined; readonly problem: string };
+  | { readonly sql: string; readonly problem?: undefined; readonly isUnreadable?: undefined }
+  /** `isUnreadable` is set if the problem lies in how the file was saved, and not in its SQL. */
+  | { readonly sql?: undefined; readonly problem: string; readonly isUnreadable?: true };
 
-/** Decodes UTF-8 or UTF-16, and leaves out the sections that undo a migration. Every line keeps its number. */
+/** Decodes UTF-8, and leaves out the sections that undo a migration. Every line keeps its number. */
 export function parseSqlFile(bytes: Uint8Array): SqlText {
-  const decoded = decode(bufferOf(bytes));
-  if (decoded.problem !== undefined) return decoded;
-  // DOS tools end a file with Ctrl-Z.
-  const text = decoded.sql.endsWith('\x1a') ? decoded.sql.slice(0, -1) : decoded.sql;
-  if (text.includes('\0'))
-    return {
-      problem: `has a zero character in line ${lineAt(text, text.indexOf('\0'))}: save it as text in UTF-8`,
-    };
+  let text: string;
+  try {
+    text = utf8Text(bytes);
+  } catch (error) {
+    if (error instanceof NotUtf8) return { problem: error.message, isUnreadable: true };
+    throw error;
+  }
+  if (text.endsWith('\x1a'))
+    return { problem: 'ends with the character Ctrl-Z (U+001A): delete it', isUnreadable: true };
   // Only a line feed ends a comment of SQLite, so the first comment would hide the rest of such a file.
   return upwardPartOf(terminateAtBreakpoints(text.includes('\n') ? text : text.replaceAll('\r', '\n')));
-}
-
-function decode(bytes: Buffer): SqlText {
-  const encoding = encodingOf(bytes);
-  if (encoding === 'UTF-8' && !isUtf8(bytes)) {
-    const lossy = bytes.toString('utf8');
-    const line = lineAt(lossy, lossy.indexOf('\ufffd'));
-    return {
-      problem: `has invalid UTF-8 in line ${line}, and is probably in Windows-1252: save it as UTF-8`,
-    };
-  }
-  try {
-    return { sql: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
-  } catch {
-    return { problem: `cannot be decoded as ${encoding}, and may be cut short or too large` };
-  }
-}
-
-/** SQL begins with an ASCII character, which reveals UTF-16 even without a byte order mark. */
-function encodingOf([first, second]: Buffer): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'UTF-16LE';
-  return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? 'UTF-16BE' : 'UTF-8';
 }
 
 /** The comments with which dbmate, goose and sql-migrate begin a section. */

@@ -123,7 +123,15 @@ export class PositionalMigrator {
   activate(activation: StepActivation): Promise<void> {
     this.#commandFormat = activation.commandFormat;
     // The leader's database was empty, and its trial has run all steps with this stamp.
-    return this.onActivated(activation.isFirst ? { ...activation, from: 0 } : activation);
+    const from = activation.isFirst ? 0 : activation.from;
+    // Only command format 1 reads files lossily. In a later one, the other replicas have run the file's real text.
+    const steps = this.#commandFormat === 1 ? [] : this.#settings.steps.current.slice(from, activation.to);
+    const unreadable = steps.find(({ isUnreadable }) => isUnreadable);
+    if (unreadable !== undefined)
+      throw new StateMachineFailed(`migration ${unreadable.name} ${unreadable.refusal}`, {
+        reason: 'migrate-failed',
+      });
+    return this.onActivated({ ...activation, from });
   }
 
   /**

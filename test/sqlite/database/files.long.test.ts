@@ -90,10 +90,10 @@ it('imports a file, runs SQL and exports a plain file from the command line', as
   expect(copy.prepare('PRAGMA application_id').get()?.application_id).toBe(0);
 });
 
-it('starts a cluster from a dump in UTF-16, without its statistics, and runs only the migrations that it has not had', async () => {
+it('starts a cluster from a dump with a byte order mark, without its statistics, and runs only the migrations that it has not had', async () => {
   const folder = temporaryFolder();
   const [file, out] = [join(folder, 'dump.sql'), join(folder, 'data')];
-  writeFileSync(file, `\uFEFF${DUMP} ANALYZE`, 'utf16le');
+  writeFileSync(file, `\uFEFF${DUMP} ANALYZE`);
   await importDatabase({ file, out, members: membersOf(['n1']), driver, version: 2 });
   const migrations = ['CREATE TABLE never (a)', 'DROP TABLE never', "UPDATE notes SET text = 'oat ' || text"];
   const { first, client } = await sqlCluster({

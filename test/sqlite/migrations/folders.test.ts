@@ -35,16 +35,13 @@ const TEXT = "-- towns\nSELECT 'Zürich'";
 
 it.each([
   ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${TEXT}`)],
-  ['UTF-16LE', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
-  ['UTF-16BE', Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16()],
-  ['UTF-16 without a mark', Buffer.from(TEXT, 'utf16le')],
   ['carriage returns', Buffer.from(TEXT.replace('\n', '\r'))],
 ])('reads %s', (_form, bytes) => {
   expect(parseSqlFile(bytes)).toEqual({ sql: TEXT });
 });
 
 it.each([
-  [Buffer.from(TEXT, 'latin1'), 'in line 2, and is probably in Windows-1252'],
+  [Buffer.from(TEXT, 'latin1'), 'has invalid UTF-8 in line 2: save it as UTF-8'],
   [Buffer.from('a;\n-- Down\nb;'), 'marks a "down" section in line 2'],
 ])('refuses %s', (bytes, problem) => {
   expect(parseSqlFile(bytes).problem).toContain(problem);

@@ -1,5 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { RaftNode } from 'kontiki';
 import { readMigrations, type SqlMigration, sqliteStateMachine } from 'kontiki/sqlite';
 import { memoryStorage } from 'kontiki/storage';
@@ -72,3 +73,24 @@ it('a member that is restored from a snapshot with later steps says which steps 
   await deploy([FIRST, step('a'), step('b')]);
   expect(warnings).toEqual(['', '', expect.stringContaining('does not say which migrations it has had')]);
 });
+
+it.each([
+  ['UTF-16BE without a mark', (text) => Buffer.from(text, 'utf16le').swap16(), /2.sql has a zero byte/],
+  ['UTF-8 with a final Ctrl-Z', (text) => `${text}-- end\x1a`, /2.sql ends with the character Ctrl-Z/],
+])(
+  'a member that replays a step does not run its file in %s, until it is converted',
+  async (_, save, problem) => {
+    const [folder, directory] = [temporaryFolder(), temporaryFolder()];
+    const deploy = member(directory);
+    const text = `-- migrate:up\n${step('up')}-- migrate:down\n${step('down')}`;
+    writeFileSync(join(folder, '1.sql'), FIRST);
+    writeFileSync(join(folder, '2.sql'), text);
+    expect(await deploy(readMigrations(folder))).toEqual(['up']);
+    rmSync(directory, { recursive: true });
+    writeFileSync(join(folder, '2.sql'), save(text));
+    const error = await deploy(readMigrations(folder)).catch((thrown) => thrown);
+    expect(inspect(error)).toMatch(problem);
+    writeFileSync(join(folder, '2.sql'), text);
+    expect(await deploy(readMigrations(folder))).toEqual(['up']);
+  },
+);

@@ -1,14 +1,17 @@
 import { accessSync, constants, createReadStream, openSync, type Stats, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { addAbortSignal, type Readable } from 'node:stream';
-import { TextDecoder } from 'node:util';
+import { utf8Decoder } from '../../../../src/platform/bytes/utf8-text.ts';
 import { type CliEnvironment, FileRefused } from '../../../environment.ts';
-import { describeReadError, encodingOf } from '../../../node-environment.ts';
+import { describeReadError } from '../../../node-environment.ts';
 import { InvalidInput } from '../../cluster/failures.ts';
 import { STANDARD_INPUT } from '../../cluster/piped-input.ts';
 
-/** The input has bytes that are not text. All text before them has been yielded. */
+/** The input has bytes that are not text. All lines before them have been yielded. */
 export class InvalidEncoding extends Error {}
+
+const NOT_TEXT =
+  'found invalid UTF-8 or a zero byte. Save the file as UTF-8, but first unpack it if it is compressed, or convert a spreadsheet to JSON';
 
 /** Streams the text of a file, or of standard input if the path is `-`. */
 export class InputText {
@@ -35,22 +38,24 @@ export class InputText {
 
   /** @throws InvalidEncoding or FileRefused */
   async *read(signal: AbortSignal): AsyncGenerator<string> {
-    let decoder: Decoder | undefined;
-    let head: Uint8Array = new Uint8Array();
+    const decode = utf8Decoder();
     for await (const chunk of this.#chunks(signal)) {
-      if (decoder !== undefined) yield* decoder.decode(chunk);
-      else {
-        head = Buffer.concat([head, chunk]);
-        if (head.length < 2) continue;
-        decoder = new Decoder(encodingOf(head));
-        yield* decoder.decode(head);
+      // A decoder does not say where it has failed, so it gets one line at a time.
+      const lines: string[] = [];
+      for (const bytes of linesOf(chunk)) {
+        const line = decode(bytes, false);
+        if (line === null) {
+          yield lines.join('');
+          throw new InvalidEncoding(NOT_TEXT);
+        }
+        lines.push(line);
       }
+      yield lines.join('');
     }
-    if (decoder === undefined) {
-      decoder = new Decoder('UTF-8');
-      yield* decoder.decode(head);
-    }
-    decoder.end();
+    if (decode(new Uint8Array(), true) === null)
+      throw new InvalidEncoding(
+        'the file ends within a character, so it is incomplete, or not saved as UTF-8',
+      );
   }
 
   async *#chunks(signal: AbortSignal): AsyncGenerator<Uint8Array> {
@@ -86,46 +91,14 @@ function statsOf(path: string): Stats {
   }
 }
 
-/** A `TextDecoder` does not say where it has failed. So one tries each chunk first, and another then takes a bad one byte by byte. */
-class Decoder {
-  readonly #encoding: string;
-  readonly #trial: TextDecoder;
-  readonly #decoder: TextDecoder;
-
-  constructor(encoding: string) {
-    this.#encoding = encoding;
-    this.#trial = new TextDecoder(encoding, { fatal: true });
-    this.#decoder = new TextDecoder(encoding, { fatal: true });
+/** Divides bytes after each run of line breaks. */
+function* linesOf(bytes: Uint8Array): Generator<Uint8Array> {
+  const isBreak = (at: number): boolean => bytes[at] === 0x0a || bytes[at] === 0x0d;
+  let from = 0;
+  for (let at = 1; at < bytes.length; at += 1) {
+    if (!isBreak(at - 1) || isBreak(at)) continue;
+    yield bytes.subarray(from, at);
+    from = at;
   }
-
-  *decode(chunk: Uint8Array): Generator<string> {
-    if (textOf(this.#trial, chunk) !== null) {
-      yield textOf(this.#decoder, chunk) as string;
-      return;
-    }
-    let valid = '';
-    for (const byte of chunk) {
-      const text = textOf(this.#decoder, Uint8Array.of(byte));
-      if (text === null) break;
-      valid += text;
-    }
-    yield valid;
-    throw new InvalidEncoding(
-      `found invalid ${this.#encoding}. Save the file as UTF-8, and unpack it first if it is compressed`,
-    );
-  }
-
-  end(): void {
-    if (textOf(this.#decoder, undefined) === null)
-      throw new InvalidEncoding('the file ends within a character, so it is incomplete');
-  }
-}
-
-/** Returns null for invalid bytes. Without a chunk, it ends the stream. */
-function textOf(decoder: TextDecoder, chunk: Uint8Array | undefined): string | null {
-  try {
-    return decoder.decode(chunk, { stream: chunk !== undefined });
-  } catch {
-    return null;
-  }
+  yield bytes.subarray(from);
 }

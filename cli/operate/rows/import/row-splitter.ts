@@ -1,5 +1,6 @@
 // Divides a stream of text into the texts of its rows, which `parseValue` then checks. The rows follow each other, as in an export,
 // or are the elements of one JSON array. A row may take several lines, and commas between rows are optional in both forms.
+import { CTRL_Z_HINT } from '../exact-json.ts';
 import { scanJson } from '../json-scan.ts';
 import { ROW_TEXT_MAX } from '../row-item.ts';
 
@@ -20,8 +21,8 @@ export class NoRow extends Error {
   }
 }
 
-/** Joined files leave byte order marks between their rows, and DOS tools end a file with Ctrl-Z. */
-const BETWEEN_ROWS = ' \t\r\n,\ufeff\x1a';
+/** Joined files leave byte order marks between their rows. */
+const BETWEEN_ROWS = ' \t\r\n,\ufeff';
 /** A first line that is longer than this, and begins a list of objects, is taken for an array of rows. */
 const LOOKAHEAD_MAX = 4 * 2 ** 20;
 const SHORT_HEAD_MAX = 4096;
@@ -29,9 +30,7 @@ const SHORT_HEAD_MAX = 4096;
 const CSV_ADVICE =
   'found CSV, which has no types: 007 could be text or a number. Convert it to one JSON object per line, with the types that your handlers expect';
 const HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: these begin the files of gzip and zip.
-  [/^(\x1f|PK\x03)/, 'unpack it if it is compressed, and convert a spreadsheet to JSON'],
-  [/\0/, 'save the file as UTF-8'],
+  CTRL_Z_HINT,
   [/^(```|~~~)/, 'delete the lines of the Markdown code fence'],
   [/^(\/[/*]|#)/, 'delete the comments'],
   [/^\u00a0/, 'replace the non-breaking spaces'],

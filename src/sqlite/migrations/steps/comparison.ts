@@ -61,6 +61,8 @@ export class Comparison {
     return this.#applied.flatMap(({ identities }, at) => {
       const step = this.#fileOf(at);
       if (step === undefined || this.#exact.has(at) || this.#replaced.has(at)) return [];
+      // The lossy hash of such a file is no identity of the step.
+      if (step.isUnreadable && this.#isEdited(at)) return [];
       return step.name === null && identities.length > 0 ? [] : [[at, identityOf(step)]];
     });
   }
@@ -69,6 +71,7 @@ export class Comparison {
     const warnings = this.#applied.flatMap((_, at) => {
       const step = this.#fileOf(at);
       if (step === undefined || !this.#isEdited(at)) return [];
+      if (step.isUnreadable) return `the applied migration ${labelOf(step, at)} ${step.refusal}`;
       return `migration ${labelOf(step, at)} was edited after it had been applied, and its new text does not run: put the change into a new migration`;
     });
     const missing = this.#missing();

@@ -1,5 +1,6 @@
 // Works out which files of a folder are upward migrations, and in which order their tool runs them.
 import { InvalidOptions } from '../../../common/errors.ts';
+import { NotUtf8, utf8Text } from '../../../platform/bytes/utf8-text.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 
 export interface Layout {
@@ -8,8 +9,8 @@ export interface Layout {
   readonly warnings: readonly string[];
 }
 
-/** Returns the text of a file in the folder. */
-type Read = (name: string) => string;
+/** Returns the bytes of a file in the folder. */
+type Read = (name: string) => Buffer;
 
 /** The file names of one tool. */
 interface Convention {
@@ -105,8 +106,8 @@ function conventionOf(upward: readonly string[], files: ReadonlySet<string>, rea
     return upward.some((name) => name.includes('__') && FLYWAY_VERSIONED.test(name)) ? FLYWAY : PLAIN;
   }
   if (numbered.every((name) => /\.up\.sql$/i.test(name))) return GOLANG_MIGRATE;
-  // Without its zero bytes, UTF-16 reads as ASCII.
-  const text = read(first).replaceAll('\0', '');
+  // A file in UTF-16 never runs, but it must not turn the folder into a plain one, in which other files would.
+  const text = read(first).toString().replaceAll('\0', '');
   if (/--\s*migrate:up\b/.test(text)) return DBMATE;
   return /--\s*\+goose\s+up\b/i.test(text) ? GOOSE : PLAIN;
 }
@@ -142,13 +143,13 @@ function doubtAbout(name: string, first: string): string | null {
 
 function drizzleNames(read: Read): string[] {
   try {
-    return JSON.parse(read(DRIZZLE_JOURNAL).trimStart()).entries.map(
+    return JSON.parse(utf8Text(read(DRIZZLE_JOURNAL)).trimStart()).entries.map(
       ({ tag }: { tag: string }) => `${tag}.sql`,
     );
   } catch (error) {
-    throw new InvalidOptions([
-      `migrations: ${DRIZZLE_JOURNAL} is not a journal of drizzle-kit: ${messageOf(error)}`,
-    ]);
+    const problem =
+      error instanceof NotUtf8 ? error.message : `is not a journal of drizzle-kit: ${messageOf(error)}`;
+    throw new InvalidOptions([`migrations: ${DRIZZLE_JOURNAL} ${problem}`]);
   }
 }
 

@@ -43,16 +43,17 @@ function readFolderOption(folder: string | URL): string[] {
 
 /** Reads a folder whose files have these relative paths. */
 export function stepsInFolder(paths: readonly string[], read: (name: string) => Buffer): StepList {
+  // Entries in command format 1 replay with this lossy reading.
   // The text of a step becomes part of the schema, which must not depend on how a checkout ends its lines.
   const textOf = (name: string): string => read(name).toString('utf8').replaceAll('\r\n', '\n');
   const currentStep = (name: string): Step => {
-    const { sql, problem } = parseSqlFile(read(name));
-    if (sql === undefined) return stepOf(name, textOf(name), problem);
+    const { sql, problem, isUnreadable } = parseSqlFile(read(name));
+    if (sql === undefined) return { ...stepOf(name, textOf(name), problem), isUnreadable };
     return stepOf(name, sql.replaceAll('\r\n', '\n'), whyTemplate(name, sql));
   };
-  const { names, warnings } = layoutOf(paths, textOf);
+  const { names, warnings } = layoutOf(paths, read);
   const current = new Map(names.map((name) => [name, currentStep(name)]));
-  const original = originalNames(paths, textOf).map((name) => {
+  const original = originalNames(paths, read).map((name) => {
     const body = textOf(name);
     return { ...(current.get(name) ?? stepOf(name, body)), body };
   });

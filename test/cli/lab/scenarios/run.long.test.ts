@@ -238,7 +238,7 @@ describe('the scenarios of kontiki run', () => {
   it('can be a folder, a pattern, a file that looks like a pattern, or a name with spaces', async () => {
     const { folder } = files();
     mkdirSync(join(folder, 'more'));
-    writeFileSync(join(folder, 'more', '[o]ne.yml'), '\ufeffduration: 5s\r\n', 'utf16le');
+    writeFileSync(join(folder, 'more', '[o]ne.yml'), '\ufeffduration: 5s\r\n');
     writeFileSync(join(folder, 'notes.txt'), 'not a scenario');
     expect(await namesRun([folder])).toEqual(['one#1', 'two#1']);
     expect(await namesRun([join(folder, 't*.yaml')])).toEqual(['two#1']);
@@ -252,6 +252,14 @@ describe('the scenarios of kontiki run', () => {
     const env = testMachine();
     expect(await runCommand(runArguments([folder], { json: one }), env, runnerWith().runner)).toBe(2);
     expect(stderrOf(env)).toContain('would be overwritten');
+  });
+
+  it('are not overwritten if they are in UTF-16', async () => {
+    const { one, two } = files();
+    const saved = Buffer.from('\ufeffduration: 5s\r\n', 'utf16le');
+    writeFileSync(one, saved);
+    expect(await runCommand(runArguments([two], { json: one }), testMachine(), runnerWith().runner)).toBe(2);
+    expect(readFileSync(one)).toEqual(saved);
   });
 
   it.each(['json', 'junit', 'report'])(
@@ -307,7 +315,7 @@ describe('kontiki run with invalid input', () => {
       'DIR/none.yaml: no such file',
       expect.stringMatching(/: found a folder without .yaml or .yml files$/),
       'DIR/*.yml: no file matches',
-      'DIR/binary.yaml: found invalid UTF-8, expected a scenario in YAML',
+      'DIR/binary.yaml has invalid UTF-8 in line 1: save it as UTF-8',
       '--json DIR/none/x.json: the directory DIR/none does not exist; create it first',
       'Nothing was run. See `kontiki run --help` for usage.',
       '',

@@ -1,5 +1,5 @@
 import { mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { initCommand } from '../../../../cli/lab/starting/init.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
@@ -119,6 +119,23 @@ it('init leaves an existing package.json unchanged, and omits the install step i
   expect(initCommand({ folder, template: 'counters' }, machine)).toBe(0);
   expect(readFileSync(join(folder, 'package.json'), 'utf8')).toBe('{"name":"mine"}');
   expect(machine.printed.join('')).not.toMatch(/cannot import kontiki|npm install/);
+});
+
+it.each([
+  ['app/.gitignore', '.env'],
+  ['package.json', '{}'],
+])('init refuses %s in UTF-16, and can be repeated once it is converted', (name, text) => {
+  const root = temporaryFolder();
+  const [folder, file, machine] = [join(root, 'app'), join(root, name), testMachine()];
+  mkdirSync(folder);
+  writeFileSync(file, `\ufeff${text}`, 'utf16le');
+  expect(initCommand({ folder }, machine)).toBe(2);
+  expect(machine.errors.join('')).toContain(
+    `${basename(file)} has invalid UTF-8 in line 1: save it as UTF-8`,
+  );
+  expect(readFileSync(file, 'utf16le')).toBe(`\ufeff${text}`);
+  writeFileSync(file, `\ufeff${text}`);
+  expect(initCommand({ folder }, machine)).toBe(0);
 });
 
 it('init writes nothing if one of the project files already exists', () => {

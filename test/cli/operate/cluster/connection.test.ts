@@ -42,6 +42,19 @@ describe('the connection settings', () => {
     expect(await resolve({ config })).toMatchObject({ members: ['a=file:1'], group: 'null', problems: [] });
   });
 
+  it('are refused in UTF-16, with Ctrl-Z, or in typographic quotes', async () => {
+    expect((await resolve({ config: configFile('group: sql\r\n\x1a') })).problems).toEqual([
+      expect.stringContaining('Ctrl-Z (U+001A)'),
+    ]);
+    const config = configFile(Buffer.from('endpoints: a=file:1\r\n', 'utf16le'));
+    expect((await resolve({ config })).problems).toEqual([
+      `--config: ${config} has a zero byte, as UTF-16 does, in line 1: save it as UTF-8`,
+    ]);
+    expect((await resolve({ endpoints: 'a=one:1' }, { KONTIKI_GROUP: '“sql”' })).problems).toEqual([
+      'KONTIKI_GROUP: found the typographic quote “ (U+201C); use straight quotes, or none',
+    ]);
+  });
+
   it('are read as the service reads them', async () => {
     const HOME = join(configFile('ca: ~/ca.pem\ncert: cert.pem\nkey: key.pem'), '..');
     const variables = {
@@ -60,8 +73,8 @@ describe('the connection settings', () => {
     });
   });
 
-  it('can be JSON in UTF-16', async () => {
-    const config = configFile(Buffer.from('\ufeff{"endpoints": "a=file:1"}\r\n', 'utf16le'));
+  it('can be JSON with a byte order mark', async () => {
+    const config = configFile('\ufeff{"endpoints": "a=file:1"}\r\n');
     expect(await resolve({ config })).toMatchObject({ members: ['a=file:1'], tls: undefined, problems: [] });
   });
 

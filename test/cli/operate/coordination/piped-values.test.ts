@@ -16,7 +16,7 @@ async function putting(words: string, echo: PassThrough | null = null) {
 
 it.for([
   { words: 'key -', data: 'two\nlines\n', value: 'two\nlines\n' },
-  { words: 'key -', data: Buffer.from('\ufeffZoë', 'utf16le'), value: 'Zoë' },
+  { words: 'key -', data: '\ufeffZoë', value: 'Zoë' },
   { words: 'key - --parse', data: '{"n":1}\n', value: { n: 1 } },
 ])('`kv put $words` stores $value from standard input', async ({ words, data, value }) => {
   const { input, outcome } = await putting(words);
@@ -25,7 +25,8 @@ it.for([
 });
 
 it.for([
-  { words: 'key -', data: Buffer.of(0xc3, 0x28), problem: 'standard input: found invalid UTF-8' },
+  { words: 'key -', data: Buffer.of(0xc3, 0x28), problem: 'standard input has invalid UTF-8' },
+  { words: 'key -', data: Buffer.from('new', 'utf16le'), problem: 'standard input has a zero byte' },
   { words: 'key -', data: Buffer.alloc(2 ** 25 + 1), problem: 'standard input: found more than the limit' },
   { words: 'key - --parse', data: '{', problem: 'the value is not JSON' },
   { words: 'key - --parse', data: '', problem: 'found no data' },

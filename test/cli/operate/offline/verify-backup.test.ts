@@ -192,11 +192,11 @@ describe('an audit report', () => {
     expect(checked.out).toContain(`  directory ${directory}: clean\n  backup ${backup}: damaged\n`);
   });
 
-  it('is ASCII, and stays valid with CRLF and UTF-16', async () => {
+  it('is ASCII, and stays valid with CRLF and a byte order mark', async () => {
     const file = fileOf(intact, 'dü\u{1f4be}.backup');
     const { out } = await reportOf(file);
     expect(out).toMatch(/^[\n -~]*$/);
-    const redirected = Buffer.from(`\ufeff${out.replaceAll('\n', '\r\n')}`, 'utf16le');
+    const redirected = Buffer.from(`\ufeff${out.replaceAll('\n', '\r\n')}`);
     const checked = await check(redirected, publicKey, '--json');
     expect(JSON.parse(checked.out)).toMatchObject({ valid: true, report: { backups: [{ file }] } });
   });

@@ -18,7 +18,7 @@ function onCorrection({ leader }, phase, action) {
   });
 }
 
-it.each(['utf8', 'utf16le'])('a printed row is edited, saved in %s, confirmed and audited', (encoding) =>
+it('a printed row is edited, saved, confirmed and audited', () =>
   withRows(async ({ api, rows, cluster, audited }) => {
     const user = {
       id: 7,
@@ -31,7 +31,7 @@ it.each(['utf8', 'utf16le'])('a printed row is edited, saved in %s, confirmed an
     await api.register(user);
     const printed = (await rows(['users', '7'])).out;
     const file = join(temporaryFolder(), 'row.json');
-    writeFileSync(file, `\ufeff${printed.replace('exmaple', 'example').replaceAll(',', ',\r\n')}`, encoding);
+    writeFileSync(file, `\ufeff${printed.replace('exmaple', 'example').replaceAll(',', ',\r\n')}`);
     const { lastIndex } = cluster.leader.status();
     const asked = await rows(['put', 'users'], { file });
     expect(asked).toMatchObject({ code: 1, out: expect.stringContaining('  changes email\n') });
@@ -47,8 +47,7 @@ it.each(['utf8', 'utf16le'])('a printed row is edited, saved in %s, confirmed an
     });
     await deploy(cluster, definition, [cluster.follower.id]);
     await expectAgreement(cluster);
-  }),
-);
+  }));
 
 it('a phrase survives other writes, but no change of its row or of the input', () =>
   withRows(async ({ api, rows }) => {

@@ -93,7 +93,8 @@ it.each([
   ['{"a":{"$Date":"x"}}', 'or $$ for a name'],
   ['{"__proto__":{}}', 'not allowed as the name'],
   ['{"a":1}\r\n{"a":2}', 'takes one row'],
-  ['{“a”:1}', 'straight double quotes'],
+  ['{“a”:1}', 'typographic ones, such as “ (U+201C)'],
+  ['{"a":1}\r\n\x1a', 'delete the character Ctrl-Z (U+001A)'],
   ['{a:1}', 'a shell may have removed'],
   ['\n', 'it is empty'],
 ])('%j is refused', (given, message) => expect(() => itemFrom(given, 'row.json')).toThrow(message));
@@ -121,7 +122,7 @@ it.each([
 
 it('harmless spellings are accepted', () => {
   const given =
-    '\ufeff{"a":{"a":9007199254740992},"b":"\\"a\\":1e999","c":{"$date":"2027-03-01 00:30+0100"},"d":1.10,"e":-20.0}\r\n\x1a';
+    '\ufeff{"a":{"a":9007199254740992},"b":"\\"a\\":1e999","c":{"$date":"2027-03-01 00:30+0100"},"d":1.10,"e":-20.0}\r\n';
   expect(parseValue(given, 'row')).toEqual({
     a: { a: 2 ** 53 },
     b: '"a":1e999',
