@@ -7,7 +7,7 @@ name: tcp-streams
 description: The TCP transport carries a cluster and its clients through resets, a partition, a pause and a power loss, and frees every connection.
 network:
   loss: 1%
-  tcp: {buffer: 4KiB, resets: 0.2%, old-clients: 50%, stalled-clients: 1}
+  tcp: {buffer: 4KiB, resets: 0.2%, stalled-clients: 1}
 workload: {clients: 4, operations-per-second: 30, outside: half}
 duration: 12s
 timeline:

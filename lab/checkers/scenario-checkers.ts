@@ -7,7 +7,6 @@ import { usesClientProtocol } from '../workload/external-clients.ts';
 import type { History } from '../workload/history.ts';
 import type { KvCommand } from '../workload/kv.ts';
 import type { Checker } from './checker.ts';
-import { MonotonicReads } from './history/monotonic-reads.ts';
 import { SessionLifetime } from './history/session-lifetime.ts';
 import { LogBounded } from './liveness/log-bounded.ts';
 import { MemoryBounded } from './liveness/memory-bounded.ts';
@@ -31,15 +30,13 @@ const codec = msgpackCodec<KvCommand>();
 
 /** Creates the checkers for a scenario that need the observations from all machines of the cluster. */
 export function clusterCheckers(
-  { cluster, network, timeline, workload }: Scenario,
+  { cluster, timeline, workload }: Scenario,
   history: History,
   digestOf: (machine: NodeId) => StateDigest | null,
 ): Checker[] {
   const { clockDriftPerMille } = cluster;
   const hasSessions = workload.sessions || usesClientProtocol(workload) || workload.calls !== undefined;
   const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
-  // Protocol version 1001 cannot tell a replica what the client has seen, so local reads may go backwards.
-  const hasOldClients = (network.tcp?.oldClientsPerMille ?? 0) > 0;
   // `true-verdicts` judges the alarms of such a run.
   const diverges = timeline.some(({ fault }) => corruptsState(fault));
   return [
@@ -51,11 +48,7 @@ export function clusterCheckers(
       decodeCommand: (payload) => codec.decode(payload),
       decodeResult: hasSessions ? (result) => codec.decode(result) : null,
       digestOf,
-    }).filter(
-      (checker) =>
-        !(hasOldClients && checker instanceof MonotonicReads) &&
-        !(diverges && checker instanceof NoFalseAlarm),
-    ),
+    }).filter((checker) => !(diverges && checker instanceof NoFalseAlarm)),
     new DeposedLeaders(),
     ...(hasSessions && !timeline.some(({ fault }) => fault.kind === 'clock') ? [new SessionLifetime()] : []),
     ...(isDriftWithinBound ? [new LeaseExclusive()] : []),

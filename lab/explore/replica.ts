@@ -198,7 +198,6 @@ export class Replica implements Machine<Input, Outcome> {
   }
 
   protected requestRead(lease: boolean): void {
-    this.core.openReadWindow(this.now);
     const readId = this.core.requestRead(this.now, lease);
     if (readId !== null) this.observe({ kind: 'read-requested', readId, lease });
   }

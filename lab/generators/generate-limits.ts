@@ -98,12 +98,10 @@ export function withServiceableLimits(document: ScenarioDocument): ScenarioDocum
 }
 
 /** Returns how many connections the workload's external clients keep open to each replica. */
-export function permanentConnections({ cluster, network, workload }: ScenarioDocument): number {
-  const { 'old-clients': old, 'stalled-clients': stalled = 0 } = Object(network.tcp);
+export function permanentConnections({ network, workload }: ScenarioDocument): number {
+  const { 'stalled-clients': stalled = 0 } = Object(network.tcp);
   const processes = Math.ceil(Number(workload.clients) / (workload.outside === 'half' ? 2 : 1));
-  // A client of protocol version 1001 needs a connection for each group.
-  const each = old === undefined ? 1 : Number(cluster.groups ?? 1);
-  return processes * each + stalled;
+  return processes + stalled;
 }
 
 function withValue(settings: Settings, [key = '', ...rest]: readonly string[], value: unknown): Settings {

@@ -129,8 +129,6 @@ export interface TcpSpec {
   readonly bufferBytes: number;
   /** The probability, in thousandths, that a connection is reset when data arrives on it. */
   readonly resetsPerMille: number;
-  /** The share of client processes, in thousandths, that speak protocol version 1001. */
-  readonly oldClientsPerMille: number;
   readonly stalledClients: number;
   /** How long the lookup of a replica that is down takes. If absent, host names are not looked up. */
   readonly dnsTimeoutMs?: number;

@@ -2,13 +2,7 @@ import type { TopologyUpdate } from '../common/client-protocol/client-answer.ts'
 import { Timer } from '../platform/timer.ts';
 import type { ClusterId, NodeId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import {
-  areDifferentClusters,
-  type ClusterIdentity,
-  clusterIdOf,
-  completeIdentity,
-  largestCluster,
-} from './cluster-identity.ts';
+import { largestCluster } from './cluster-identity.ts';
 import { findObstacle, type Obstacle } from './obstacle.ts';
 import { type LinkOwner, type LinkSettings, ReplicaLink } from './replica-link.ts';
 
@@ -40,7 +34,7 @@ export class ClusterView {
   readonly #onChange: () => void;
   readonly #links = new Map<NodeId, ReplicaLink>();
   readonly #linkOwner: LinkOwner;
-  #identity: ClusterIdentity | null = null;
+  #clusterId: ClusterId | null = null;
   #generation = 0;
   #obstacle: Obstacle | null = null;
   readonly #choiceTimer: Timer;
@@ -71,7 +65,7 @@ export class ClusterView {
 
   /** The id of the cluster that the client uses, or null if it is not known yet. */
   get clusterId(): ClusterId | null {
-    return clusterIdOf(this.#identity);
+    return this.#clusterId;
   }
 
   /** The number of times that the client has switched to another cluster. A session is valid in only one. */
@@ -226,7 +220,7 @@ export class ClusterView {
   }
 
   #onTopologyUpdate(): void {
-    this.#identity ??= this.#chooseCluster();
+    this.#clusterId ??= this.#chooseCluster();
     // Rejecting a replica closes its link, which calls this method again.
     for (const link of [...this.#links.values()]) this.#admitOrReject(link);
     const latest = this.#latest;
@@ -250,17 +244,17 @@ export class ClusterView {
    * Chooses the cluster of a new client, or returns null if it is too early. The first replica to answer may
    * be a stray one of another cluster, so the choice waits briefly for a majority of the members.
    */
-  #chooseCluster(): ClusterIdentity | null {
+  #chooseCluster(): ClusterId | null {
     const links = this.#memberLinks;
-    const named = links.flatMap(({ identity, report }) =>
-      identity === null ? [] : [{ identity, hasLeader: report?.leader !== null }],
+    const named = links.flatMap(({ clusterId, report }) =>
+      clusterId === null ? [] : [{ clusterId, hasLeader: report?.leader !== null }],
     );
     const largest = largestCluster(named.sort((a, b) => Number(b.hasLeader) - Number(a.hasLeader)));
     const [first] = largest;
     if (first === undefined) return null;
     if (2 * largest.length > links.length || this.#isChoiceDue || !links.some(({ isUnheard }) => isUnheard)) {
       this.#choiceTimer.stop();
-      return first.identity;
+      return first.clusterId;
     }
     this.#choiceTimer.startIfIdle(CHOICE_WAIT_MS, () => {
       this.#isChoiceDue = true;
@@ -270,26 +264,20 @@ export class ClusterView {
   }
 
   #admitOrReject(link: ReplicaLink): void {
-    const { identity, report } = link;
-    const own = this.#identity;
-    if (report === null) return;
-    // A replica of protocol version 1001 may belong to a cluster without naming it.
-    if (identity === null && report.clusterId === undefined) link.admit();
-    else if (identity === null || own === null) link.isAdmitted = false;
-    else if (areDifferentClusters(identity, own)) {
+    const { clusterId } = link;
+    const own = this.#clusterId;
+    if (clusterId === null || own === null) link.isAdmitted = false;
+    else if (clusterId === own) link.admit();
+    else
       link.reject(
-        identity,
-        `the replica belongs to cluster ${clusterIdOf(identity)}, but this client uses cluster ${clusterIdOf(own)}`,
+        clusterId,
+        `the replica belongs to cluster ${clusterId}, but this client uses cluster ${own}`,
       );
-    } else {
-      this.#identity = completeIdentity(own, identity);
-      link.admit();
-    }
   }
 
   /** Leaves the current cluster. Its log indexes and sessions mean nothing in the successor. */
-  #switchTo(successor: ClusterIdentity): void {
-    this.#identity = successor;
+  #switchTo(successor: ClusterId): void {
+    this.#clusterId = successor;
     this.#generation += 1;
     this.#linkOwner.progress.seenIndex = 0;
     for (const link of this.#links.values()) link.reconnect();

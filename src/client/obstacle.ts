@@ -1,12 +1,13 @@
 import type { UnusableReason } from '../common/error-reasons.ts';
+import type { ClusterId } from '../raft/identity.ts';
 import type { ClientRefusal } from '../transport/client-channel.ts';
-import { type ClusterIdentity, largestCluster } from './cluster-identity.ts';
+import { largestCluster } from './cluster-identity.ts';
 
 /** A connection attempt that failed for a reason that reconnecting does not cure. */
 export type Refusal = { readonly dialledAt: number } & (
   | { readonly reason: ClientRefusal }
-  /** The replica belongs to the cluster `identity`, which is not the client's. */
-  | { readonly reason: 'cluster-changed'; readonly identity: ClusterIdentity }
+  /** The replica belongs to the cluster `clusterId`, which is not the client's. */
+  | { readonly reason: 'cluster-changed'; readonly clusterId: ClusterId }
 );
 
 /** Evidence that no call can succeed until an operator changes something. */
@@ -18,7 +19,7 @@ export interface Obstacle {
    */
   readonly confirmedAt: number;
   /** For `cluster-changed`, the cluster that has taken over the members' addresses. */
-  readonly successor: ClusterIdentity | null;
+  readonly successor: ClusterId | null;
 }
 
 /**
@@ -37,7 +38,7 @@ export function findObstacle(refusals: readonly (Refusal | null)[]): Obstacle | 
   const foreign = largestCluster(newestFirst.filter((refusal) => refusal.reason === 'cluster-changed'));
   const deciding = foreign[Math.floor(refusals.length / 2)];
   if (deciding !== undefined)
-    return { reason: 'cluster-changed', confirmedAt: deciding.dialledAt, successor: deciding.identity };
+    return { reason: 'cluster-changed', confirmedAt: deciding.dialledAt, successor: deciding.clusterId };
   const oldest = newestFirst[refusals.length - 1];
   const reason = refusals.find((refusal) => refusal?.reason !== 'cluster-changed')?.reason;
   if (oldest === undefined || reason === undefined) return null;

@@ -1,7 +1,6 @@
 import {
   decodeClientAnswer,
   failed,
-  isExtendedVersion,
   type RequestOutcome,
   type TopologyUpdate,
 } from '../common/client-protocol/client-answer.ts';
@@ -11,18 +10,17 @@ import {
   type StreamRequest,
 } from '../common/client-protocol/client-request.ts';
 import type { AddressedShipment } from '../common/client-protocol/event-message.ts';
-import { decodeNotice, NO_NOTICE, NOTICE_ID, type Notice } from '../common/client-protocol/notice.ts';
+import { NO_NOTICE, type Notice } from '../common/client-protocol/notice.ts';
 import { RenewedMap } from '../common/collections/renewed-map.ts';
 import { ReadFailed } from '../common/errors.ts';
 import { backoffMs } from '../platform/backoff.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import { Timer } from '../platform/timer.ts';
-import type { GroupId, NodeId } from '../raft/identity.ts';
+import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
 import type { ClientRefusal, ClientWelcome, Dial, DialledChannel } from '../transport/client-channel.ts';
 import { AddressHistory } from './address-history.ts';
-import type { ClusterIdentity } from './cluster-identity.ts';
 import type { Refusal } from './obstacle.ts';
 
 export interface LinkSettings {
@@ -104,7 +102,7 @@ export class ReplicaLink {
   #report: TopologyUpdate | null = null;
   #dialledAt = 0;
   /** The cluster of a replica that the owner has rejected, while its connection is being closed. */
-  #rejected: ClusterIdentity | null = null;
+  #rejected: ClusterId | null = null;
   readonly #timer: Timer;
   #timerDueAt = 0;
   #disconnectReason = 'no answer yet';
@@ -133,10 +131,8 @@ export class ReplicaLink {
   }
 
   /** The cluster of the connected replica, or null if the replica has not named one. */
-  get identity(): ClusterIdentity | null {
-    if (this.#report === null || this.#report.clusterId === null) return null;
-    const identity = { group: this.#report.clusterId ?? null, endpoint: this.#welcome?.clusterId ?? null };
-    return identity.group === null && identity.endpoint === null ? null : identity;
+  get clusterId(): ClusterId | null {
+    return this.#report?.clusterId ?? null;
   }
 
   /** The refusal that keeps the client from this replica, or null if another attempt may succeed. */
@@ -189,10 +185,10 @@ export class ReplicaLink {
   }
 
   /** Disconnects from a replica that belongs to another cluster. The link keeps reconnecting. */
-  reject(identity: ClusterIdentity, why: string): void {
+  reject(clusterId: ClusterId, why: string): void {
     this.isAdmitted = false;
     this.#report = null;
-    this.#rejected = identity;
+    this.#rejected = clusterId;
     this.#channel?.close(why);
   }
 
@@ -211,10 +207,8 @@ export class ReplicaLink {
    */
   send(request: ClientRequest, timeoutMs: number, handler: ResponseHandler): string | null {
     const id = this.#lastRequest + 1;
-    const appliedIndexMin = isExtendedVersion(this.#welcome?.version)
-      ? this.#owner.progress.seenIndex
-      : undefined;
-    const isHighPriority = handler.isHighPriority === true && this.notice.takesPriority;
+    const appliedIndexMin = this.#owner.progress.seenIndex;
+    const { isHighPriority } = handler;
     const message = encodeClientRequest({ id, timeoutMs, appliedIndexMin, isHighPriority }, request);
     const bytesMax = this.#welcome?.messageBytesMax ?? 0;
     if (message.length > bytesMax) {
@@ -237,10 +231,8 @@ export class ReplicaLink {
     this.#notify(id, { kind: 'credit', credit });
   }
 
-  /** A replica of version 1001 would close the connection at such a message. */
   #notify(id: number, request: StreamRequest): void {
-    if (isExtendedVersion(this.#welcome?.version))
-      this.#channel?.send(encodeClientRequest({ id, timeoutMs: 1 }, request));
+    this.#channel?.send(encodeClientRequest({ id, timeoutMs: 1 }, request));
   }
 
   /**
@@ -319,8 +311,9 @@ export class ReplicaLink {
   #onMessage(message: Uint8Array): void {
     if (this.#rejected !== null) return;
     const answer = decodeClientAnswer(message);
-    if (answer.kind === 'answered' && answer.id === NOTICE_ID) this.#onNotice(decodeNotice(answer.payload));
+    if (answer.kind === 'notice') this.#onNotice(answer.notice);
     if (this.notice.longQueries !== 'none') this.#receivedAt = this.#settings.clock.now();
+    if (answer.kind === 'notice') return;
     if (answer.kind === 'news') {
       this.#report = answer;
       this.#owner.onTopologyUpdate();
@@ -339,7 +332,7 @@ export class ReplicaLink {
     const handler = this.#handlers.get(answer.id);
     if (handler === undefined) return;
     if (handler.takesSeveralOutcomes !== true) this.#handlers.delete(answer.id);
-    const { appliedIndex = 0 } = answer;
+    const { appliedIndex } = answer;
     if (appliedIndex > this.#owner.progress.seenIndex) this.#owner.progress.seenIndex = appliedIndex;
     handler.onOutcome(answer);
   }
@@ -405,7 +398,7 @@ export class ReplicaLink {
 
   #refusalOf(reason: ClientRefusal | null): Refusal | null {
     const dialledAt = this.#dialledAt;
-    if (this.#rejected !== null) return { reason: 'cluster-changed', identity: this.#rejected, dialledAt };
+    if (this.#rejected !== null) return { reason: 'cluster-changed', clusterId: this.#rejected, dialledAt };
     return reason === null ? null : { reason, dialledAt };
   }
 

@@ -30,7 +30,7 @@ export type UnusableReason =
 export type RequestFailureReason =
   | InterruptionReason
   | UnusableReason
-  /** The error came from a replica of an earlier release, or was constructed without a reason. */
+  /** The error was constructed without a reason. */
   | 'unspecified';
 
 export type ProposalDroppedReason =

@@ -12,11 +12,6 @@ export const requestHooks: unique symbol = Symbol.for('kontiki.requests');
 
 /** Helps a node to refuse the requests that do not fit into a heap. */
 export interface RequestHooks {
-  /**
-   * Returns a command that changes nothing, and that replicas of every release refuse, if possible with this message. A leader
-   * appends it in the place of a command that does not fit, if a member of an earlier release has forwarded that command.
-   */
-  standIn(message: string): unknown;
   /** Returns the heap that a replica needs beside a decoded command while it applies it. Default: none. */
   appliedBytes?(size: DecodedSize): number;
   /** Like `appliedBytes`, for a query. */

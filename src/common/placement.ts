@@ -21,14 +21,14 @@ export interface HostOperations {
   transferLeadership: { args: { to: NodeId | null }; result: { id: NodeId } };
 }
 
-/** A host's report on itself. Earlier releases send none of the optional fields. */
+/** A host's report on itself. */
 export interface HostReport {
   readonly id: NodeId;
   /** Whether the host has a `groups` factory. */
   readonly acceptsGroups: boolean;
   readonly zone?: string;
   /** `stops` has a token for each plain drain since the host started. `isRetiring` survives a restart. */
-  readonly marks?: { readonly stops: readonly string[]; readonly isRetiring: boolean };
+  readonly marks: { readonly stops: readonly string[]; readonly isRetiring: boolean };
   /** The voters of the groups that have moved away since the host last started or received a group. */
   readonly successors?: readonly NodeId[];
   /** The host's first initial group, and the ids of clusters that have left it. They relate it to other hosts. */

@@ -39,7 +39,7 @@ export function decodeValue<Value>(stored: Stored): Value {
 /** MessagePack's tag for a string, after which come four bytes of length. */
 const STR_32 = 0xdb;
 
-/** Replicas of every release store bytes without decoding them, so the byte order mark survives on all of them. */
+/** Replicas store bytes without decoding them, so the byte order mark survives on all of them. */
 function packedText(text: string): Uint8Array {
   const bytes = Buffer.concat([Buffer.of(STR_32, 0, 0, 0, 0), Buffer.from(text)]);
   bytes.writeUInt32BE(bytes.length - 5, 1);

@@ -52,13 +52,6 @@ export function openEnvelope(call: unknown): Envelope {
   return call as unknown as Envelope;
 }
 
-/** The name of the call of `RequestHooks.standIn`, which no command can have. With `replicate: 'commands'`, it is refused as malformed. */
-export const STAND_IN = '#stand-in';
-
-export function standInCall(message: string): Envelope {
-  return [FORMAT, STAND_IN, message];
-}
-
 /** @throws CommandRefused */
 export function checkIdempotencyKey(key: unknown): void {
   if (typeof key !== 'string' || key === '' || key.length > IDEMPOTENCY_KEY_LENGTH_MAX)

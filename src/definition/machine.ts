@@ -15,7 +15,7 @@ import type { Index } from '../raft/log/entry.ts';
 import { readRows } from './admin/read-rows.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
-import { type DefinedCall, type Outcome, standInCall } from './envelope.ts';
+import type { DefinedCall, Outcome } from './envelope.ts';
 import { Handlers } from './handlers.ts';
 import { EXPIRY_TIMER } from './idempotency.ts';
 import type { Plan } from './plan.ts';
@@ -47,7 +47,6 @@ type ManifestRow = readonly [manifest: string, changeoverIndex?: Index];
  * holds its sparse objects: one to store it, and two for the indexes of the new row and of the old one.
  */
 const DEFINED_REQUESTS: RequestHooks = {
-  standIn: standInCall,
   appliedBytes: ({ sparseBytes }) => 3 * sparseBytes,
 };
 

@@ -1,7 +1,7 @@
 // The body of a host heartbeat is the JSON text `[led, followed]`, where both are lists of `[group, term,
 // index]`. Every heartbeat carries the complete lists, but usually few entries have changed. The sender
 // therefore spreads the entries over a fixed number of lines, and both sides process only the lines that
-// changed. The line breaks are ordinary JSON whitespace, so release 0.1.0 reads the same body.
+// changed. The line breaks are ordinary JSON whitespace.
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import { type IdleState, isSameIdleState } from '../raft/quiescence.ts';
 

@@ -7,7 +7,7 @@ export const isNotice = (body: Uint8Array): boolean => body[0] === '{'.charCodeA
 
 /**
  * Messages between two hosts that concern no running replica. A notice travels as a host heartbeat whose body
- * is a JSON object. Earlier releases ignore it as malformed, or ignore the fields that they do not know.
+ * is a JSON object. A host ignores the fields that it does not know.
  * Notices can be lost.
  */
 export class HostNotices {

@@ -273,7 +273,7 @@ export class QuiescenceCoordinator {
   #sendHeartbeats(): void {
     for (const host of this.#outgoing.hosts()) {
       // Send host-to-host heartbeats only rarely to a peer that sends none back. That peer may be a
-      // standalone node or run an earlier release, and then has no use for them.
+      // standalone node, which has no use for them.
       const isResponsive = this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
       if (isResponsive || this.#ticks % UNRESPONSIVE_TICKS === 0)
         this.#send(host, { kind: 'HostWord', sequence: this.#ticks, body: this.#outgoing.bodyFor(host) });

@@ -181,7 +181,7 @@ export class SharedEndpoint {
 
   /**
    * Sends a host-to-host heartbeat, which replaces the heartbeats of idle groups. It is addressed to a
-   * reserved group name that no replica can have, so an earlier release without host heartbeats ignores it.
+   * reserved group name that no replica can have, so a standalone node ignores it.
    */
   #sendHeartbeat(to: NodeId, message: HostWord): void {
     if (this.#identity === null) return;

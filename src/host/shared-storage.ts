@@ -241,7 +241,7 @@ async function clearLog(instance: SharedInstance, record: LogRecord): Promise<vo
     if (record.use === 'gone') await emptyLog(instance, record);
     return;
   }
-  // Release 0.1.0 opens and writes a log that is `gone`, which it must not do with a partly deleted one.
+  // The record is marked first, so that a partly deleted log is never opened.
   if (record.use === 'gone') await registry.append([cleared]);
   await storage.deleteLog(record.log, () => {
     opened.delete(record.log);

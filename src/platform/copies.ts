@@ -28,20 +28,17 @@ const isOwnInstance = (type: ErrorClass, value: unknown): boolean =>
   Object.prototype.isPrototypeOf.call(type.prototype, value as object);
 
 /**
- * Makes `instanceof` of an error class, and of its subclasses, accept the errors of another copy. It relies only on what
- * every release has: the `code` and the name of the class.
+ * Makes `instanceof` of an error class, and of its subclasses, accept the errors of another copy. It relies only on
+ * the `code` and the name of the class.
  */
 export function recognizeAcrossCopies(base: ErrorClass, codes = /^KONTIKI_/): void {
   function hasInstance(this: ErrorClass, value: unknown): boolean {
     if (isOwnInstance(base, value)) return isOwnInstance(this, value);
     if (!(value instanceof Error && 'code' in value && typeof value.code === 'string')) return false;
-    return codes.test(value.code) && (value.code === codeFor(this.name) || extendsNamed(value, this.name));
+    return codes.test(value.code) && extendsNamed(value, this.name);
   }
   Object.defineProperty(base, Symbol.hasInstance, { value: hasInstance });
 }
-
-/** The code identifies an error of a release before 0.10.0 whose class a bundler has renamed. */
-const codeFor = (name: string): string => `KONTIKI${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
 
 function extendsNamed(value: object, name: string): boolean {
   const prototype: object | null = Object.getPrototypeOf(value);

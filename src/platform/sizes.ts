@@ -17,11 +17,6 @@ export const sizes = {
    * Once this many buffers at the front of the send queue have been written, they are removed from its array.
    */
   socketWrittenSlotsMax: 1024,
-  /**
-   * The maximum size of a frame that combines several client-protocol messages. It is below the frame size
-   * limit of every node, so the receiver always accepts such a batch.
-   */
-  channelBatchBytesMax: 64 * 1024,
   /** A channel that holds this much unsent data gets no further answer. */
   queuedAnswerBytesMax: 4 * 1024 * 1024,
   /**

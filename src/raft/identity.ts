@@ -60,3 +60,7 @@ export interface RequestId {
   /** The number of the request, which starts again at 1 each time the replica restarts. */
   readonly sequence: number;
 }
+
+export function sameBoot(one: ReplicaId, other: ReplicaId): boolean {
+  return one.boot === other.boot && sameMember(one, other);
+}

@@ -306,7 +306,7 @@ export interface JoinAnswer {
   readonly boot: number;
   /**
    * The leader to ask instead, or to expect heartbeats from. Null if the responder knows no leader. With `retired`, it may
-   * name the requester's successor instead. Earlier releases ignore that, because it has the requester's own id.
+   * name the requester's successor instead. That successor has the requester's own id.
    */
   readonly leader: { readonly id: NodeId; readonly address: string } | null;
 }

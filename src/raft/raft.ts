@@ -222,11 +222,6 @@ export class Raft {
     return this.#begin(now) ? requestRead(this.#context, lease) : null;
   }
 
-  /** Reports that the leader of the current term holds several ReadIndex requests per member. A false report is safe. */
-  openReadWindow(now: number): void {
-    if (this.#begin(now)) this.state.readWindowTerm = this.state.hardState.term;
-  }
-
   /** Cancels a pending read whose result is no longer needed. */
   cancelRead(now: number, readId: RequestId): void {
     if (this.#begin(now)) cancelRead(this.state, readId);

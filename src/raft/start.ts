@@ -135,7 +135,6 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     pacing: { ...noPacing },
     reads: [],
     asked: null,
-    readWindowTerm: 0,
     freshness: { ...noFreshness },
     leadershipTransfer: null,
     leaseForfeited: false,

@@ -177,11 +177,6 @@ export interface RaftState {
   /** The latest ReadIndexRequest that a follower or learner has in flight for its local reads, or null. */
   asked: InflightReadIndex | null;
   /**
-   * The latest term whose leader is known to hold several ReadIndex requests per member, or 0. Any other leader is
-   * sent one at a time, because up to release 0.4.0 a request replaces the previous one, and so postpones its reads.
-   */
-  readWindowTerm: number;
-  /**
    * The evidence of how recently the state machine was up to date, which bounds the staleness of local reads.
    */
   freshness: Freshness;

@@ -1,6 +1,5 @@
 import { ChannelEnd } from '../transport/channels/channel-end.ts';
 import type { ChannelOwner, ClientWelcome } from '../transport/client-channel.ts';
-import { clientProtocolVersion } from '../transport/client-handshake.ts';
 import type { Port } from './platform.ts';
 
 /** A message of this size is posted alone, because its copy would cost more than the post that it saves. */
@@ -22,7 +21,6 @@ const RESOLVED = Promise.resolve();
  * follows its length.
  */
 export class PortChannel extends ChannelEnd {
-  readonly version = clientProtocolVersion;
   /** The client's limits on pending calls and on unread events already bound what a port holds. */
   readonly queuedBytes = 0;
   readonly #port: Port;

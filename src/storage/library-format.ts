@@ -9,11 +9,11 @@ import type { Entry, Index } from '../raft/log/entry.ts';
  * first. All numbers are little-endian, and sizes are in bytes.
  *
  * A library record is the payload of a session entry, so storages and transports need no new entry kind. Its
- * first byte is where a session record has its version, so earlier releases stop at it and ask for an upgrade.
+ * first byte is where a session record has its version, and tells the two apart.
  *
  *     2, table 1, then for table 0: format 2, state machine version 2
  *
- * The prefix precedes the session table, and starts like it, so earlier releases refuse it as version 3.
+ * The prefix precedes the session table, and starts like it, with the version 3.
  *
  *     magic 4, 3, length of the tables 8 (a double), and for each table in order: table 1, length 8, content
  *     table 0: format 2, state machine version 2, index 8
@@ -26,10 +26,10 @@ import type { Entry, Index } from '../raft/log/entry.ts';
  * can have content for the state machine, in the records of table 4 that directly precede it: 1 for the first part
  * and 0 for the others, then the bytes of the part.
  *
- * The activation of a state machine from `defineStateMachine` has its manifest after the stamp, as ASCII text. Releases
- * before 0.7.0 stop at such a record. With `replicate: 'writes'`, it can have content too.
+ * The activation of a state machine from `defineStateMachine` has its manifest after the stamp, as ASCII text.
+ * With `replicate: 'writes'`, it can have content too.
  *
- * Neither is written before the first activation, so until then the cluster can return to an earlier release.
+ * Neither is written before the first activation.
  */
 export interface Versions {
   /** The version of Kontiki's replicated formats: 1 in the first two releases, 2 with library tables, and 3 with time. */

@@ -7,11 +7,6 @@ import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
  */
 export interface ClientChannel {
   /**
-   * On the replica's end, the version of the client protocol that both ends agreed on. If it is absent, the
-   * version is 1001. The client's end finds the version in `ClientWelcome`.
-   */
-  readonly version?: number | undefined;
-  /**
    * On the replica's end, the size in bytes of the largest message that the client accepts. If it is absent,
    * the limit is 64 MiB.
    */
@@ -51,8 +46,6 @@ export interface ClientWelcome {
    * The size in bytes of the largest message that the replica accepts. A larger one closes the connection.
    */
   readonly messageBytesMax: number;
-  /** The version of the client protocol that both ends agreed on. If it is absent, the version is 1001. */
-  readonly version?: number | undefined;
 }
 
 /**

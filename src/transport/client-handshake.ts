@@ -1,60 +1,43 @@
-import type { GroupId } from '../raft/identity.ts';
 import type { ClientHello, ClientRefusal, ClientWelcome } from './client-channel.ts';
-import type { HandshakeRefusal } from './contract.ts';
 import { MalformedFrame } from './errors.ts';
 import {
   checkCount,
   checkEnd,
   encodeRefusal,
-  type OtherVersion,
   type Refusal,
   readPreamble,
   writePreamble,
 } from './handshake.ts';
 
 /**
- * The newest protocol version in the handshake between a client and a replica. This handshake starts with the magic
- * string and a version, like the one between replicas, but client versions start at 1001. A release without
- * client support therefore treats a client's hello as an unknown version, and sends a refusal in its own
- * version.
+ * The protocol version in the handshake between a client and a replica. This handshake starts with the magic string and a
+ * version, like the one between replicas, so a replica tells the two apart by the size of that number.
  */
 export const clientProtocolVersion = 1002;
+const MEMBER_VERSION_MAX = 1000;
 
-/** The version of release 0.1.0, and of a channel that does not state its version. */
-export const firstClientProtocolVersion = 1001;
-
-/**
- * Encodes the hello that names a group. In version 1001 it opens the connection, and in later versions it
- * opens a channel.
- */
-export function encodeClientHello(
-  { group }: ClientHello,
-  version: number = firstClientProtocolVersion,
-): Uint8Array {
-  return writePreamble(version).name('group', group).pack();
+/** Encodes the hello that opens the channel of a group. */
+export function encodeChannelHello({ group }: ClientHello): Uint8Array {
+  return writePreamble(clientProtocolVersion).name('group', group).pack();
 }
 
 /** Encodes the hello that opens a connection for the channels of any number of groups. */
-export function encodeSharedHello(): Uint8Array {
+export function encodeClientHello(): Uint8Array {
   return writePreamble(clientProtocolVersion).pack();
 }
 
 /**
- * Decodes the first handshake message (hello) of a client. The group is null if the client opens its channels
- * later. Returns null if the message's protocol version shows that the sender is not a client.
+ * Returns the protocol version in the first handshake message (hello) of a client, or null if the sender is not a client.
  *
  * @throws MalformedFrame
  */
-export function decodeClientHello(
-  body: Uint8Array,
-): { readonly group: GroupId | null } | OtherVersion | null {
+export function decodeClientHello(body: Uint8Array): number | null {
   const { reader, count, version } = readPreamble(body);
-  if (version < firstClientProtocolVersion) return null;
-  if (version > clientProtocolVersion) return { otherVersion: version };
-  if (version === firstClientProtocolVersion) return decodeChannelHello(body);
+  if (version <= MEMBER_VERSION_MAX) return null;
+  if (version !== clientProtocolVersion) return version;
   checkCount('handshake', count, 2);
   checkEnd(reader, body);
-  return { group: null };
+  return version;
 }
 
 /** @throws MalformedFrame */
@@ -66,8 +49,8 @@ export function decodeChannelHello(body: Uint8Array): ClientHello {
   return { group };
 }
 
-export function encodeClientWelcome({ id, clusterId, messageBytesMax, version }: ClientWelcome): Uint8Array {
-  return writePreamble(version ?? firstClientProtocolVersion)
+export function encodeClientWelcome({ id, clusterId, messageBytesMax }: ClientWelcome): Uint8Array {
+  return writePreamble(clientProtocolVersion)
     .text('welcome')
     .name('id', id)
     .hexIdOrNull('clusterId', clusterId)
@@ -85,7 +68,6 @@ export function decodeClientAnswer(body: Uint8Array):
   | {
       readonly refused: string;
       readonly refusal: ClientRefusal | null;
-      readonly needsFirstVersion: boolean;
     } {
   const { reader, count, version } = readPreamble(body);
   const answer = reader.text('answer');
@@ -94,11 +76,9 @@ export function decodeClientAnswer(body: Uint8Array):
     const message = reader.text('refusal message');
     checkCount('handshake', count, 5);
     checkEnd(reader, body);
-    const needsFirstVersion = version === firstClientProtocolVersion && reason === OTHER_VERSION;
-    const refusal = needsFirstVersion ? null : lastingRefusal(version, reason);
-    return { refused: explainRefusal(version, reason, message), refusal, needsFirstVersion };
+    return { refused: message, refusal: lastingRefusal(reason) };
   }
-  if (answer !== 'welcome' || version < firstClientProtocolVersion || version > clientProtocolVersion) {
+  if (answer !== 'welcome' || version !== clientProtocolVersion) {
     throw new MalformedFrame(
       `unexpected response ${JSON.stringify(answer)} (version ${version}) to a client hello`,
     );
@@ -107,7 +87,6 @@ export function decodeClientAnswer(body: Uint8Array):
     id: reader.name('id'),
     clusterId: reader.hexIdOrNull('clusterId'),
     messageBytesMax: reader.integer('messageBytesMax', 1),
-    version,
   };
   checkCount('handshake', count, 6);
   checkEnd(reader, body);
@@ -120,27 +99,16 @@ export function encodeChannelRefusal({ reason, message, isTemporary }: Refusal):
 }
 
 /** Returns the reason of a refusal if it will not pass by itself, and otherwise null. */
-function lastingRefusal(version: number, reason: string): ClientRefusal | null {
-  if (reason === 'not-trusted' || reason === 'other-version') return reason;
-  // Version 1001 also answers `not-served` for a group that a host is about to open.
-  return reason === 'not-served' && version > firstClientProtocolVersion ? reason : null;
+function lastingRefusal(reason: string): ClientRefusal | null {
+  return reason === 'not-trusted' || reason === 'other-version' || reason === 'not-served' ? reason : null;
 }
 
-export function otherClientVersion(version: number): Refusal {
+/** Returns the refusal of a client with another protocol version, and otherwise null. */
+export function checkClientVersion(version: number): Refusal | null {
+  if (version === clientProtocolVersion) return null;
+  const older = version < clientProtocolVersion ? 'client' : 'replica';
   return {
     reason: 'other-version',
-    message: `the client uses protocol version ${version}, but this replica supports only ${firstClientProtocolVersion} to ${clientProtocolVersion}: upgrade the replica`,
+    message: `the client uses protocol version ${version}, but this replica uses ${clientProtocolVersion}: upgrade the ${older}`,
   };
-}
-
-const OTHER_VERSION: HandshakeRefusal = 'other-version';
-
-/**
- * Returns the message to report when a replica refuses a client's handshake. If the replica refused the
- * client's version and replied in the replica-to-replica protocol, its release has no client support.
- */
-function explainRefusal(version: number, reason: string, message: string): string {
-  return version < firstClientProtocolVersion && reason === OTHER_VERSION
-    ? 'the replica runs a release of kontiki without client support: upgrade it'
-    : message;
 }

@@ -39,8 +39,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   writeIdentity(writer, hello.sender);
   writer.name('receiver', hello.receiver);
   // Only the handshake of the second connection to a peer, which carries urgent messages such as heartbeats,
-  // has this extra field. That connection is opened only to peers that support it, so older releases never
-  // see the field.
+  // has this extra field.
   if (hello.lane === 'urgent') writer.text(URGENT);
   return writer.pack();
 }

@@ -142,7 +142,7 @@ export class QueryEvents {
     this.end();
   }
 
-  /** A watch of an earlier release, or an application's wrapper, has only `next`. A wrapper can yield what is not data. */
+  /** An application's wrapper of a watch has only `next`, and can yield what is not data. */
   async #nextResult(): Promise<Result | null> {
     const watch: Watch<unknown> & { [nextShared]?(): Promise<IteratorResult<Result>> } = this.#watch;
     const shared = await watch[nextShared]?.();

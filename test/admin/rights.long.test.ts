@@ -1,8 +1,7 @@
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { clientTls } from '../../src/client/client-tls.ts';
 import { type AdminOptions, connect, connectAdmin, type TlsOptions } from '../../src/client/index.ts';
-import { clientSettings, dialTiming } from '../../src/client/options.ts';
+import { clientSettings } from '../../src/client/options.ts';
 import { RaftHost, RaftNode, type ServeAdmin } from '../../src/index.ts';
 import { AdminService } from '../../src/node/serving/admin/admin-service.ts';
 import { nodeClock } from '../../src/platform/system/node-clock.ts';
@@ -10,8 +9,6 @@ import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { tcpTransport } from '../../src/transport/index.ts';
-import { SoleConnection } from '../../src/transport/tcp/dialled-connection.ts';
-import { Certificates } from '../../src/transport/tcp/tls/tls-options.ts';
 import { Total } from '../node/nodes.ts';
 import { type CertificateRequest, DAY_MS, type Issued, issue } from '../transport/pki.ts';
 import { RawCalls } from './raw-calls.ts';
@@ -72,19 +69,6 @@ function recording(dial: Dial, received: Uint8Array[]): Dial {
     });
 }
 
-/** Dials with protocol version 1001, whose connections take another path on the replica. */
-function firstVersionDial(tls: TlsOptions): Dial {
-  const clock = nodeClock();
-  const certificates = new Certificates(() => tls);
-  const settings = { clock, tls: clientTls(certificates, [], clock), ...dialTiming };
-  return ({ id, address }, hello, owner) => {
-    const [host = '', port] = address.split(':');
-    const credentials = certificates.reload();
-    const target = { id, address: { host, port: Number(port) }, settings, credentials };
-    return new SoleConnection({ ...target, activity: { sends: 0 }, timeoutsInARow: 0 }, hello, owner).channel;
-  };
-}
-
 const mixed = { ...member, plain: 'accepted' } as const;
 const insecure = { insecure: true };
 
@@ -98,14 +82,6 @@ describe('without the admin right, every admin call is refused and counted, and 
       tls: app,
       reason: 'not-admin',
       option: insecure,
-    },
-    {
-      who: 'a client certificate and protocol 1001',
-      on: mixed,
-      tls: app,
-      reason: 'not-admin',
-      option: insecure,
-      isOld: true,
     },
     {
       who: 'a unit that only resembles the right',
@@ -127,12 +103,12 @@ describe('without the admin right, every admin call is refused and counted, and 
     },
     { who: 'plaintext', on: undefined, tls: undefined, reason: 'not-secure' },
     { who: 'plaintext during a migration to TLS', on: mixed, tls: undefined, reason: 'not-secure' },
-  ])('$who', async ({ on, tls, reason, option, isHosted, isOld }) => {
+  ])('$who', async ({ on, tls, reason, option, isHosted }) => {
     const { node, members, operations, lines } = await serve(option ?? true, on, {
       isHosted: isHosted === true,
     });
     const received: Uint8Array[] = [];
-    const dial = recording(isOld ? firstVersionDial(app) : clientSettings({ members, tls }).dial, received);
+    const dial = recording(clientSettings({ members, tls }).dial, received);
     using caller = new RawCalls({ members, platform: { dial } });
     const { lastIndex } = node.status();
     const all = [...operations, 'nonsense'];

@@ -34,7 +34,13 @@ function setUp() {
     () => {},
   );
   const sendUpdate = (id: string, update: Update) => {
-    const message = encodeClientAnswer({ kind: 'news', term: 1, leader: member('b'), ...update });
+    const message = encodeClientAnswer({
+      kind: 'news',
+      term: 1,
+      leader: member('b'),
+      clusterId: '1'.repeat(16),
+      ...update,
+    });
     owners.get(id)?.receive(message);
   };
   const welcome = (id: string, clusterId: string | null) =>
@@ -68,11 +74,8 @@ it('a client sends requests through a follower until the leader has itself told 
 const [one, two, host] = ['1'.repeat(16), '2'.repeat(16), 'f'.repeat(16)];
 
 it.each([
-  ['both use version 1001 and name different clusters', [one, undefined], [two, undefined], false],
   ['their hosts agree but their groups differ', [host, one], [host, two], false],
   ['their hosts differ but their groups agree', [host, one], [null, one], true],
-  ['only one names its group, and their hosts agree', [host, one], [host, undefined], true],
-  ['only one names its group, and their hosts differ', [one, one], [two, undefined], false],
   ['the second has no cluster yet', [one, one], [null, null], false],
 ] as const)('a client uses a second replica only if it is of the same cluster: %s', (_name, a, b, isUsed) => {
   const { view, sendUpdate, welcome } = setUp();
@@ -82,7 +85,7 @@ it.each([
     ['b', b],
   ] as const) {
     welcome(id, endpoint);
-    sendUpdate(id, { ...update, ...(group === undefined ? {} : { clusterId: group }) });
+    sendUpdate(id, { ...update, clusterId: group });
   }
   expect(view.routeToLeader?.id).toBe(isUsed ? 'b' : 'a');
   view.close();

@@ -46,7 +46,13 @@ it('a call gives up on a former leader that knows the new term 250 ms after the 
   const { clock, dials, settings } = setUp();
   const dispatcher = new Dispatcher(members, settings, 10_000);
   const announce = (term: number, leader: string): void => {
-    const update = { term, leader: { id: leader, address: leader }, members, membersSince: 1 };
+    const update = {
+      term,
+      leader: { id: leader, address: leader },
+      members,
+      membersSince: 1,
+      clusterId: '1'.repeat(16),
+    };
     for (const owner of dials) owner.receive(encodeClientAnswer({ kind: 'news', ...update }));
   };
   for (const [at, { id }] of members.entries())

@@ -159,9 +159,7 @@ it('a barrier and the notice that allows it keep their recorded bytes', () => {
   // Each later field of the notice appends a byte, which an earlier client ignores.
   const notice = {
     longQueries: 'none',
-    takesPriority: true,
     takesBarriers: true,
-    takesWatches: true,
   } as const;
   expect(hex(encodeNotice(notice))).toBe(`${recorded.notice}01`);
 });

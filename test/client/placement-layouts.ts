@@ -34,7 +34,21 @@ export function answersOf(
   }
   return [...copiesOf].map(([id, copies]) =>
     down.includes(id)
-      ? { id, address: id, error: { code: 'DOWN', message: 'it is down' }, acceptsGroups: false, copies: [] }
-      : { id, address: id, error: null, acceptsGroups: true, copies },
+      ? {
+          id,
+          address: id,
+          error: { code: 'DOWN', message: 'it is down' },
+          acceptsGroups: false,
+          marks: { stops: [], isRetiring: false },
+          copies: [],
+        }
+      : {
+          id,
+          address: id,
+          error: null,
+          acceptsGroups: true,
+          marks: { stops: [], isRetiring: false },
+          copies,
+        },
   );
 }

@@ -5,7 +5,7 @@ import { decodeClientRequest } from '../../src/common/client-protocol/client-req
 import { Overloaded, RaftHost } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import type { ClientRefusal, Dial } from '../../src/transport/client-channel.ts';
-import { decodeClientAnswer, otherClientVersion } from '../../src/transport/client-handshake.ts';
+import { checkClientVersion, decodeClientAnswer } from '../../src/transport/client-handshake.ts';
 import { encodeRefusal } from '../../src/transport/handshake.ts';
 import { tcpTransport } from '../../src/transport/index.ts';
 import { Total } from '../node/nodes.ts';
@@ -86,9 +86,7 @@ describe('a client that members refuse', () => {
   );
 
   it.each([
-    ['a release without clients', encodeRefusal(otherClientVersion(1002), 2), 'other-version'],
-    ['a release that knows only version 1001', encodeRefusal(otherClientVersion(1002), 1001), null],
-    ['not-served in version 1001', encodeRefusal({ reason: 'not-served', message: '' }, 1001), null],
+    ['another version', encodeRefusal(checkClientVersion(1003), 1002), 'other-version'],
     ['overloaded', encodeRefusal({ reason: 'overloaded', message: '' }, 1002), null],
   ])('takes a refusal as final only if it cannot pass: %s', (_name, bytes, refusal) => {
     expect(decodeClientAnswer(bytes)).toMatchObject({ refusal });
@@ -106,7 +104,11 @@ it.each([
       const channel = reach(to, hello, owner);
       channel.send = (message) => {
         const { id } = decodeClientRequest(message).head;
-        const answer = encodeClientAnswer({ id, ...failed(new Overloaded(reason, 'the real cause')) });
+        const answer = encodeClientAnswer({
+          id,
+          appliedIndex: 0,
+          ...failed(new Overloaded(reason, 'the real cause')),
+        });
         clock.setTimer(1, () => owner.receive(answer));
       };
       return channel;
@@ -134,7 +136,11 @@ it.each([
       if (refusers.includes(to.id))
         channel.send = (message) => {
           const { id } = decodeClientRequest(message).head;
-          const answer = encodeClientAnswer({ id, ...failed(new Overloaded('disk-nearly-full', 'full')) });
+          const answer = encodeClientAnswer({
+            id,
+            appliedIndex: 0,
+            ...failed(new Overloaded('disk-nearly-full', 'full')),
+          });
           refusals.push(to.id);
           clock.setTimer(1, () => owner.receive(answer));
         };

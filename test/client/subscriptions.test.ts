@@ -1,10 +1,6 @@
 import { expect, it } from 'vitest';
-import {
-  type ClientAnswer,
-  decodeClientAnswer,
-  encodeClientAnswer,
-} from '../../src/common/client-protocol/client-answer.ts';
-import { decodeClientRequest, encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
+import { type ClientAnswer, decodeClientAnswer } from '../../src/common/client-protocol/client-answer.ts';
+import { encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
 import { NOTICE_ID } from '../../src/common/client-protocol/notice.ts';
 import { hooks, type TimedMeta } from '../../src/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
@@ -96,38 +92,6 @@ it('a client checks its idle connections only while it has a subscription', () =
     subscription.close();
     await sleep(2000);
     expect(checks).toBe(2 * ids.length);
-    await client.close();
-  }));
-
-it('a replica of protocol version 1001 is sent no new message, and a subscription fails clearly', () =>
-  withStreams(defaults, async ({ cluster }) => {
-    const platform = cluster.clientPlatform;
-    const sent: string[] = [];
-    const dial: Dial = (to, hello, owner) => {
-      const channel = platform.dial(to, hello, {
-        ...owner,
-        opened: (welcome) => owner.opened({ ...welcome, version: 1001 }),
-        receive(message) {
-          const { clusterId: _, ...answer } = decodeClientAnswer(message) as ClientAnswer & {
-            clusterId?: string;
-          };
-          if (answer.kind === 'news') owner.receive(encodeClientAnswer(answer));
-        },
-      });
-      return Object.assign(channel, {
-        send: (message: Uint8Array) => sent.push(decodeClientRequest(message).request.kind),
-      });
-    };
-    const { client } = new VirtualClient(cluster, ids, { platform: { ...platform, dial } });
-    await expect(client.subscribe('numbers').next()).rejects.toMatchObject({
-      reason: 'other-version',
-      message: expect.stringContaining('without subscriptions: upgrade it'),
-    });
-    const controller = new AbortController();
-    const read = client.read('total', { signal: controller.signal });
-    controller.abort();
-    await expect(read).rejects.toMatchObject({ reason: 'aborted' });
-    expect(sent).toEqual(['read']);
     await client.close();
   }));
 

@@ -83,5 +83,6 @@ it('a remote client gets no address of a child process', async () => {
   const remote = connect({ members: [{ id, address }], group: 'sql' });
   onTestFinished(() => remote.close());
   await sql.execute('SELECT 1');
-  expect([await remote.read(['direct']), await remote.read(['direct', 'writer'])]).toEqual([null, null]);
+  for (const query of [['direct'], ['direct', 'writer']])
+    await expect(remote.read(query)).rejects.toThrow('not one of sqlDatabase');
 });

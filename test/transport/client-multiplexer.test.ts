@@ -2,9 +2,9 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Multiplexer } from '../../src/transport/channels/client-multiplexer.ts';
 import { encodeRecords, pieceBytes, recordKinds } from '../../src/transport/channels/client-records.ts';
 import {
+  encodeChannelHello,
   encodeClientHello,
   encodeClientWelcome,
-  encodeSharedHello,
 } from '../../src/transport/client-handshake.ts';
 import { MalformedFrame } from '../../src/transport/errors.ts';
 import { frameHeadBytes } from '../../src/transport/frame.ts';
@@ -13,8 +13,8 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 describe('the bytes of client protocol version 1002', () => {
   it('the hello of a connection, the hello of a channel, and the welcome', () => {
-    expect(hex(encodeSharedHello())).toBe('92a76b6f6e74696b69cd03ea');
-    expect(hex(encodeClientHello({ group: 'g' }, 1002))).toBe('93a76b6f6e74696b69cd03eaa167');
+    expect(hex(encodeClientHello())).toBe('92a76b6f6e74696b69cd03ea');
+    expect(hex(encodeChannelHello({ group: 'g' }))).toBe('93a76b6f6e74696b69cd03eaa167');
     expect(hex(encodeClientWelcome({ id: 'a', clusterId: null, messageBytesMax: 1000, version: 1002 }))).toBe(
       '96a76b6f6e74696b69cd03eaa777656c636f6d65a161c0cd03e8',
     );

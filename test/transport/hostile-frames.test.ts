@@ -15,7 +15,7 @@ describe.each([
       link,
       as,
       frames,
-      seed: 2,
+      seed: 3,
     });
     expect(growthBytes).toBeLessThan(4 << 20);
     expect(leaks).toBe(0);

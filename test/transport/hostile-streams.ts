@@ -1,6 +1,7 @@
 import { encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
-import { encodeClientHello } from '../../src/transport/client-handshake.ts';
-import { encodeFrame } from '../../src/transport/frame.ts';
+import { encodeRecords, recordKinds } from '../../src/transport/channels/client-records.ts';
+import { encodeChannelHello, encodeClientHello } from '../../src/transport/client-handshake.ts';
+import { encodeFrame, frameHeadBytes } from '../../src/transport/frame.ts';
 import { encodeHello } from '../../src/transport/handshake.ts';
 import { encodeEnvelope } from '../../src/transport/wire.ts';
 import { append, envelope, identityOf } from './tcp/world.ts';
@@ -24,11 +25,11 @@ export function generator(seed: number): RandomBelow {
 }
 
 /** Returns a valid hello and valid frame bodies that the sender `id` could send to `target`. */
-function validTraffic(role: Role, id: string, target: string): { hello: Uint8Array; bodies: Uint8Array[] } {
+function validTraffic(role: Role, id: string, target: string): { hello: Uint8Array[]; bodies: Uint8Array[] } {
   if (role === 'peer') {
     const vote = { term: 9, lastLogIndex: 4, lastLogTerm: 2, leadershipTransfer: false };
     return {
-      hello: encodeHello({ sender: identityOf(id), receiver: target, lane: 'data' }),
+      hello: [encodeHello({ sender: identityOf(id), receiver: target, lane: 'data' })],
       bodies: [
         envelope(id, target, append(30)),
         envelope(id, target, { kind: 'RequestVote', ...vote }),
@@ -41,21 +42,19 @@ function validTraffic(role: Role, id: string, target: string): { hello: Uint8Arr
   const session = { index: 3, salt: '0123456789abcdef' };
   const command = Buffer.from([0xde, 0, 1, 0xa1, 0x61, 5]);
   return {
-    hello: encodeClientHello({ group: 'default' }),
+    hello: [encodeClientHello(), recordBody(recordKinds.open, encodeChannelHello({ group: 'default' }))],
     bodies: [
       encodeClientRequest(head, { kind: 'open-session' }),
       encodeClientRequest(head, { kind: 'command', session, sequence: 2, lowestUnanswered: 1, command }),
       encodeClientRequest(head, { kind: 'close-session', session }),
       encodeClientRequest(head, { kind: 'read', consistency: null, maxStalenessMs: null, query: command }),
-    ].map(withLength),
+    ].map((request) => recordBody(recordKinds.message, request)),
   };
 }
 
-/** Adds the length prefix that each client message has within a frame. */
-function withLength(message: Uint8Array): Uint8Array {
-  const length = Buffer.alloc(4);
-  length.writeUInt32BE(message.length);
-  return Buffer.concat([length, message]);
+/** Returns the body of a frame with one record of the client's first channel. */
+function recordBody(kind: number, payload: Uint8Array): Uint8Array {
+  return encodeRecords([{ kind, channel: 1, payload }]).subarray(frameHeadBytes);
 }
 
 /**
@@ -82,7 +81,7 @@ export function hostileStreams(
     genuine.set(sender, { hello, bodies });
     const startsValid = randomBelow(2) === 0;
     const turnsBadAt = startsValid ? randomBelow(2 * FRAMES_PER_CONNECTION) : 0;
-    const frames: Uint8Array[] = startsValid ? [encodeFrame(hello)] : [];
+    const frames: Uint8Array[] = startsValid ? hello.map((body) => encodeFrame(body)) : [];
     while (frames.length < FRAMES_PER_CONNECTION) {
       if (frames.length < turnsBadAt) frames.push(encodeFrame(oneOf(bodies)));
       else if (randomBelow(3) === 0) frames.push(randomBytes(1 + randomBelow(40)));

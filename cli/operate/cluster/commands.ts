@@ -275,12 +275,11 @@ If the version changes a definition to replicate: 'writes', the command first
 checks that the members agree, and afterwards waits until each has a snapshot.
 Change no handler until it has succeeded.
 
-A database that Kontiki 0.3.0 created knows only how many migrations it has had.
+A database without a journal knows only how many migrations it has had.
 --journal records the members' files as those migrations, and lists them. Check
-that list with --dry-run first. Afterwards, 0.3.0 can no longer run as a member.
+that list with --dry-run first.
 
-A database that 0.4.0 created needs --command-format 3 for shared commits.
-Afterwards, 0.4.0 can run as a client, but no longer as a member.
+A database in command format 2 needs --command-format 3 for shared commits.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;
 

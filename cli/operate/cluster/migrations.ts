@@ -135,9 +135,7 @@ async function survey(
     (one) => one?.versions.migrations,
   )?.versions;
   if (versions?.migrations === undefined)
-    throw new InvalidInput(
-      'the group has no SQLite database, or its members run Kontiki 0.3.0 or earlier: check --group',
-    );
+    throw new InvalidInput('the group has no SQLite database: check --group');
   const { journal, applied } = versions.migrations;
   const failures = members.flatMap(({ id, status }) => {
     const message = status?.versions.failedTrial?.message;

@@ -33,7 +33,6 @@ export interface Scoped {
   readonly isWhole: boolean;
 }
 
-/** Release 0.3.0 refused the invocations that get `all` or `sql` here, so no working script changes its scope. */
 export function scopeOf(command: string, args: ScopeArguments): Scope {
   if (command === 'status') return 'default-with-notes';
   if (command.startsWith('rows')) return 'machine';

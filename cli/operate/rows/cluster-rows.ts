@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import { resultOf } from '../../../src/client/admin/admin-servers.ts';
 import type { CallPlan, GroupCaller } from '../../../src/client/admin/group-caller.ts';
-import { AdminRefused } from '../../../src/common/admin/errors.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type {
@@ -16,7 +15,6 @@ import type {
   TableSummary,
 } from '../../../src/definition/admin/protocol.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
-import { messageOf } from '../../environment.ts';
 import { groupCallerFor } from '../cluster/admin-command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { CommandFailed } from '../cluster/failures.ts';
@@ -83,42 +81,22 @@ export class ClusterRows implements RowSource {
     data?: Uint8Array,
     onRepeated?: () => void,
   ): AsyncGenerator<unknown> {
-    let member = '';
-    const argumentsFor: CallPlan['arguments'] = (before, on) => {
+    const argumentsFor: CallPlan['arguments'] = (before) => {
       if (before !== null) onRepeated?.();
-      member = on;
       return { request, data };
     };
     try {
       return yield* this.#caller.call({ ...plan, arguments: argumentsFor }, { signal: this.#signal });
     } catch (error) {
-      throw explained(error, member, request.action);
+      throw explained(error);
     }
   }
 }
 
-/** A member of 0.8.0 or 0.9.0 has the operations, and refuses the actions that it lacks with this text. */
-const LATER_ACTIONS: Readonly<Record<string, string>> = {
-  import: 'import',
-  'get-by-index': '--index',
-  sample: 'import --dry-run',
-  'check-import': 'import --dry-run',
-};
-const UNKNOWN_ACTION = 'this member does not know the request';
-
-function explained(error: unknown, member: string, action: string): unknown {
-  if (action in LATER_ACTIONS && messageOf(error).includes(UNKNOWN_ACTION) && Object(error).outcomeKnown)
-    return new AdminRefused(
-      `${member} runs a release of Kontiki that has no \`kontiki rows ${LATER_ACTIONS[action]}\`. Upgrade every member first`,
-      { reason: 'unknown-operation' },
-    );
-  if (error instanceof CommandRefused)
-    return new CommandFailed(error.code, error.message, { reason: Object(error.details).reason });
-  if (!(error instanceof AdminRefused && error.reason === 'unknown-operation')) return error;
-  return new AdminRefused(
-    `${member} runs a release of Kontiki that has no \`kontiki rows\`. Upgrade every member, and activate \`replicate: 'writes'\``,
-    { reason: error.reason },
-  );
+function explained(error: unknown): unknown {
+  return error instanceof CommandRefused
+    ? new CommandFailed(error.code, error.message, { reason: Object(error.details).reason })
+    : error;
 }
 
 async function addAll(answer: AsyncIterable<unknown>, sink: RowSink): Promise<void> {

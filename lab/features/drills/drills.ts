@@ -199,8 +199,7 @@ export class Drills {
     group.replaceCheckers([]);
     const coordination = group.drivers.find((driver) => driver instanceof SimulatedCoordination);
     const checkCoordination = coordination?.beforeRebuild(created.last.index);
-    // A client of protocol version 1001 cannot always detect a new cluster (docs/guide/clients.md).
-    const mode = (scenario.network.tcp?.oldClientsPerMille ?? 0) > 0 ? null : drill.client;
+    const mode = drill.client;
     const client = mode && group.connect(OLD_CLIENT, { members, whenClusterChanges: mode });
     if (client !== null) await this.#await(useFormerCluster(client, timeoutMs).catch(() => {}));
     const hasRoom = (scenario.network.tcp?.transport.clientConnectionsMax ?? CONNECTIONS) >= CONNECTIONS;

@@ -26,7 +26,6 @@ const smallValues = {
   socketBatchBytes: [256, 1024],
   socketFlushBytes: [64, 256],
   socketWrittenSlotsMax: [1, 3],
-  channelBatchBytesMax: [128, 512],
   queuedAnswerBytesMax: [256, 2048],
   queuedEventBytesMax: [128, 1024],
   turnEventMessagesMax: [1, 2],

@@ -15,7 +15,6 @@ export function generateBusyConnections(random: SimulatedRandom): ScenarioDocume
     'keep-alive': pick(random, ['200ms', '2s']),
     reconnect: '10ms..100ms',
     ...(random.chance(500) && { resets: '0.5%' }),
-    ...(random.chance(300) && { 'old-clients': '50%' }),
   };
   const calls = { 'per-second': 8, kinds: ['large', 'visit'] };
   const document = restrictToFaultModel({

@@ -18,7 +18,6 @@ export function withTcp(random: SimulatedRandom, document: ScenarioDocument): Sc
   const tcp = {
     buffer: pick(random, ['2KiB', '8KiB', '64KiB']),
     ...(random.chance(400) ? { resets: pick(random, ['0.1%', '0.5%']) } : {}),
-    ...(random.chance(400) ? { 'old-clients': '50%' } : {}),
     ...(hasStalledClient ? { 'stalled-clients': 1 } : {}),
     ...(random.chance(300) ? { queue: pick(random, ['1KiB', '8KiB']) } : {}),
     ...(random.chance(500) ? { 'keep-alive': pick(random, ['200ms', '500ms']) } : {}),

@@ -8,9 +8,6 @@ export const tcp = section({
   resets: percentage()
     .prefault('0%')
     .describe('The probability that a connection is reset when data arrives on it.'),
-  'old-clients': percentage()
-    .prefault('0%')
-    .describe('The share of external clients that speak protocol version 1001, and so share no connections.'),
   'stalled-clients': integer(0, 100)
     .default(0)
     .describe('The number of extra clients that send requests and then hang without reading the answers.'),
@@ -35,7 +32,6 @@ export const tcp = section({
     (given): TcpSpec => ({
       bufferBytes: given.buffer,
       resetsPerMille: given.resets,
-      oldClientsPerMille: given['old-clients'],
       stalledClients: given['stalled-clients'],
       ...(given['dns-timeout'] === undefined ? {} : { dnsTimeoutMs: given['dns-timeout'] }),
       ...(given['forgets-idle'] === undefined ? {} : { forgetsIdleMs: given['forgets-idle'] }),

@@ -2,11 +2,9 @@ import { dialTiming } from '../../../src/client/options.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Resolver } from '../../../src/platform/system/node-resolver.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { parseAddress } from '../../../src/transport/address.ts';
 import type { Dial } from '../../../src/transport/client-channel.ts';
 import type { Transport } from '../../../src/transport/contract.ts';
 import { tcpDial } from '../../../src/transport/tcp/dial.ts';
-import { SoleConnection, type TcpDialSettings } from '../../../src/transport/tcp/dialled-connection.ts';
 import { TcpEndpoint } from '../../../src/transport/tcp/transport.ts';
 import { tcpSettings } from '../../../src/transport/tcp-settings.ts';
 import type { TcpSpec } from '../../scenario/feature-specs.ts';
@@ -148,15 +146,14 @@ export class TcpNetwork implements Wiring {
     const known = this.#clients.get(name);
     if (known !== undefined) return known;
     const { simulation } = this.#network;
-    const { bufferBytes, resetsPerMille, oldClientsPerMille } = this.spec;
+    const { bufferBytes, resetsPerMille } = this.spec;
     const process = new SimulatedProcess(simulation, name);
     const clock = new SimulatedClock({ simulation, name }).forProcess(process);
     // A client that stalls during a lookup would never end it, and its link would count as stalled forever.
     const resolver = stalls ? undefined : this.#resolverOf(process);
     const net = this.#stacks.forProcess({ process, bufferBytes, resetsPerMille, resolver, ...options });
-    const isOld = simulation.random.stream(`protocol of ${name}`).chance(oldClientsPerMille);
     const settings = { clock, tls: null, net, ...dialTiming };
-    const dial = isOld ? firstVersionDial(settings) : this.#checkSharing(net, tcpDial(settings));
+    const dial = this.#checkSharing(net, tcpDial(settings));
     const client = { net, clock, dial, stalls };
     this.#clients.set(name, client);
     return client;
@@ -233,29 +230,4 @@ export class TcpNetwork implements Wiring {
         );
     };
   }
-}
-
-/** Dials as release 0.1.0 does: with protocol version 1001, and one connection for each channel. */
-function firstVersionDial(settings: TcpDialSettings): Dial {
-  const activity = { sends: 0 };
-  return ({ id, address: text }, hello, owner) => {
-    const address = parseAddress(text);
-    if (typeof address === 'string') throw new Error(address);
-    const target = { id, address, settings, credentials: undefined, activity, timeoutsInARow: 0 };
-    const { channel } = new SoleConnection(target, hello, owner);
-    const noteUse = (): void => {
-      activity.sends += 1;
-    };
-    return {
-      get queuedBytes() {
-        return channel.queuedBytes;
-      },
-      send: (message) => {
-        noteUse();
-        channel.send(message);
-      },
-      expectNews: noteUse,
-      close: (reason) => channel.close(reason),
-    };
-  };
 }

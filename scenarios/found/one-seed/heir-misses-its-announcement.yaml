@@ -22,7 +22,6 @@ network:
   duplicate: 50%
   tcp:
     buffer: 2KiB
-    old-clients: 50%
     stalled-clients: 1
     keep-alive: 500ms
     handshake-timeout: 1s

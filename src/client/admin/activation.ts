@@ -3,7 +3,6 @@ import type {
   MigrationWatch,
   TrialReport,
 } from '../../common/admin/migration-progress.ts';
-import { ActivationRefused, InvalidOptions } from '../../common/errors.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { resultOf } from './admin-servers.ts';
@@ -16,7 +15,7 @@ export interface AdminActivationOptions extends RequestOptions {
   readonly stamps?: boolean | undefined;
   /** Starts the journal of a `sqlDatabase` that has none. The version must then be the active one. Default: false. */
   readonly journal?: boolean | undefined;
-  /** Also activates this command format of `sqlDatabase`. Format 3 rules out a return to 0.4.0. Default: the active one. */
+  /** Also activates this command format of `sqlDatabase`. Default: the active one. */
   readonly commandFormat?: number | undefined;
 }
 
@@ -34,7 +33,14 @@ export async function activateVersion(
   options: AdminActivationOptions,
   watcher?: MigrationWatcher,
 ): Promise<TrialReport | undefined> {
-  const given = { ...argumentsOf(options), ...(watcher && { watch: { waits: watcher.waits } }) };
+  const { dryRun, stamps, journal, commandFormat } = options;
+  const given = {
+    dryRun,
+    stamps,
+    journal,
+    commandFormat,
+    ...(watcher && { watch: { waits: watcher.waits } }),
+  };
   let latest: NodeId = '';
   const trials = new Map<NodeId, { readonly retryOf: unknown }>();
   const plan: CallPlan = {
@@ -47,38 +53,8 @@ export async function activateVersion(
       return { version, ...given, ...trials.get(on) };
     },
   };
-  try {
-    return await resultOf(caller.call(plan, options), (value) => {
-      if (typeof value === 'string') trials.set(latest, { retryOf: value });
-      else watcher?.onProgress(value as MigrationProgress);
-    });
-  } catch (error) {
-    // A leader before 0.9.0 cannot be watched. Its refusal is the cause of the error if an earlier leader was lost.
-    const isUnwatchable = [error, Object(error).cause].some((one) => lacks(one, /watch/));
-    if (watcher !== undefined && isUnwatchable) return activateVersion(caller, version, options);
-    throw explained(error, latest);
-  }
-}
-
-/** Earlier releases refuse these arguments, so they are sent only if they are needed. */
-function argumentsOf({ dryRun, stamps, journal, commandFormat }: AdminActivationOptions): object {
-  const flags = Object.entries({ dryRun, stamps, journal }).filter(([, value]) => (value ?? false) !== false);
-  return { ...Object.fromEntries(flags), ...(commandFormat !== undefined && { commandFormat }) };
-}
-
-function explained(error: unknown, leader: NodeId): unknown {
-  const lacking = lacks(error, /stamps|journal|commandFormat/);
-  if (lacking !== undefined) {
-    const why = `the leader, ${leader}, runs a release of Kontiki that has no ${lacking}: upgrade every member first`;
-    return new ActivationRefused(why, [leader], { reason: 'unsupported-version' });
-  }
-  if (lacks(error, /dryRun/) === undefined) return error;
-  const why = `the leader, ${leader}, runs a release of Kontiki that has no dry run: upgrade it first`;
-  return new ActivationRefused(why, [leader], { reason: 'no-trial-hook' });
-}
-
-/** Returns the argument that a leader has refused as unknown, if it is one of `names`. */
-function lacks(error: unknown, names: RegExp): string | undefined {
-  if (!(error instanceof InvalidOptions)) return undefined;
-  return new RegExp(`(${names.source}): no such option`).exec(error.message)?.[1];
+  return resultOf(caller.call(plan, options), (value) => {
+    if (typeof value === 'string') trials.set(latest, { retryOf: value });
+    else watcher?.onProgress(value as MigrationProgress);
+  });
 }

@@ -165,8 +165,8 @@ const KEEP_ALIVE_MS = 1000;
 
 function connectionError(refusal: ClientRefusal | null, why: string): KontikiError {
   if (refusal === 'not-trusted') return new AdminRefused(why, { reason: 'not-trusted' });
-  // Hosts and earlier releases do not call this refusal final, because any group might open later. All of them
-  // name the group that they do not serve.
+  // A host does not call this refusal final, because any group might open later. It
+  // names the group that it does not serve.
   if (refusal === 'other-version' || why.includes(`group ${ADMIN_CHANNEL}`)) {
     return new AdminRefused(
       'the admin API is not enabled: open the node or host with `serveAdmin`, and upgrade Kontiki if its release lacks that option',

@@ -17,7 +17,7 @@ export function stopPhases(host: NodeId, random: Random): Phase[] {
   let state: 'none' | 'sent' | 'acknowledged' = 'none';
   const check: Phase = (layout) => {
     const plan = planLeaderDrain(layout, host);
-    if (plan.problems.length > 0 && layout.up.get(host)?.marks?.stops.includes(token)) {
+    if (plan.problems.length > 0 && layout.up.get(host)?.marks.stops.includes(token)) {
       state = 'none';
       plan.marking = { host, change: { action: 'withdraw', token } };
     }
@@ -25,7 +25,7 @@ export function stopPhases(host: NodeId, random: Random): Phase[] {
   };
   const mark: Phase = ({ up }) => {
     const plan = new Plan();
-    const stops = up.get(host)?.marks?.stops;
+    const stops = up.get(host)?.marks.stops;
     if (stops === undefined || (state === 'acknowledged' && stops.includes(token))) return plan;
     // A mark whose acknowledgement was lost is repeated, so that its token can still be withdrawn.
     const next = state === 'sent' ? token : Buffer.from(random.bytes(8)).toString('hex');
@@ -59,7 +59,7 @@ export function releasePhase(host: NodeId): Phase {
   return ({ up, hosts }) => {
     const plan = new Plan();
     plan.requireAnswers(hosts.filter(({ id }) => id === host));
-    if (up.get(host)?.marks !== undefined && !isReleased)
+    if (up.has(host) && !isReleased)
       plan.marking = { host, change: { action: 'release' }, onDone: () => (isReleased = true) };
     return plan;
   };

@@ -76,7 +76,14 @@ export class HostCaller {
       if (error === undefined || (id === '' ? addresses.has(address) : answers.has(id))) continue;
       addresses.add(address);
       const { code, message } = error;
-      answers.set(id || address, { id, address, error: { code, message }, acceptsGroups: false, copies: [] });
+      answers.set(id || address, {
+        id,
+        address,
+        error: { code, message },
+        acceptsGroups: false,
+        marks: { stops: [], isRetiring: false },
+        copies: [],
+      });
     }
     return layoutOf([...answers.values()]);
   }

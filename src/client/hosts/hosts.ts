@@ -102,7 +102,7 @@ export class Hosts {
       : stopPhases(host, this.#caller.servers.settings.random);
     let isRecorded = false;
     const watch: Phase = (layout) => {
-      isRecorded = layout.up.get(host)?.marks !== undefined;
+      isRecorded = layout.up.has(host);
       return new Plan();
     };
     const result = await this.#run(
@@ -112,7 +112,7 @@ export class Hosts {
       !options.replicas,
     );
     if (isRecorded) return result;
-    const message = `${host} is down or runs an earlier release, so it has not recorded the drain. Other operations cannot see that it is drained.`;
+    const message = `${host} is down, so it has not recorded the drain. Other operations cannot see that it is drained.`;
     return { ...result, notes: [{ kind: 'drain-not-recorded', groups: [], message }, ...result.notes] };
   }
 

@@ -83,10 +83,10 @@ export function whyUnavailable({ clusterIds, leader, isSettled }: GroupLayout): 
 }
 
 /** Whether a plain drain has reported, or is about to report, that the host can stop. */
-export const isStopping = (host?: HostAnswer): boolean => (host?.marks?.stops.length ?? 0) > 0;
+export const isStopping = (host?: HostAnswer): boolean => (host?.marks.stops.length ?? 0) > 0;
 
 /** Whether the host has a mark of either kind, and so gets no replicas. */
-export const isDrained = (host?: HostAnswer): boolean => isStopping(host) || host?.marks?.isRetiring === true;
+export const isDrained = (host?: HostAnswer): boolean => isStopping(host) || host?.marks.isRetiring === true;
 
 /** The value of `REPLACES` for a learner that becomes an additional voter. It is not a valid id. */
 export const NO_MEMBER = '+';

@@ -49,7 +49,7 @@ export function summaryOf(layout: Layout): Placement {
     id: host.id,
     address: host.address,
     zone: host.zone ?? null,
-    drained: host.marks?.isRetiring ? ('replicas' as const) : isStopping(host) ? ('leaders' as const) : null,
+    drained: host.marks.isRetiring ? ('replicas' as const) : isStopping(host) ? ('leaders' as const) : null,
     replicas: 0,
     leaders: 0,
     leftovers: 0,

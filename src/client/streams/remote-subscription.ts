@@ -3,7 +3,8 @@ import type { AddressedShipment } from '../../common/client-protocol/event-messa
 import type { Closed } from '../../common/errors.ts';
 import type { BufferedSubscription, EventSource } from '../../common/subscriptions/buffered-subscription.ts';
 import { Compacted } from '../../common/subscriptions/cursor-errors.ts';
-import type { Outcome, ReplicaLink } from '../replica-link.ts';
+import type { ClusterId } from '../../raft/identity.ts';
+import type { Outcome } from '../replica-link.ts';
 import { RoutedStream, type StreamParts } from './routed-stream.ts';
 
 /** A client's subscription. On another replica, it continues from its cursor. */
@@ -28,12 +29,7 @@ export class RemoteSubscription extends RoutedStream implements EventSource {
     this.#subscription.interrupt({ error });
   }
 
-  protected requestFor({ id, topology }: ReplicaLink): StreamRequest | null {
-    const clusterId = topology?.clusterId;
-    if (typeof clusterId !== 'string') {
-      this.fail(`${id} runs a release of kontiki without subscriptions: upgrade it`, 'other-version');
-      return null;
-    }
+  protected requestFor(clusterId: ClusterId): StreamRequest | null {
     if (!this.#subscription.bindTo(clusterId)) return null;
     const request = this.#subscription.request();
     this.#sequence = request.after ?? 0;

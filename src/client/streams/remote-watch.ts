@@ -3,12 +3,9 @@ import { Closed } from '../../common/errors.ts';
 import type { Feed, FeedSource } from '../../common/watches/feed.ts';
 import { parseResult } from '../../common/watches/protocol.ts';
 import { ownCopy } from '../../platform/bytes/own-copy.ts';
-import type { Outcome, ReplicaLink } from '../replica-link.ts';
+import type { Outcome } from '../replica-link.ts';
 import { isUnknownQuery, UnknownQuery } from '../unknown-query.ts';
 import { RoutedStream, type StreamParts } from './routed-stream.ts';
-
-/** How long a watch waits for a route to the leader, if the follower that it reaches instead has no watches. */
-const FOLLOWER_WAIT_MS = 3000;
 
 /** Connects the feed of a client's equal watches to a replica. */
 export class RemoteWatch extends RoutedStream implements FeedSource {
@@ -16,8 +13,6 @@ export class RemoteWatch extends RoutedStream implements FeedSource {
   protected readonly noun = 'watch';
   readonly #feed: Feed;
   readonly #refusal: () => Closed | null;
-  /** The time since which the route has led only to replicas without watches. */
-  #refusedSince: number | null = null;
   /** Present while the replicas that the watch has asked lack its query. */
   #unknownQuery: UnknownQuery | null = null;
 
@@ -51,16 +46,7 @@ export class RemoteWatch extends RoutedStream implements FeedSource {
     this.#feed.fail(error);
   }
 
-  protected requestFor({ id, notice }: ReplicaLink): StreamRequest | null {
-    const { clock, cluster } = this.dispatcher;
-    this.#refusedSince = notice.takesWatches ? null : (this.#refusedSince ?? clock.now());
-    if (this.#refusedSince === null) return { kind: 'watch', ...this.#feed.request() };
-    // During an election, the route leads to any member for a moment.
-    const mayMoveOn =
-      cluster.leader === null ||
-      (cluster.leader.id !== id && clock.now() - this.#refusedSince < FOLLOWER_WAIT_MS);
-    if (mayMoveOn) this.retry();
-    else this.fail(`${id} runs a release of kontiki without watches: upgrade it`, 'other-version');
-    return null;
+  protected requestFor(): StreamRequest {
+    return { kind: 'watch', ...this.#feed.request() };
   }
 }

@@ -3,6 +3,7 @@ import type { StreamRequest } from '../../common/client-protocol/client-request.
 import { Closed, NotLeader, ReadFailed } from '../../common/errors.ts';
 import { describeStarting, describeStuck } from '../../common/subscriptions/describe-unserved.ts';
 import type { ReaderTurns } from '../../common/subscriptions/reader-turns.ts';
+import type { ClusterId } from '../../raft/identity.ts';
 import type { Dispatcher } from '../dispatcher.ts';
 import type { Outcome, ReplicaLink, ResponseHandler } from '../replica-link.ts';
 
@@ -113,8 +114,8 @@ export abstract class RoutedStream implements ResponseHandler {
     return isStarting ? `${describeStarting(link.id)}; ${whyNoLeader}` : whyNoLeader;
   }
 
-  /** Returns the request that attaches the stream to this replica, or null if the stream has failed or waits instead. */
-  protected abstract requestFor(link: ReplicaLink): StreamRequest | null;
+  /** Returns the request that attaches the stream to a replica of this cluster, or null if the stream has failed instead. */
+  protected abstract requestFor(clusterId: ClusterId): StreamRequest | null;
 
   /** Returns the error for an outcome that is no failure, but ends the stream. */
   protected errorOf({ kind }: Outcome): Error {
@@ -171,8 +172,9 @@ export abstract class RoutedStream implements ResponseHandler {
 
   #attach(link: ReplicaLink): void {
     // A link that has just been closed remains the route until the view has handled that.
-    if (link.topology === null || link.topology.clusterId === null) return;
-    const request = this.requestFor(link);
+    const clusterId = link.topology?.clusterId ?? null;
+    if (clusterId === null) return;
+    const request = this.requestFor(clusterId);
     if (request === null) return;
     this.dispatcher.cluster.isUsed = true;
     const tooLarge = link.send(request, 1, this);

@@ -7,8 +7,9 @@ import { HeaderWriter } from '../../transport/wire/header-writer.ts';
 import { readMembers, writeMembers } from '../../transport/wire/membership.ts';
 import type { SessionRefusal } from '../sessions/session-outcome.ts';
 import type { SessionId } from '../sessions/session-record.ts';
-import { type Failure, failureOf, firstVersionOf, readFailure, writeFailure } from './client-failure.ts';
+import { type Failure, failureOf, readFailure, writeFailure } from './client-failure.ts';
 import { type EventMessage, encodeEventMessage, readEventMessage } from './event-message.ts';
+import { encodeNotice, isNotice, type Notice, readNotice } from './notice.ts';
 
 /**
  * A message from a replica to a client. On the wire it is a MessagePack array with fixed positions, followed
@@ -17,14 +18,15 @@ import { type EventMessage, encodeEventMessage, readEventMessage } from './event
 export type ClientAnswer =
   | (TopologyUpdate & { readonly kind: 'news' })
   | EventMessage
+  | { readonly kind: 'notice'; readonly notice: Notice }
   /** The outcome of the request with this `id`. */
   | ({
       readonly id: number;
       /**
        * The highest log index that the answer can reflect. The client sends it back with later reads, so that
-       * they do not see an earlier state. Absent in version 1001.
+       * they do not see an earlier state.
        */
-      readonly appliedIndex?: Index | undefined;
+      readonly appliedIndex: Index;
     } & RequestOutcome);
 
 /**
@@ -43,10 +45,10 @@ export interface TopologyUpdate {
    */
   readonly membersSince: Index;
   /**
-   * The cluster id of the replica's group, or null if it has none yet. Absent in version 1001. The id in the
+   * The cluster id of the replica's group, or null if it has none yet. The id in the
    * handshake cannot replace it: that one belongs to the endpoint, which a host's groups share.
    */
-  readonly clusterId?: ClusterId | null;
+  readonly clusterId: ClusterId | null;
 }
 
 export type RequestOutcome =
@@ -67,34 +69,29 @@ export type RequestOutcome =
   | { readonly kind: 'compacted'; readonly sequence: number }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
-/** Whether a connection of this protocol version carries applied indexes, cluster ids and all error reasons. */
-export function isExtendedVersion(version: number | undefined): boolean {
-  return version !== undefined && version >= 1002;
-}
-
 export function failed(error: unknown): RequestOutcome {
   return { kind: 'failed', failure: failureOf(error) };
 }
 
 export function encodeClientAnswer(answer: ClientAnswer): Uint8Array {
   if (answer.kind === 'events') return encodeEventMessage(answer);
+  if (answer.kind === 'notice') return encodeNotice(answer.notice);
   if (answer.kind !== 'news') return encodeOutcome(answer.id, answer, answer.appliedIndex);
   const writer = new HeaderWriter().checkedText(answer.kind).integer('term', answer.term);
   writeMembers(answer.leader === null ? null : [answer.leader], writer);
   writeMembers(answer.members, writer);
-  writer.integer('membersSince', answer.membersSince);
-  if (answer.clusterId !== undefined) writer.hexIdOrNull('clusterId', answer.clusterId);
-  return writer.pack();
+  return writer
+    .integer('membersSince', answer.membersSince)
+    .hexIdOrNull('clusterId', answer.clusterId)
+    .pack();
 }
 
-/**
- * Encodes the answer to the request with this `id`.
- *
- * @param appliedIndex - Omit it for a client of version 1001.
- */
-export function encodeOutcome(id: number, answer: RequestOutcome, appliedIndex?: Index): Uint8Array {
-  const writer = new HeaderWriter().checkedText(answer.kind).integer('id', id);
-  if (appliedIndex !== undefined) writer.integer('appliedIndex', appliedIndex);
+/** Encodes the answer to the request with this `id`. */
+export function encodeOutcome(id: number, answer: RequestOutcome, appliedIndex: Index): Uint8Array {
+  const writer = new HeaderWriter()
+    .checkedText(answer.kind)
+    .integer('id', id)
+    .integer('appliedIndex', appliedIndex);
   switch (answer.kind) {
     case 'session-opened':
       writer.integer('session', answer.session.index, 1).hexId('salt', answer.session.salt);
@@ -111,10 +108,7 @@ export function encodeOutcome(id: number, answer: RequestOutcome, appliedIndex?:
     case 'compacted':
       return writer.integer('sequence', answer.sequence).pack();
     case 'failed':
-      return writeFailure(
-        appliedIndex === undefined ? firstVersionOf(answer.failure) : answer.failure,
-        writer,
-      ).pack();
+      return writeFailure(answer.failure, writer).pack();
   }
 }
 
@@ -128,32 +122,31 @@ export function decodeClientAnswer(message: Uint8Array): ClientAnswer {
   const count = reader.arrayLength('answer');
   const kind = reader.text('kind');
   if (kind === 'events') return readEventMessage(reader, count, message);
-  const isExtended = count - 1 === FIELD_COUNTS[kind as Reply['kind']];
-  const answer =
-    kind === 'news' ? readTopologyUpdate(reader, isExtended) : readOutcome(reader, kind, message, isExtended);
-  if (!isExtended && count !== FIELD_COUNTS[answer.kind])
+  if (isNotice(kind, count)) return { kind: 'notice', notice: readNotice(reader, message) };
+  const answer = kind === 'news' ? readTopologyUpdate(reader) : readOutcome(reader, kind, message);
+  if (count !== FIELD_COUNTS[answer.kind])
     throw new MalformedFrame(`an answer of kind ${kind} has the wrong number of fields: ${count}`);
   const rest = 'payload' in answer ? 0 : message.length - reader.position;
   if (rest !== 0) throw new MalformedFrame(`${rest} unexpected bytes follow the answer`);
   return answer;
 }
 
-type Reply = Exclude<ClientAnswer, EventMessage>;
+type Reply = Exclude<ClientAnswer, { readonly kind: 'events' | 'notice' }>;
 
-/** The number of fields in each kind of answer in version 1001, including the kind. Version 1002 adds one. */
+/** The number of fields in each kind of answer, including the kind. */
 const FIELD_COUNTS: Readonly<Record<Reply['kind'], number>> = {
-  news: 5,
-  'session-opened': 5,
-  'session-closed': 2,
-  applied: 3,
-  refused: 4,
-  answered: 2,
-  long: 2,
-  compacted: 3,
-  failed: 6,
+  news: 6,
+  'session-opened': 6,
+  'session-closed': 3,
+  applied: 4,
+  refused: 5,
+  answered: 3,
+  long: 3,
+  compacted: 4,
+  failed: 7,
 };
 
-function readTopologyUpdate(reader: HeaderReader, hasClusterId: boolean): Reply {
+function readTopologyUpdate(reader: HeaderReader): Reply {
   const term = reader.integer('term');
   const leaders = reader.skipNull() ? null : readMembers(reader);
   if (leaders !== null && leaders.length !== 1)
@@ -165,13 +158,13 @@ function readTopologyUpdate(reader: HeaderReader, hasClusterId: boolean): Reply 
     leader: leaders?.[0] ?? null,
     members,
     membersSince: reader.integer('membersSince'),
-    ...(hasClusterId ? { clusterId: reader.hexIdOrNull('clusterId') } : {}),
+    clusterId: reader.hexIdOrNull('clusterId'),
   };
 }
 
-function readOutcome(reader: HeaderReader, kind: string, message: Uint8Array, hasIndex: boolean): Reply {
+function readOutcome(reader: HeaderReader, kind: string, message: Uint8Array): Reply {
   const id = reader.integer('id');
-  const appliedIndex = hasIndex ? reader.integer('appliedIndex') : undefined;
+  const appliedIndex = reader.integer('appliedIndex');
   switch (kind) {
     case 'session-opened': {
       const session = { index: reader.integer('session', 1), salt: reader.hexId('salt') };

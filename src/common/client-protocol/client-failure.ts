@@ -18,7 +18,7 @@ import {
 export interface Failure {
   readonly code: string;
   readonly message: string;
-  /** The error's `reason`, or empty if it has none. Version 1001 sends it only for `Overloaded`. */
+  /** The error's `reason`, or empty if it has none. */
   readonly reason: string;
   /**
    * For a `TooStale` error, the most milliseconds by which the replica's state may be stale. Null for other
@@ -26,8 +26,6 @@ export interface Failure {
    */
   readonly provenMs: number | null;
 }
-
-const OVERLOADED = new Overloaded('queued-bytes', '').code;
 
 /**
  * The functions that recreate a replica's error on the client, keyed by error code. Only errors with these
@@ -41,7 +39,7 @@ const errorFactories: ReadonlyMap<string, (failure: Failure) => KontikiError> = 
   [new ReadFailed('').code, ({ message }) => new ReadFailed(message)],
   [new InvalidOptions([]).code, ({ message }) => new InvalidOptions([message])],
   [new TooStale(0, null).code, ({ provenMs }) => new TooStale(0, provenMs)],
-  [OVERLOADED, ({ message }) => new Overloaded('queued-bytes', message)],
+  [new Overloaded('queued-bytes', '').code, ({ message }) => new Overloaded('queued-bytes', message)],
 ] as [string, (failure: Failure) => KontikiError][]);
 
 /** Returns whether the error can be sent to a client with its class preserved. */
@@ -71,11 +69,6 @@ export function errorOf(failure: Failure): KontikiError {
   // with the message of the replica's original error.
   error.message = failure.message;
   return 'reason' in error ? Object.assign(error, { reason: failure.reason || 'unspecified' }) : error;
-}
-
-/** Returns the failure as version 1001 of the protocol sends it. */
-export function firstVersionOf(failure: Failure): Failure {
-  return failure.code === OVERLOADED ? failure : { ...failure, reason: '' };
 }
 
 export function writeFailure(

@@ -37,12 +37,12 @@ export type ClientRequest =
   | StreamRequest;
 
 /**
- * The requests that version 1002 adds. They have no timeout. A subscription is answered with event messages, and with
+ * The requests that have no timeout. A subscription is answered with event messages, and with
  * an outcome only if the replica ends it. The others carry the id of an earlier request, and get no answer.
  */
 export type StreamRequest =
   | ({ readonly kind: 'subscribe' } & SubscriptionRequest)
-  /** Send it only if the replica's notice allows it. Its messages are outcomes of the kind `answered`, all with its id. */
+  /** Its messages are outcomes of the kind `answered`, all with its id. */
   | ({ readonly kind: 'watch' } & WatchRequest)
   | { readonly kind: 'credit'; readonly credit: number }
   /** Ends a subscription or a watch, or aborts the signal of a query. */
@@ -56,11 +56,10 @@ export interface RequestHead {
   /** How long the client waits for the answer, in milliseconds. */
   readonly timeoutMs: number;
   /**
-   * For a read, the lowest applied index at which a `local` read may be answered. Absent in version 1001 and
-   * in other requests.
+   * For a read, the lowest applied index at which a `local` read may be answered. Other requests do not send it.
    */
   readonly appliedIndexMin?: Index | undefined;
-  /** Marks a `command` or `open-session` as high-priority. Send it only if the replica's notice allows it. */
+  /** Marks a `command` or `open-session` as high-priority. */
   readonly isHighPriority?: boolean | undefined;
 }
 
@@ -101,7 +100,7 @@ export function encodeClientRequest(
     case 'short-read':
     case 'read': {
       const { consistency, maxStalenessMs, query } = request;
-      if (appliedIndexMin !== undefined) writer.integer('appliedIndexMin', appliedIndexMin);
+      writer.integer('appliedIndexMin', appliedIndexMin ?? 0);
       if (consistency === null) writer.nullValue();
       else writer.checkedText(consistency);
       if (maxStalenessMs === null) writer.nullValue();
@@ -123,9 +122,9 @@ export function decodeClientRequest(message: Uint8Array): { head: RequestHead; r
   const timeoutMs = reader.integer('timeoutMs', 1);
   const kind = reader.text('kind');
   const hasExtraField = count - 1 === FIELD_COUNTS.get(kind);
-  const hasIndex = hasExtraField && (kind === 'read' || kind === 'short-read');
+  const hasIndex = kind === 'read' || kind === 'short-read';
   const hasPriority = hasExtraField && (kind === 'command' || kind === 'open-session');
-  if (!hasIndex && !hasPriority && count !== FIELD_COUNTS.get(kind)) {
+  if (!hasPriority && count !== FIELD_COUNTS.get(kind)) {
     throw new MalformedFrame(`invalid request: kind ${JSON.stringify(kind)} with ${count} fields`);
   }
   const head = {
@@ -185,15 +184,15 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
 }
 
 /**
- * The number of fields in each kind of request, including the id, the timeout and the kind. Version 1002 adds one to
- * a read, and a high-priority request has one more.
+ * The number of fields in each kind of request, including the id, the timeout and the kind. A
+ * high-priority request has one more.
  */
 const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['open-session', 3],
   ['close-session', 5],
   ['command', 7],
-  ['read', 5],
-  ['short-read', 5],
+  ['read', 6],
+  ['short-read', 6],
   ['subscribe', 8],
   ['watch', 6],
   ['credit', 4],

@@ -1,18 +1,14 @@
-import { encodeOutcome } from './client-answer.ts';
+import { MalformedFrame } from '../../transport/errors.ts';
+import { EXPECTED_NOTICE_BYTES } from '../../transport/previous-release.ts';
+import type { HeaderReader } from '../../transport/wire/header-reader.ts';
+import { HeaderWriter } from '../../transport/wire/header-writer.ts';
 
-/**
- * What a replica announces at the start of each channel, and again when `isStuck` changes. The notice has the form of an
- * answer to request 0, which no client makes and earlier clients ignore, so it needs no new protocol version.
- */
+/** What a replica announces at the start of each channel, and again when `isStuck` changes. */
 export interface Notice {
   /** Unless this is `none`, the client may send the requests `short-read` and `withdraw`. */
   readonly longQueries: LongQueries;
-  /** Whether the client may mark requests as high-priority. An earlier release would close the channel. */
-  readonly takesPriority: boolean;
-  /** Whether the client may send the request `barrier`. It also means that reads are linearizable by default. */
+  /** Whether reads are linearizable by default, so that the request `barrier` can take the place of one. */
   readonly takesBarriers: boolean;
-  /** Whether the client may send the request `watch`. */
-  readonly takesWatches: boolean;
   /** Whether the replica is neither current nor catching up, so that its subscriptions and watches may be stale. */
   readonly isStuck: boolean;
 }
@@ -23,42 +19,38 @@ export interface Notice {
  */
 export type LongQueries = 'none' | 'some' | 'all';
 
-export const NOTICE_ID = 0;
-/** The defaults for a replica that has sent no notice. */
-export const NO_NOTICE: Notice = {
-  longQueries: 'none',
-  takesPriority: false,
-  takesBarriers: false,
-  takesWatches: false,
-  isStuck: false,
-};
+/** The values until a replica's notice has arrived. */
+export const NO_NOTICE: Notice = { longQueries: 'none', takesBarriers: false, isStuck: false };
 
-/** On the wire, the notice has one byte for each field, and a missing byte means false. The first is an index into this list. */
+// On the wire, the notice is an answer of the kind `answered` to request 0, without an applied index. Its payload has one byte
+// for each field, and a missing byte means false.
+const KIND = 'answered';
+const FIELD_COUNT = 2;
+const LONG_QUERIES_AT = 0;
+const BARRIERS_AT = 2;
+const STUCK_AT = 4;
 const SCOPES: readonly LongQueries[] = ['none', 'some', 'all'];
 
-export function encodeNotice({
-  longQueries,
-  takesPriority,
-  takesBarriers,
-  takesWatches,
-  isStuck,
-}: Notice): Uint8Array {
-  const payload = Uint8Array.of(
-    SCOPES.indexOf(longQueries),
-    Number(takesPriority),
-    Number(takesBarriers),
-    Number(takesWatches),
-    ...(isStuck ? [1] : []),
-  );
-  return encodeOutcome(NOTICE_ID, { kind: 'answered', payload });
+export function encodeNotice({ longQueries, takesBarriers, isStuck }: Notice): Uint8Array {
+  const payload = new Uint8Array(isStuck ? STUCK_AT + 1 : STUCK_AT);
+  for (const at of EXPECTED_NOTICE_BYTES) payload[at] = 1;
+  payload[LONG_QUERIES_AT] = SCOPES.indexOf(longQueries);
+  payload[BARRIERS_AT] = Number(takesBarriers);
+  if (isStuck) payload[STUCK_AT] = 1;
+  return new HeaderWriter().checkedText(KIND).integer('id', 0).pack([payload]);
 }
 
-export function decodeNotice(payload: Uint8Array): Notice {
+export function isNotice(kind: string, fieldCount: number): boolean {
+  return kind === KIND && fieldCount === FIELD_COUNT;
+}
+
+/** Reads the rest of a notice, after its kind. */
+export function readNotice(reader: HeaderReader, message: Uint8Array): Notice {
+  if (reader.integer('id') !== 0) throw new MalformedFrame('an answer lacks its applied index');
+  const payload = message.subarray(reader.position);
   return {
-    longQueries: SCOPES[payload[0] ?? 0] ?? 'none',
-    takesPriority: payload[1] === 1,
-    takesBarriers: payload[2] === 1,
-    takesWatches: payload[3] === 1,
-    isStuck: payload[4] === 1,
+    longQueries: SCOPES[payload[LONG_QUERIES_AT] ?? 0] ?? 'none',
+    takesBarriers: payload[BARRIERS_AT] === 1,
+    isStuck: payload[STUCK_AT] === 1,
   };
 }

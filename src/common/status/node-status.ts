@@ -98,8 +98,8 @@ export interface NodeStatus {
   readonly certificates?: readonly CertificateStatus[];
   /** Present if the transport listens on all interfaces, and advertises no other address. */
   readonly listensEverywhere?: true;
-  /** The replica's `raft` options of these names. Absent in the status of a member of 0.10.0 or earlier. */
-  readonly timing?: { readonly heartbeatIntervalMs: number; readonly electionTimeoutMinMs: number };
+  /** The replica's `raft` options of these names. */
+  readonly timing: { readonly heartbeatIntervalMs: number; readonly electionTimeoutMinMs: number };
 }
 
 export interface DefinitionStatus {

@@ -8,7 +8,7 @@ export interface Reading {
   /** Whether the instance found its clock behind the job's record. `wall` cannot show that, because it may be old. */
   readonly isBehind: boolean;
   readonly spec: ScheduleSpec;
-  /** Whether a long lease holds the reading. Undefined for release 0.3.0, which ignores this field and the next. */
+  /** Whether a long lease holds the reading. A stored reading may lack this field and the next. */
   readonly isResting: boolean | undefined;
   /** The lease of the instance's previous reading, or 0. */
   readonly replaces: number | undefined;

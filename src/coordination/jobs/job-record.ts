@@ -2,8 +2,8 @@ import type { Steps } from '../machine/work.ts';
 import type { Schedule, ScheduleSpec } from './schedule.ts';
 
 /**
- * The progress of one job. It is stored as JSON, and other releases must be able to read it. Release 0.3.0 ignores the
- * optional fields, and copies them when it writes the record.
+ * The progress of one job. It is stored as JSON, and other releases must be able to read it. A record
+ * that release 0.3.0 stored lacks the optional fields.
  */
 export interface JobRecord {
   /** The schedule that all instances follow, even those that declare another. */

@@ -93,7 +93,6 @@ export class JobReporter {
 
   #warn({ job, reason, code }: JobProblem, message: string, err: unknown): void {
     const level = reason === 'abandoned' ? 'error' : 'warn';
-    // A service always has a logger, and programs of release 0.3.0 may listen for the warning.
     emitWarning(message, code);
     this.#log.write(`${reason} ${messageOf(err)}`, level, () => [{ job, reason, err }, message]);
   }

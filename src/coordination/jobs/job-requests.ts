@@ -137,10 +137,7 @@ export class JobRequests {
 async function requireInstance(name: string, locks: Locks, signal: AbortSignal): Promise<void> {
   const prefix = readingPrefixOf(name);
   const readings = readingsIn(prefix, await locks.list({ prefix, signal, consistency: 'linearizable' }));
-  if (readings.some(({ isResting }) => isResting !== undefined)) return;
-  const why =
-    readings.length === 0
-      ? 'no running instance has scheduled a job of that name'
-      : 'its instances run release 0.3.0, which has no manual runs';
+  if (readings.length > 0) return;
+  const why = 'no running instance has scheduled a job of that name';
   throw new CoordinationRefused('invalid', `job ${JSON.stringify(name)} cannot be run: ${why}`);
 }

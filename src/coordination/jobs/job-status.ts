@@ -40,7 +40,7 @@ export interface JobStatus {
   } | null;
   /** Whether a manual run has been requested, and has not started. */
   readonly isRequested: boolean;
-  /** Null if no attempt has ended yet, or if the latest ran on release 0.3.0. */
+  /** Null if no attempt has ended yet, or if its outcome was not recorded. */
   readonly last: JobOutcome | null;
   /** The number of attempts that have failed since the last success. */
   readonly consecutiveFailures: number;

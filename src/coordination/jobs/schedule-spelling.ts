@@ -1,4 +1,4 @@
-// Cron has many dialects. Instances of earlier releases parse the schedule in a job's record too, so another dialect is
+// Cron has many dialects. Other instances parse the schedule in a job's record too, so another dialect is
 // rewritten to the one that they know. Only a spelling that they refuse is rewritten: the others keep their meaning.
 import { invalid } from '../arguments.ts';
 import { EXPRESSION_LENGTH_MAX, type Schedule, scheduleOf } from './schedule.ts';

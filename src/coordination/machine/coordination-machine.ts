@@ -1,4 +1,4 @@
-import { memoryHooks, requestHooks } from '../../common/memory-hooks.ts';
+import { memoryHooks } from '../../common/memory-hooks.ts';
 import {
   hooks,
   InvalidOptions,
@@ -115,8 +115,6 @@ export class CoordinationMachine
         },
       },
       clusterChanged: (meta) => runSteps(this.#clock, this.#onClusterChanged(meta)),
-      // No command carries a message. The limits of a `Coordinator` keep its own commands far below any heap.
-      ...{ [requestHooks]: { standIn: () => null } },
     };
     const heap = heapOf(options.platform);
     if (heap !== null)

@@ -5,14 +5,7 @@ import { asError } from '../../platform/thrown-value.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { CORRECTION, correctRow, refusalOfCorrection } from '../admin/corrections.ts';
 import { IMPORT, importRows } from '../admin/imports.ts';
-import {
-  type Envelope,
-  NAME_PATTERN,
-  type Outcome,
-  openEnvelope,
-  refusalOutcome,
-  STAND_IN,
-} from '../envelope.ts';
+import { type Envelope, NAME_PATTERN, type Outcome, openEnvelope, refusalOutcome } from '../envelope.ts';
 import { parseTimerName } from '../handler-meta.ts';
 import { Handlers } from '../handlers.ts';
 import { EXPIRY_TIMER } from '../idempotency.ts';
@@ -172,8 +165,7 @@ export class TableDraft implements Draft {
       const decoded = this.#codec.decode(bytes);
       if (isInSession) hash = hashData(decoded);
       const call = openEnvelope(decoded);
-      const isValid =
-        this.#handlers.plan.commands.has(call[1]) || NAME_PATTERN.test(call[1]) || call[1] === STAND_IN;
+      const isValid = this.#handlers.plan.commands.has(call[1]) || NAME_PATTERN.test(call[1]);
       return { call: isValid ? call : malformedCall(), hash };
     } catch (error) {
       return { call: error instanceof CommandRefused ? error : malformedCall(), hash };
@@ -209,8 +201,6 @@ export class TableDraft implements Draft {
   }
 
   #command(call: Envelope): Outcome {
-    if (call[1] === STAND_IN && typeof call[2] === 'string')
-      throw new CommandFailed(call[2], { reason: 'short-of-memory' });
     const outcome = this.#shortages.command(this.#context.shortage(), () => this.#outcomeOf(call));
     if (outcome[0] === 1) this.#handlers.idempotent.startTimer(this.#meta);
     return outcome;

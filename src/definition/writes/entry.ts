@@ -47,7 +47,7 @@ export function isEntryOf(entry: unknown, call: unknown): boolean {
   return isWritesEntry(entry) && entry[2] === hashData(call);
 }
 
-/** A failure travels as a refusal, which the sessions and clients of every release can carry. */
+/** A failure travels as a refusal, which sessions and clients can carry. */
 export function failureOutcome(error: Error): Outcome {
   const reason = error instanceof CommandFailed ? error.reason : 'handler-failed';
   return [0, storedMessage(error), { reason, [FAILURE_MARK]: true }];

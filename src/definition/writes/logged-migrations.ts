@@ -52,7 +52,7 @@ export class LoggedMigrations {
   }
 
   /**
-   * A migration that writes nothing has no records, so the earlier releases can read the log until the activation. It does
+   * A migration that writes nothing has no records. It does
    * need an empty one if a deposed leader has left parts, because they would otherwise be applied.
    */
   async record(migration: Migration): Promise<void> {

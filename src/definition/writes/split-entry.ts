@@ -28,7 +28,7 @@ const DEPTH_MAX = 20;
 
 /**
  * Returns null unless the entry holds an accepted command whose result has only the usual types. Decoding such a result and
- * encoding it again gives the same bytes. That matters because sessions are part of a snapshot, and earlier releases do both.
+ * encoding it again gives the same bytes. That matters because sessions are part of a snapshot, whose bytes the members compare.
  */
 export function splitEntry(bytes: Uint8Array): SplitEntry | null {
   if (bytes[0] !== Tag.array + 6 || bytes[1] !== ENTRY_FORMAT) return null;

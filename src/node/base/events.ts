@@ -44,6 +44,8 @@ export interface RaftNodeEvents {
   ];
   /** Another node asked this replica to admit it to the cluster. Emitted again when the answer changes. */
   newcomer: [CoreEventPayload<'newcomer'>];
+  /** The release of `peer` cannot share a cluster with this one, so its messages are dropped until it restarts. */
+  'peer-refused': [{ readonly peer: NodeId; readonly message: string }];
   /** A membership change made progress. Emitted on the leader. */
   'membership-progress': [CoreEventPayload<'membership-progress'>];
   'membership-ended': [CoreEventPayload<'membership-ended'>];

@@ -38,6 +38,7 @@ export interface WaitingBoot {
     readonly retirement?: { readonly report: string | null };
     readonly diagnostics: { whyNotAdmitted(): string; whySilent(ids: readonly NodeId[]): string[] };
   };
+  readonly releases?: { refusalOf(id: NodeId): string | null };
   readonly boots?: { readonly rollbacks: { readonly report: string | null } };
   readonly gate?: { readonly isClosed: boolean };
   readonly agreement?: { readonly whyProposalsAreHeld: string | null };

@@ -20,8 +20,8 @@ export interface AddressAnnouncerActions {
 }
 
 /**
- * Announces this replica's address to peers that cannot know it. The announcement is a `JoinRequest`, which
- * every release understands. There are two cases:
+ * Announces this replica's address to peers that cannot know it. The announcement is a `JoinRequest`.
+ * There are two cases:
  *
  * - A leader announces itself to members that do not respond. A member that was down while the others moved
  *   or were replaced receives the leader's messages but has no address to reply to, and only the leader can

@@ -190,8 +190,7 @@ export class Bootstrapping {
 
   /**
    * Sends this replica's metadata to the bootstrap coordinator, for the first configuration. It travels in a
-   * `JoinRequest`, because `BootstrapAnswer` has no field for it. A coordinator of an earlier release ignores
-   * the request.
+   * `JoinRequest`, because `BootstrapAnswer` has no field for it.
    */
   #sendMetadata(coordinator: ReplicaId, listed: readonly BootstrapMember[]): void {
     const { self, metadata } = this.#settings;

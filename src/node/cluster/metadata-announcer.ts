@@ -12,8 +12,7 @@ import type { JoinRequest } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 
 /**
- * The interval at which a replica resends its metadata to the leader while the configuration lacks it. A
- * leader of an earlier release ignores these messages.
+ * The interval at which a replica resends its metadata to the leader while the configuration lacks it.
  */
 const RETRY_INTERVAL_MS = 10_000;
 
@@ -28,9 +27,9 @@ export interface MetadataAnnouncerActions {
 
 /**
  * Ensures that the configuration contains the metadata that this replica was started with. The bootstrap
- * coordinator collects metadata from all members, but earlier releases did not, and a restored cluster starts
+ * coordinator collects metadata from all members, but a stored configuration may lack it, and a restored cluster starts
  * with only ids and addresses. In those cases the replica sends its metadata to the leader in a
- * `JoinRequest`, which every release understands. Existing metadata is never overwritten, because there is no
+ * `JoinRequest`. Existing metadata is never overwritten, because there is no
  * way to know whether it or the startup options are newer, and an operator can change it.
  */
 export class MetadataAnnouncer {

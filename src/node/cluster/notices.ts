@@ -11,7 +11,7 @@ import { memberTextMax } from '../../transport/wire/membership.ts';
  * A notice tells the sender of a bootstrap query or a join request why the receiver cannot help it. Notices
  * are only for diagnostics, and no decision depends on one.
  *
- * Earlier releases close the connection on an unknown kind of message, but all of them ignore a `JoinAnswer`
+ * The receiver may belong to no cluster, so it takes no extension messages. The core ignores a `JoinAnswer`
  * for another boot number. A notice therefore travels as a `JoinAnswer` for a boot number that no replica
  * reaches, with its content in the `leader` field. Each request gets at most one notice.
  */

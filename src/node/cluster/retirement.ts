@@ -31,7 +31,7 @@ export class Retirement {
     this.#actions = actions;
   }
 
-  /** @param address - Null if the successor is running or removed, or if the leader is of release 0.4.0 or earlier. */
+  /** @param address - Null if the successor is running or removed. */
   async onRetired(address: string | null): Promise<void> {
     const { metadata, transport } = this.#settings;
     if (metadata[SERVICE_MEMBER] !== 'true') return this.#actions.stop(Retired.replaced(this.#self));

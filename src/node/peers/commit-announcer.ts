@@ -15,7 +15,7 @@ const DELAY_MS = 5;
  * their watches would otherwise wait for the next heartbeat. Without the delay, a caller that makes one write after another
  * would pay for an announcement with each.
  *
- * The announcement is an AppendEntries without entries, which every release accepts. If it is lost, a heartbeat replaces it.
+ * The announcement is an AppendEntries without entries. If it is lost, a heartbeat replaces it.
  */
 export class CommitAnnouncer implements BootService {
   readonly watches: number = Change.log;

@@ -1,7 +1,7 @@
 import { backoffMs } from '../../platform/backoff.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { type MemberId, type NodeId, type ReplicaId, sameMember } from '../../raft/identity.ts';
+import { type MemberId, type NodeId, type ReplicaId, sameBoot, sameMember } from '../../raft/identity.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { Envelope } from '../../raft/message.ts';
@@ -17,7 +17,6 @@ const REPORT = 'boots';
 /** The body repeats that of the report. */
 const RECEIPT = 'boots-noted';
 const LINE = /^(\d{1,15}) (\S+) (.+)$/gm;
-/** Releases up to 0.4.0 ignore reports, and so never send a receipt. */
 const RETRY_MAX_MS = 60_000;
 
 /** The progress of reporting to one boot of a peer. */
@@ -130,8 +129,4 @@ export class SharedBoots implements BootService {
       .map(({ member, boot }) => `${boot} ${member.incarnation} ${member.id}\n`)
       .join('');
   }
-}
-
-function sameBoot(one: ReplicaId, other: ReplicaId): boolean {
-  return one.boot === other.boot && sameMember(one, other);
 }

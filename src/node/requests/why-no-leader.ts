@@ -71,6 +71,8 @@ export function whyNoLeader({ running, lost }: WaitingReplica): string {
   if (!reachable && missing.every(({ id }) => runsAsOtherIncarnation(state, id)))
     return describeLoneSurvivor(state);
   if (state.hardState.missing !== undefined) return DAMAGED;
+  const refusal = missing.map(({ id }) => running.releases?.refusalOf(id)).find((why) => why);
+  if (refusal) return refusal;
   const silent = missing.map(({ id }) => {
     const addresses = listed.filter((member) => member.id === id).map(({ address }) => address);
     return `${id} at ${addresses.join(' or ')}`;

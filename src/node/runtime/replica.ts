@@ -473,7 +473,6 @@ export class Replica implements ReplicaHandle {
     const { core } = running.boot;
     const { queue } = this.#parts;
     return {
-      isDivisible: () => true,
       take: () => queue.takeBatch(() => this.#fitHeaps(running)),
       putBack: () => queue.putBack(),
       release: (proposals) => {

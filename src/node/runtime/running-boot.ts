@@ -12,7 +12,7 @@ import { MemoryGuard } from '../peers/memory/memory-guard.ts';
 import type { ReplicaMemory } from '../peers/memory/replica-memory.ts';
 import type { RequestHeap } from '../peers/memory/request-heap.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
-import { ReadWindow } from '../peers/read-window.ts';
+import { ReleaseCheck } from '../peers/negotiation/release-check.ts';
 import { SharedBoots } from '../peers/shared-boots.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
@@ -53,7 +53,6 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly sessions: { readonly stamps: SessionStamps; readonly applied: AppliedSessions };
   readonly memory: ReplicaMemory | null;
   readonly commandHeap: RequestHeap | null;
-  readonly codec: HeapCheckParts['codec'];
   readonly requestHooks: HeapCheckParts['requestHooks'];
 }
 
@@ -69,6 +68,7 @@ export class RunningBoot {
   readonly heapCheck: HeapCheck | null;
   readonly stages: LeaderStages;
   readonly gate: ProposalGate;
+  readonly releases: ReleaseCheck;
   readonly boots: SharedBoots;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
@@ -88,6 +88,7 @@ export class RunningBoot {
     const clock = new BootClock(parts.settings.clock);
     const settings = { ...parts.settings, clock };
     const negotiation = new Negotiation(state, actions.send);
+    this.releases = new ReleaseCheck(state, negotiation, actions.emit);
     const agreement = new VersionAgreement(state, clock, negotiation, parts, actions);
     this.boot = boot;
     this.state = state;
@@ -129,7 +130,6 @@ export class RunningBoot {
       core: boot.core,
       clock,
       actions,
-      negotiation,
       agreement,
       memory: this.memory,
       stampKeeper,
@@ -142,8 +142,9 @@ export class RunningBoot {
     const announces = defined !== undefined && defined.announcesCommits !== false;
     this.announcer = announces ? new CommitAnnouncer(state, clock, actions.input) : null;
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
-    // Negotiation and forwarding must precede the repair, because they also use its kinds of message.
+    // Negotiation must precede the repair, because it also uses its kinds of message.
     const services = [
+      this.releases,
       parts.consistency.serviceFor({ boot, negotiation, actions }),
       boot.orphan ? persistent?.orphanService : null,
       this.effects.snapshots,
@@ -152,7 +153,6 @@ export class RunningBoot {
       this.startup,
       negotiation,
       this.boots,
-      new ReadWindow(state, negotiation, actions.input),
       this.gate,
       new FitnessReports(state, clock, {
         negotiation,

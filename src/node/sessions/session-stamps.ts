@@ -35,8 +35,8 @@ const DEFERRED_STEPS_MAX = 60;
  * `timeStepMaxMs / 2`. It appends nothing while there are no sessions.
  *
  * Each of those entries would wake a quiescent group, so the leader of a hosted group only measures the time,
- * and records it when a session is due to expire. One entry advances the clock by at most `timeStepMaxMs` on
- * the replicas of every release, so the deferred time is recorded as a run of entries.
+ * and records it when a session is due to expire. One entry advances the clock by at most `timeStepMaxMs`,
+ * so the deferred time is recorded as a run of entries.
  *
  * A session must never expire early. A command marks its session as active at the table's time, so time that
  * passed before the command must not be recorded after it. `catchUp` therefore runs before every session

@@ -144,7 +144,7 @@ export class AppliedVersions {
 
   /**
    * Returns the `meta` of a command. A state machine that declares no versions gets none, because it may store
-   * its `meta`, and would then differ from the replicas of earlier releases.
+   * its `meta`, and a stored entry must replay as it first did.
    */
   metaOf({ index, term }: Position): ApplyMeta {
     if (this.isNew) this.firstCommandVersion = this.#active.stateMachine;

@@ -28,8 +28,7 @@ export function whyUnsupported(
   versions: Versions,
   countsMigrations = false,
 ): string | null {
-  if (support === null)
-    return `does not support format ${versions.commandFormat} of SQL commands, and may run an earlier release of Kontiki`;
+  if (support === null) return `does not support format ${versions.commandFormat} of SQL commands`;
   if (countsMigrations && versions.stateMachine > support.stateMachine.max)
     return `lacks migration ${support.stateMachine.max + 1}, or cannot run it`;
   if (versions.stamped && !support.stamps) return 'does not support stamps (with SQLite, the second rules)';

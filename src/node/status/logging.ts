@@ -138,6 +138,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, is
     logError(logger, 'error', { err: error, retryInMs }, 'failed to reopen the storage; retrying'),
   );
   node.on('storage-reopened', (event) => logger.info(event, 'the storage is open again'));
+  node.on('peer-refused', ({ peer, message }) => logger.error({ peer }, message));
   node.on('directory-lost', ({ report, ...event }) => logger.error(event, report));
   node.on('majority-rolled-back', ({ report, ...event }) => logger.error(event, report));
   node.on('snapshot-blocked', (event) => logger.warn(event, describeBlocking(event.forMs)));

@@ -69,6 +69,8 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
     warn(`failed to compute the digest at entry ${event.index}`, event.error);
   } else if (name === 'transport' && event.kind === 'certificate') {
     warn('has a certificate problem', event.message);
+  } else if (name === 'peer-refused') {
+    warn('has refused a peer', event.message);
   } else if (name === 'stopped') {
     const { error } = event;
     // Removal from the cluster is a normal way for a replica to stop, not a failure.

@@ -33,10 +33,7 @@ export async function lockByMarker(
   const folder = await openFolder(directory);
   const name = `${MARKER_PREFIX}${randomHex(8)}`;
   const marker = await listenOn(`${folder.path}/${name}`);
-  const current = resolve(directory, 'lock', 'CURRENT');
   const release = async (): Promise<void> => {
-    const target = await fs.promises.readlink(current).catch(() => '');
-    if (target.endsWith(name)) await fs.promises.unlink(current).catch(() => {});
     // Closing the socket deletes its file, through the folder's descriptor.
     if (marker !== 'held') await marker?.release();
     await folder.close();
@@ -48,28 +45,14 @@ export async function lockByMarker(
       });
     }
     await refuseMarkers(directory, name);
-    if (marker !== null) {
-      // A process that found the marker just before it listened has removed it as stale.
-      if (!(await isListening(`${folder.path}/${name}`))) throw locked(directory);
-      await blockLevel(current, `/proc/${process.pid}/fd/${folder.fd}/${name}`);
-    }
+    // A process that found the marker just before it listened has removed it as stale.
+    if (marker !== null && !(await isListening(`${folder.path}/${name}`))) throw locked(directory);
     await refuseKernelLock(directory);
     return { release };
   } catch (error) {
     await release();
     throw error;
   }
-}
-
-/**
- * Keeps out the first release, which knows only LevelDB's lock. The database's `CURRENT` file becomes a link
- * to the marker. LevelDB cannot read a socket, so it fails to open. The link leads through this process's
- * entry in `/proc`, so it dangles once the process has ended, and LevelDB then creates a new database.
- */
-async function blockLevel(current: string, marker: string): Promise<void> {
-  await fs.promises.unlink(current).catch(nullWhenMissing);
-  // The other locks still hold on a file system without symbolic links.
-  await fs.promises.symlink(marker, current).catch(() => {});
 }
 
 /** @throws ELOCKED if a process has a live marker in the directory, or is seen to hold LevelDB's lock. */
@@ -96,7 +79,8 @@ export async function refuseMarkers(directory: string, own?: string): Promise<st
 }
 
 /**
- * Removes the markers that a killed holder left, or that were copied with the directory.
+ * Removes the markers that a killed holder left, or that were copied with the directory. Up to release 0.11.0, a holder
+ * also left LevelDB's `CURRENT` as a link to its marker.
  *
  * @throws ELOCKED if a marker is live.
  */

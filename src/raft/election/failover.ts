@@ -20,7 +20,7 @@ import { isStorageStalled } from './stall.ts';
  * - Elections, commitment, ReadIndex reads and staleness bounds are safe whenever an election starts (paper 5.6).
  *   The report changes nothing but that time.
  * - A lease does depend on time, but only on the hold-offs that followers have promised (reads/lease.ts). A replica
- *   that acts on reports promises none: it answers every heartbeat with `promiseMs: 0`, which every release
+ *   that acts on reports promises none: it answers every heartbeat with `promiseMs: 0`, which every leader
  *   honours. It is not enough that its own leases are off, because the leader's may be on. One predicate,
  *   `failsOverFast`, decides both, and the options cannot change while a core runs.
  * - Before a restart the replica may have had other options, and made a promise. `silentUntil` covers that promise,

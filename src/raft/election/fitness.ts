@@ -50,7 +50,7 @@ function priorityOf({ fitness, hardState: { term }, options, role }: RaftState):
 
 /**
  * Returns what a leader knows of a peer's fitness. A peer that has reported nothing counts as fully fit: such
- * a member has nothing to report, and releases up to 0.5.0 never report.
+ * a member has nothing to report.
  */
 export function fitnessOfPeer(state: RaftState, progress: Progress): Fitness {
   return reportOf(state, progress)?.report ?? FULLY_FIT;

@@ -130,7 +130,7 @@ export interface FitnessState {
   transferredTerm: Term;
   /**
    * The latest term for which a leader has announced that it chose this replica by itself, or 0. Any other transfer counts
-   * as an operator's choice, because the announcement can be lost, and releases up to 0.5.0 make none.
+   * as an operator's choice, because the announcement can be lost.
    */
   inheritedTerm: Term;
   /** The latest term in which this replica, as the leader, was itself named in `transferLeadership`, or 0. */

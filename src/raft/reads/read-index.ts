@@ -161,7 +161,7 @@ function sendReadIndexRequest(context: Context): void {
   let { readId } = last;
   let earlier: number[] = [];
   if (asked !== null) {
-    const hasRoom = state.readWindowTerm === term && asked.earlier.length + 1 < READ_WINDOW;
+    const hasRoom = asked.earlier.length + 1 < READ_WINDOW;
     if (hasRoom && readId.sequence > asked.readId.sequence)
       earlier = [...asked.earlier, asked.readId.sequence];
     // A resent request keeps its read id, because the leader may already be confirming that read.

@@ -158,10 +158,5 @@ function explain(cause: unknown): never {
       reason: 'interrupted',
       cause,
     });
-  if (cause instanceof AdminRefused && cause.reason === 'not-enabled')
-    throw new AdminRefused(
-      'members of release 0.3.0 serve no backups to clients; upgrade them, or use `kontiki backup`',
-      { reason: cause.reason },
-    );
   throw cause;
 }

@@ -25,7 +25,7 @@ interface OwnState {
  * not even stop, because it never learns that the command was committed. So each member whose replica has
  * stopped announces that to the others.
  *
- * The announcement is a host notice, which earlier releases ignore. Such a member counts as running.
+ * The announcement is a host notice. A member whose notice is lost counts as running.
  */
 export class FailedMembers {
   readonly #host: HostControl;

@@ -19,7 +19,6 @@ import { databaseOptions, type SqlDatabaseOptions } from './commands/options.ts'
 import { warnOfLimitations } from './limitations.ts';
 import { addressHook } from './protocol/direct-address.ts';
 import type { SqlCommand, SqlQuery } from './protocol/protocol.ts';
-import { refusal } from './protocol/refusals.ts';
 import { Queries } from './queries.ts';
 import { type DatabasePlatform, ReplicaState } from './replica-state.ts';
 import { stopAtLostFunction } from './writer/lost-functions.ts';
@@ -50,7 +49,7 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
       ...hooksOf(state),
       ...{ [pluginHook]: new DatabasePlugin(migrationHooksOf(state), writerHooksOf(state, options)) },
       ...{ [addressHook]: state.addressOf },
-      ...{ [requestHooks]: requestHooksOf(state) },
+      ...{ [requestHooks]: requestHooksOf() },
     },
     get sqliteVersion() {
       return state.status.sqliteVersion;
@@ -110,11 +109,10 @@ function hooksOf(state: ReplicaState): StateMachineHooks {
 /** Each statement has a result, which takes this much of the heap even without rows. */
 const RESULT_BYTES = 250;
 
-function requestHooksOf(state: ReplicaState): RequestHooks {
+function requestHooksOf(): RequestHooks {
   // The longest array of a large request is its list of statements.
   const resultBytes: RequestHooks['appliedBytes'] = ({ longestArray }) => RESULT_BYTES * longestArray;
   return {
-    standIn: (message) => state.format.refusal(refusal('TOOBIG', message), null, false),
     appliedBytes: resultBytes,
     answeredBytes: resultBytes,
   };

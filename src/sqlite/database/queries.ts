@@ -23,8 +23,6 @@ export class Queries {
     const query = decodeQuery(value);
     if (query === null) throw new TypeError('the query is not one of sqlDatabase: use a SqlClient');
     switch (query.kind) {
-      case 'direct':
-        return null;
       case 'direct-outcome':
         return this.#state.permits
           .failureAt(query.address)

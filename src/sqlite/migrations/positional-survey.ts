@@ -28,7 +28,7 @@ export function positionalSurvey(facts: PositionalFacts, member: MemberSteps): S
   const next = nextOutlook(facts, active, member);
   const isAutomatic = isDeferred(facts) || !member.mayHaveJournal;
   const expected = (isAutomatic && next) || active;
-  // Leaders of 0.3.0 compare no fingerprints, but they respect the highest version that a member offers.
+  // A leader respects the highest version that a member offers.
   const limiting = isDeferred(facts) ? [] : [active, expected].filter(({ limitsOffer }) => limitsOffer);
   return surveyOf(
     member,

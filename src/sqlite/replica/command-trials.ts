@@ -116,7 +116,6 @@ export class CommandTrials implements BootService, AdmissionStage {
           taken,
           arrivedAt,
           proposals: this.#currentFormsOf(taken),
-          isDivisible: batch.isDivisible(),
         });
     }
     if (turns.every(({ proposals }) => this.#areHarmless(proposals)))
@@ -159,7 +158,7 @@ export class CommandTrials implements BootService, AdmissionStage {
   #appendUpTo(end: OfferedCandidate | undefined, turns: readonly Turn[], stamp: Stamp): void {
     for (const turn of turns) {
       const isCut = end?.offer === turn;
-      if (isCut && (end.position === 0 || !turn.isDivisible)) return;
+      if (isCut && end.position === 0) return;
       if (isCut) this.#keepSubstitute(turn, end.position);
       const expectedIndex = this.#state.log.lastIndex + 1 + turn.taken.length;
       this.#release(turn.place, isCut ? turn.taken.slice(0, end.position) : turn.taken, stamp);

@@ -40,7 +40,7 @@ const NO_ROOM: DiskRoom = { databaseBytesMax: 0, filesBytesMax: 0, unvacuumedByt
  * hardly change as entries are applied, so the report of a member that lags covers the entries that it still lacks. Only
  * other users of the disk can make it wrong, and the member's writer then pauses.
  *
- * A member of release 0.4.0 reports nothing, and counts as having the same room as this one.
+ * A member that has not reported counts as having the same room as this one.
  */
 export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admitsUntried'> {
   readonly watches = Change.cluster;

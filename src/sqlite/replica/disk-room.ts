@@ -81,10 +81,7 @@ export function isCramped(
 
 const FIELDS = ['databaseBytesMax', 'filesBytesMax', 'unvacuumedBytesMax', 'diskBytes'] as const;
 
-/**
- * A report is four big-endian doubles. Release 0.5.0 sends and reads only two, and a later release may append
- * more.
- */
+/** A report is four big-endian doubles. A later release may append more. */
 export function encodeRoom(room: DiskRoom): Uint8Array {
   const body = Buffer.alloc(8 * FIELDS.length);
   for (const [at, name] of FIELDS.entries()) body.writeDoubleBE(room[name], 8 * at);
@@ -92,9 +89,10 @@ export function encodeRoom(room: DiskRoom): Uint8Array {
 }
 
 export function parseRoom(body: Uint8Array): DiskRoom | null {
-  // A member of release 0.5.0 removes no free pages by itself.
-  const [databaseBytesMax = -1, filesBytesMax = -1, unvacuumedBytesMax = databaseBytesMax, diskBytes = 0] =
-    FIELDS.slice(0, body.length >> 3).map((_, at) => bufferOf(body).readDoubleBE(8 * at));
+  if (body.length < 8 * FIELDS.length) return null;
+  const [databaseBytesMax = 0, filesBytesMax = 0, unvacuumedBytesMax = 0, diskBytes = 0] = FIELDS.map(
+    (_, at) => bufferOf(body).readDoubleBE(8 * at),
+  );
   const room = { databaseBytesMax, filesBytesMax, unvacuumedBytesMax, diskBytes };
   return FIELDS.every((name) => room[name] >= 0) ? room : null;
 }

@@ -9,9 +9,6 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { WriterHooks } from './writer-hooks.ts';
 
-/** A member that has this feature also has one for each of its functions. Release 0.3.0 is taken to have them all. */
-const FUNCTIONS = 'functions';
-
 /**
  * Finds out which of this member's SQL functions another member lacks. That member would refuse a command that calls
  * one, while this member applies it.
@@ -35,7 +32,7 @@ export class SharedFunctions implements BootService {
     this.#negotiation = negotiation;
     this.#functions = functions;
     this.#features = new Map(functions.all.map((name) => [name, featureOf(name)]));
-    for (const feature of [FUNCTIONS, ...this.#features.values()]) negotiation.offer(feature);
+    for (const feature of this.#features.values()) negotiation.offer(feature);
     negotiation.onReport(() => this.#confirm());
   }
 
@@ -59,7 +56,6 @@ export class SharedFunctions implements BootService {
   #lackingOn(peer: MemberId): readonly string[] {
     const reported = this.#negotiation.reportOf(peer)?.features;
     if (reported === undefined) return this.#functions.unconfirmed;
-    if (!reported.has(FUNCTIONS)) return [];
     return this.#functions.all.filter((name) => !reported.has(this.#features.get(name) ?? ''));
   }
 

@@ -19,8 +19,6 @@ export interface CandidateParts {
 /** The proposals with which one member takes part in a trial. */
 export interface Offer {
   readonly proposals: readonly Proposed[];
-  /** Whether the leader may append only the first of them. */
-  readonly isDivisible: boolean;
   readonly arrivedAt: number;
 }
 
@@ -43,16 +41,16 @@ export function candidatesOf(
   const [term, version] = [state.hardState.term, versions.active.stateMachine];
   let index = state.log.lastIndex;
   let mayEndSession = false;
-  const endsBefore = trialLimit();
+  const budget = new DecodingBudget();
   for (const offer of offers) {
-    const followsEnd = mayEndSession;
     index += 1;
     for (const [position, proposal] of offer.proposals.entries()) {
       index += 1;
-      if (endsBefore(offer, position, candidates.length))
+      // A trial needs one candidate to make progress.
+      if (!budget.takes(proposal) && candidates.length > 0)
         return [...candidates, postponed(offer, position, { index, term, version })];
       const decoded = commandIn(proposal, codec);
-      const mustWait = offer.isDivisible ? mayEndSession : followsEnd;
+      const mustWait = mayEndSession;
       mayEndSession ||= endsSessions(decoded, sessions.applied);
       if (decoded === null || !executes(decoded.record)) continue;
       candidates.push({
@@ -64,21 +62,10 @@ export function candidatesOf(
         meta: { index, term, version, stamp: stampOfCall(stamp, index) },
         timeoutMs: proposal.timeoutMs,
         waitedMs: now - (proposal.begunAt ?? offer.arrivedAt),
-        isTied: !offer.isDivisible && candidates.at(-1)?.offer === offer,
       });
     }
   }
   return candidates;
-}
-
-/**
- * Returns a function that is given each proposal in order, and says whether the heap makes the trial end before it. A trial needs
- * one candidate to make progress, and cannot divide every offer.
- */
-function trialLimit(): (offer: Offer, position: number, candidates: number) => boolean {
-  const budget = new DecodingBudget();
-  return ({ proposals, isDivisible }, position, candidates) =>
-    !budget.takes(proposals[position] as Proposed) && candidates > 0 && (isDivisible || position === 0);
 }
 
 /** Returns a candidate that only marks where the trial ends, because no further command may be decoded. */
@@ -92,7 +79,6 @@ function postponed(offer: Offer, position: number, meta: Candidate['meta']): Off
     bytes: 0,
     timeoutMs: undefined,
     waitedMs: 0,
-    isTied: false,
   };
 }
 

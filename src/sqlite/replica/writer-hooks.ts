@@ -51,8 +51,6 @@ export interface Candidate extends PlacedCommand {
   readonly timeoutMs: number | undefined;
   /** How long the command has waited on this replica. */
   readonly waitedMs: number;
-  /** Whether the previous candidate can be appended only together with this one. */
-  readonly isTied: boolean;
 }
 
 export interface TrialVerdict {

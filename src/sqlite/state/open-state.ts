@@ -73,7 +73,7 @@ export class OpenState {
   /**
    * A command's `VACUUM` renumbers `sqlite_sequence` between its entry and the next one. The `VACUUM` itself follows the commit,
    * but replicas commit after different entries. An earlier point, such as the end of the command, would change the result of an
-   * entry with several commands or migrations, which every release has run before the renumbering.
+   * entry with several commands or migrations, which a stored entry runs before the renumbering.
    */
   #renumbering: 'none' | 'after-entry' | 'due' = 'none';
   /** The position and records of the entries in the shared transaction, and whether it has no later changes. */

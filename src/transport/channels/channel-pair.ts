@@ -5,7 +5,6 @@ import type {
   ClientWelcome,
   DialOwner,
 } from '../client-channel.ts';
-import { clientProtocolVersion } from '../client-handshake.ts';
 import { ChannelEnd } from './channel-end.ts';
 
 /**
@@ -54,7 +53,6 @@ export function connectPair(
 }
 
 class PairEnd extends ChannelEnd {
-  readonly version = clientProtocolVersion;
   other: PairEnd | null = null;
   queuedBytes = 0;
   readonly #schedule: ScheduleDelivery;

@@ -1,5 +1,4 @@
 import type { ChannelOwner } from '../client-channel.ts';
-import { clientProtocolVersion } from '../client-handshake.ts';
 import { MalformedFrame } from '../errors.ts';
 import { ChannelEnd } from './channel-end.ts';
 import {
@@ -188,7 +187,6 @@ export class Multiplexer {
 
 /** One end of a channel on a shared connection. */
 export class SharedChannel extends ChannelEnd {
-  readonly version = clientProtocolVersion;
   readonly id: number;
   readonly queue: ChannelRecord[] = [];
   queuedBytes = 0;

@@ -1,6 +1,5 @@
 import type { GroupId } from '../../raft/identity.ts';
 import type { AcceptClient, ChannelOwner, ClientChannel } from '../client-channel.ts';
-import { clientProtocolVersion } from '../client-handshake.ts';
 import type { TransportIdentity } from '../contract.ts';
 import { defaultFrameBytesMax } from '../frame.ts';
 import type { ConnectResult } from './channel-pair.ts';
@@ -31,7 +30,7 @@ export class ServedClients {
       return `${endpoint.address} does not accept clients for group ${group}`;
     }
     const { id, clusterId } = endpoint.identity;
-    const welcome = { id, clusterId, messageBytesMax: defaultFrameBytesMax, version: clientProtocolVersion };
+    const welcome = { id, clusterId, messageBytesMax: defaultFrameBytesMax };
     return { welcome, accept: (channel) => this.#track(channel, accept(channel)) };
   }
 

@@ -1,12 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import { parseAddress } from '../address.ts';
 import type { ClientHello, Dial, DialledChannel, DialOwner } from '../client-channel.ts';
-import {
-  type DialTarget,
-  SharedConnection,
-  SoleConnection,
-  type TcpDialSettings,
-} from './dialled-connection.ts';
+import { DialledConnection, type DialTarget, type TcpDialSettings } from './dialled-connection.ts';
 import { HandshakePacer } from './handshake-pacer.ts';
 import type { Activity } from './liveness/keep-alive.ts';
 import { credentialsKey } from './tls/credentials-key.ts';
@@ -39,7 +34,6 @@ export function tcpDial(settings: TcpDialSettings): Dial {
     };
     return new PooledChannel(pool, {
       endpoint,
-      key: `${id} ${endpoint}`,
       target,
       hello,
       owner,
@@ -53,8 +47,6 @@ const pools = new WeakMap<Clock, ConnectionPool>();
 interface DialRequest {
   /** The address and the settings. Requests may share a connection only if these are equal. */
   readonly endpoint: string;
-  /** The endpoint, and the id that the replica must have. */
-  readonly key: string;
   readonly target: DialTarget;
   readonly hello: ClientHello;
   readonly owner: DialOwner;
@@ -69,13 +61,7 @@ class ConnectionPool {
    * therefore detects all the failures at once, and not one by one as it fails over.
    */
   readonly activity: Activity = { sends: 0 };
-  /**
-   * The replicas that are known to speak only protocol version 1001, each with an open channel that was made
-   * right after the replica had refused a later version. Upgrading the replica closes that channel, and the
-   * next dial offers the later version again.
-   */
-  readonly outdated = new Map<string, PooledChannel>();
-  readonly #connections = new Map<string, Set<SharedConnection>>();
+  readonly #connections = new Map<string, Set<DialledConnection>>();
   readonly pacer: HandshakePacer;
 
   constructor(clock: Clock) {
@@ -88,18 +74,18 @@ class ConnectionPool {
   }
 
   /** A request without an id takes a connection to any replica, because the replica may not accept another. */
-  #sharedWith({ endpoint, target }: DialRequest): SharedConnection | undefined {
+  #sharedWith({ endpoint, target }: DialRequest): DialledConnection | undefined {
     for (const connection of this.#connections.get(endpoint) ?? [])
       if (connection.hasRoom && (target.id === '' || target.id === connection.id)) return connection;
     return undefined;
   }
 
-  connectionFor(request: DialRequest): SharedConnection {
+  connectionFor(request: DialRequest): DialledConnection {
     const shared = this.#sharedWith(request);
     if (shared !== undefined) return shared;
     const { endpoint, target } = request;
     const connections = this.#connections.get(endpoint) ?? new Set();
-    const connection = new SharedConnection(target, () => {
+    const connection = new DialledConnection(target, () => {
       connections.delete(connection);
       if (connections.size === 0) this.#connections.delete(endpoint);
     });
@@ -108,18 +94,17 @@ class ConnectionPool {
   }
 }
 
-/** A channel on a shared connection or, if the replica does not support that, on a connection of its own. */
+/** A channel on one of the pool's connections. */
 class PooledChannel implements DialledChannel {
   readonly #pool: ConnectionPool;
   readonly #request: DialRequest;
   #channel: DialledChannel;
-  #isClosed = false;
 
   constructor(pool: ConnectionPool, request: DialRequest) {
     this.#pool = pool;
     this.#request = request;
     const open = (): void => {
-      this.#channel = pool.outdated.has(request.key) ? this.#openSole(false) : this.#openShared();
+      this.#channel = this.#open();
     };
     // This placeholder represents the channel while the TLS handshake waits for its turn.
     this.#channel = {
@@ -149,11 +134,10 @@ class PooledChannel implements DialledChannel {
   }
 
   close(reason: string): void {
-    this.#isClosed = true;
     this.#channel.close(reason);
   }
 
-  #openShared(): DialledChannel {
+  #open(): DialledChannel {
     const { hello, owner, noteTimeouts } = this.#request;
     const connection = this.#pool.connectionFor(this.#request);
     // An idle connection may be dead. Opening a channel has no timeout, so the keep-alive check must run.
@@ -166,29 +150,8 @@ class PooledChannel implements DialledChannel {
       absent: () => owner.absent?.(),
       closed: (reason) => {
         noteTimeouts(connection.timeoutsInARow);
-        if (connection.needsFirstVersion && !this.#isClosed) this.#channel = this.#openSole(true);
-        else owner.closed(reason);
-      },
-    });
-  }
-
-  #openSole(followsRefusal: boolean): DialledChannel {
-    const { key, target, hello, owner, noteTimeouts } = this.#request;
-    const { outdated } = this.#pool;
-    const connection: SoleConnection = new SoleConnection(target, hello, {
-      opened: (welcome) => {
-        if (followsRefusal) outdated.set(key, this);
-        owner.opened(welcome);
-      },
-      receive: (message) => owner.receive(message),
-      refused: (refusal) => owner.refused?.(refusal),
-      silent: (isSilent) => owner.silent?.(isSilent),
-      closed: (reason) => {
-        noteTimeouts(connection.timeoutsInARow);
-        if (outdated.get(key) === this) outdated.delete(key);
         owner.closed(reason);
       },
     });
-    return connection.channel;
   }
 }

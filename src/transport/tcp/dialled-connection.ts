@@ -12,20 +12,8 @@ import {
   recordFrameBytesMax,
   recordKinds,
 } from '../channels/client-records.ts';
-import type {
-  ClientHello,
-  ClientRefusal,
-  ClientWelcome,
-  DialledChannel,
-  DialOwner,
-} from '../client-channel.ts';
-import {
-  clientProtocolVersion,
-  decodeClientAnswer,
-  encodeClientHello,
-  encodeSharedHello,
-  firstClientProtocolVersion,
-} from '../client-handshake.ts';
+import type { ClientHello, ClientRefusal, DialledChannel, DialOwner } from '../client-channel.ts';
+import { decodeClientAnswer, encodeChannelHello, encodeClientHello } from '../client-handshake.ts';
 import { newCounters } from '../counters.ts';
 import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
@@ -36,7 +24,6 @@ import { type Activity, KeepAlive, Receipts } from './liveness/keep-alive.ts';
 import { SilenceProbe } from './liveness/silence-probe.ts';
 import { REDIAL_MS, SilenceWatch } from './liveness/silence-watch.ts';
 import { type Net, openSocket } from './open-socket.ts';
-import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
 import { CertificateRefused, isPlaintextPeer, type TlsLinks } from './tls/tls.ts';
 import type { LoadedTls } from './tls/tls-options.ts';
 
@@ -62,10 +49,8 @@ export interface DialTarget {
   readonly timeoutsInARow: number;
 }
 
-/** A client's connection to a replica: the handshake and the keep-alive check of every protocol version. */
-abstract class DialledConnection {
-  /** Whether the replica refused the connection because it speaks only protocol version 1001. */
-  needsFirstVersion = false;
+/** A client's connection to a replica, which carries the channels of many groups. It closes with its last channel. */
+export class DialledConnection {
   /**
    * How many handshakes have timed out on an established TCP connection, counting this connection and those
    * before it. Zero unless this connection has timed out.
@@ -73,8 +58,8 @@ abstract class DialledConnection {
   timeoutsInARow = 0;
   /** The id of the replica. If the dialler accepts any replica, it is empty until the replica has answered. */
   id: NodeId;
-  protected isWelcomed = false;
-  protected readonly socket: FramedSocket;
+  #isWelcomed = false;
+  readonly #socket: FramedSocket;
   readonly #clock: Clock;
   readonly #keepAlive: KeepAlive;
   readonly #silence: SilenceWatch;
@@ -82,46 +67,60 @@ abstract class DialledConnection {
   readonly #dialledAt: number;
   #handshakeMs = 0;
   #probe: SilenceProbe | null = null;
+  /** The owners of the open channels. */
+  readonly #owners = new Map<SharedChannel, DialOwner>();
+  readonly #receipts: Receipts;
+  #lastId = 0;
+  readonly #multiplexer = new Multiplexer({
+    side: 'client',
+    isCongested: () => !this.#isWelcomed || this.#socket.isCongested,
+    write: (frame) => this.#write(frame),
+    onRecord: (record) => this.#onRecord(record),
+    onChannelClosed: (channel) => this.#onChannelClosed(channel),
+  });
 
-  constructor(target: DialTarget, hello: Uint8Array) {
+  /** @param onClosed - Called when the connection ends, before the owners of its channels are notified. */
+  constructor(target: DialTarget, onClosed: () => void) {
     const { id, address, settings, credentials, activity, timeoutsInARow } = target;
     const { clock, handshakeTimeoutMs } = settings;
     this.id = id;
     this.#clock = clock;
     this.#timer = ioTimer(clock);
     this.#dialledAt = clock.now();
-    const sendHello = (): void => this.socket.write(encodeFrame(hello));
+    const sendHello = (): void => this.#socket.write(encodeFrame(encodeClientHello()));
     const { socket, explain } = openSocket(address, id, settings, sendHello, credentials);
     // Before the socket connects, a system that lacks this option would fail the connection, as Wine 8 does.
     socket.once('connect', () => socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS));
     socket.once('error', (error) => {
-      if (error instanceof CertificateRefused) this.onRefused(error.refusal);
-      else if (!this.isWelcomed && isPlaintextPeer(error)) this.onRefused('not-trusted');
-      else if (codeOf(error) === 'ECONNREFUSED') this.onAbsent();
+      if (error instanceof CertificateRefused) this.#onRefused(error.refusal);
+      else if (!this.#isWelcomed && isPlaintextPeer(error)) this.#onRefused('not-trusted');
+      else if (codeOf(error) === 'ECONNREFUSED') for (const owner of this.#owners.values()) owner.absent?.();
     });
-    this.socket = new FramedSocket(socket, newCounters(), {
+    this.#socket = new FramedSocket(socket, newCounters(), {
       onFrame: (body) => this.#onFrame(body),
-      onBytes: () => this.onBytes(),
-      onDrain: () => this.onDrain(),
-      onMalformed: (reason) => this.socket.destroy(`the server is not a kontiki replica: ${reason}`),
+      onBytes: () => this.#onBytes(),
+      onDrain: () => this.#multiplexer.flush(),
+      onMalformed: (reason) => this.#socket.destroy(`the server is not a kontiki replica: ${reason}`),
       onClosed: (reason) => {
         this.#timer.stop();
         this.#keepAlive.stop();
         this.#silence.stop();
         this.#probe?.stop();
-        this.onClosed(explain(reason));
+        onClosed();
+        this.#multiplexer.end(explain(reason));
       },
     });
-    this.#keepAlive = new KeepAlive(this.socket, settings, activity);
+    this.#receipts = new Receipts(settings, () => this.#socket.write(progressFrame));
+    this.#keepAlive = new KeepAlive(this.#socket, settings, activity);
     this.#silence = new SilenceWatch(clock, {
-      ping: () => this.socket.write(keepAliveFrame),
+      ping: () => this.#socket.write(keepAliveFrame),
       onChange: (isSilent) => {
         if (!isSilent) this.#probe?.dismiss();
-        else if (this.isWelcomed) {
+        else if (this.#isWelcomed) {
           this.#probe?.stop();
-          this.#probe = this.#startProbe(target, hello);
+          this.#probe = this.#startProbe(target);
         }
-        this.onSilent(isSilent);
+        for (const owner of this.#owners.values()) isolate(() => owner.silent?.(isSilent));
       },
     });
     this.#keepAlive.onPing = () => this.#silence.noteSent(0);
@@ -134,7 +133,7 @@ abstract class DialledConnection {
     );
     const giveUp = (afterMs: number): void => {
       this.timeoutsInARow = timeoutsInARow + (socket.connecting ? 0 : 1);
-      this.socket.destroy(`no response within ${afterMs} ms`);
+      this.#socket.destroy(`no response within ${afterMs} ms`);
     };
     this.#timer.start(handshakeTimeoutMs, () => {
       if (socket.connecting || timeoutsInARow === 0) giveUp(handshakeTimeoutMs);
@@ -142,99 +141,12 @@ abstract class DialledConnection {
     });
   }
 
-  protected abstract onWelcome(welcome: ClientWelcome): void;
-  protected abstract onBody(body: Uint8Array): void;
-  protected abstract onRefused(refusal: ClientRefusal): void;
-  protected abstract onClosed(reason: string): void;
-  protected abstract onSilent(isSilent: boolean): void;
-  protected onDrain(): void {}
-  protected onAbsent(): void {}
-
-  /** Any received byte shows that the replica is alive, even if its reply to a ping is behind a large frame. */
-  protected onBytes(): void {
-    this.#keepAlive.noteReceived();
-    this.#silence.noteReceived();
-  }
-
-  protected write(frame: Uint8Array): void {
-    this.#silence.noteSent(frame.length);
-    this.socket.write(frame);
-  }
-
-  protected close(reason: string): void {
-    this.#silence.stop();
-    if (this.isWelcomed) this.socket.destroySoon(reason, this.#clock);
-    else this.socket.destroy(reason);
-  }
-
-  #startProbe({ address, settings, credentials }: DialTarget, hello: Uint8Array): SilenceProbe {
-    return new SilenceProbe(this.#clock, {
-      wasIdle: this.#silence.wasIdle,
-      redialMs: REDIAL_MS + this.#handshakeMs,
-      handshakeTimeoutMs: settings.handshakeTimeoutMs,
-      open: (greets): Socket => {
-        const greet = (): void => void (greets && socket.write(encodeFrame(hello)));
-        const via = greets ? settings : { ...settings, tls: null };
-        const { socket } = openSocket(address, this.id, via, greet, credentials);
-        return socket;
-      },
-      onDead: () =>
-        this.socket.destroy('it has stopped answering, although a new connection reaches the replica'),
-    });
-  }
-
-  #onFrame(body: Uint8Array): void {
-    if (this.isWelcomed) {
-      this.onBody(body);
-      return;
-    }
-    const answer = decodeClientAnswer(body);
-    if ('refused' in answer) {
-      this.needsFirstVersion = answer.needsFirstVersion;
-      if (answer.refusal !== null) this.onRefused(answer.refusal);
-      this.socket.destroy(answer.refused);
-    } else if (this.id !== '' && answer.id !== this.id) {
-      this.onRefused('other-receiver');
-      this.socket.destroy(`expected ${this.id} at this address, but ${answer.id} answered`);
-    } else {
-      this.id = answer.id;
-      this.isWelcomed = true;
-      this.#handshakeMs = Math.ceil(this.#clock.now() - this.#dialledAt);
-      this.#timer.stop();
-      this.#keepAlive.start();
-      this.onWelcome(answer);
-    }
-  }
-}
-
-/** A connection that carries the channels of many groups. It closes with its last channel. */
-export class SharedConnection extends DialledConnection {
-  /** The owners of the open channels. */
-  readonly #owners = new Map<SharedChannel, DialOwner>();
-  readonly #onClosed: () => void;
-  readonly #receipts: Receipts;
-  #lastId = 0;
-  readonly #multiplexer = new Multiplexer({
-    side: 'client',
-    isCongested: () => !this.isWelcomed || this.socket.isCongested,
-    write: (frame) => this.write(frame),
-    onRecord: (record) => this.#onRecord(record),
-    onChannelClosed: (channel) => this.#onChannelClosed(channel),
-  });
-
-  /** @param onClosed - Called when the connection ends, before the owners of its channels are notified. */
-  constructor(target: DialTarget, onClosed: () => void) {
-    super(target, encodeSharedHello());
-    this.#onClosed = onClosed;
-    this.#receipts = new Receipts(target.settings, () => this.socket.write(progressFrame));
-  }
-
   get hasRoom(): boolean {
     return !this.#multiplexer.isFull && this.#lastId < CHANNEL_ID_MAX;
   }
 
   open(hello: ClientHello, owner: DialOwner): DialledChannel {
-    const payload = encodeClientHello(hello, clientProtocolVersion);
+    const payload = encodeChannelHello(hello);
     this.#lastId += 1;
     const channel = this.#multiplexer.add(this.#lastId, owner);
     this.#owners.set(channel, owner);
@@ -242,40 +154,59 @@ export class SharedConnection extends DialledConnection {
     return channel;
   }
 
-  protected onWelcome({ version }: ClientWelcome): void {
-    if (version !== clientProtocolVersion) throw new MalformedFrame(`unexpected protocol version ${version}`);
-    this.socket.acceptBodiesUpTo(recordFrameBytesMax);
-    this.#multiplexer.flush();
+  /** Any received byte shows that the replica is alive, even if its reply to a ping is behind a large frame. */
+  #onBytes(): void {
+    this.#keepAlive.noteReceived();
+    this.#silence.noteReceived();
+    if (this.#isWelcomed) this.#receipts.onBytes();
   }
 
-  protected onBody(body: Uint8Array): void {
-    this.#multiplexer.receive(body);
+  #write(frame: Uint8Array): void {
+    this.#silence.noteSent(frame.length);
+    this.#socket.write(frame);
   }
 
-  protected override onBytes(): void {
-    super.onBytes();
-    if (this.isWelcomed) this.#receipts.onBytes();
+  #startProbe({ address, settings, credentials }: DialTarget): SilenceProbe {
+    return new SilenceProbe(this.#clock, {
+      wasIdle: this.#silence.wasIdle,
+      redialMs: REDIAL_MS + this.#handshakeMs,
+      handshakeTimeoutMs: settings.handshakeTimeoutMs,
+      open: (greets): Socket => {
+        const greet = (): void => void (greets && socket.write(encodeFrame(encodeClientHello())));
+        const via = greets ? settings : { ...settings, tls: null };
+        const { socket } = openSocket(address, this.id, via, greet, credentials);
+        return socket;
+      },
+      onDead: () =>
+        this.#socket.destroy('it has stopped answering, although a new connection reaches the replica'),
+    });
   }
 
-  protected override onDrain(): void {
-    this.#multiplexer.flush();
+  #onFrame(body: Uint8Array): void {
+    if (this.#isWelcomed) {
+      this.#multiplexer.receive(body);
+      return;
+    }
+    const answer = decodeClientAnswer(body);
+    if ('refused' in answer) {
+      if (answer.refusal !== null) this.#onRefused(answer.refusal);
+      this.#socket.destroy(answer.refused);
+    } else if (this.id !== '' && answer.id !== this.id) {
+      this.#onRefused('other-receiver');
+      this.#socket.destroy(`expected ${this.id} at this address, but ${answer.id} answered`);
+    } else {
+      this.id = answer.id;
+      this.#isWelcomed = true;
+      this.#handshakeMs = Math.ceil(this.#clock.now() - this.#dialledAt);
+      this.#timer.stop();
+      this.#keepAlive.start();
+      this.#socket.acceptBodiesUpTo(recordFrameBytesMax);
+      this.#multiplexer.flush();
+    }
   }
 
-  protected onRefused(refusal: ClientRefusal): void {
+  #onRefused(refusal: ClientRefusal): void {
     for (const owner of this.#owners.values()) owner.refused?.(refusal);
-  }
-
-  protected onSilent(isSilent: boolean): void {
-    for (const owner of this.#owners.values()) isolate(() => owner.silent?.(isSilent));
-  }
-
-  protected override onAbsent(): void {
-    for (const owner of this.#owners.values()) owner.absent?.();
-  }
-
-  protected onClosed(reason: string): void {
-    this.#onClosed();
-    this.#multiplexer.end(reason);
   }
 
   #onRecord({ kind, channel: id, payload }: ChannelRecord): void {
@@ -297,44 +228,10 @@ export class SharedConnection extends DialledConnection {
     this.#owners.delete(channel);
     if (this.#owners.size > 0) return;
     this.#multiplexer.flush();
-    this.close('the last channel was closed');
-  }
-}
-
-/** A connection to a replica that speaks only protocol version 1001, which allows one group per connection. */
-export class SoleConnection extends DialledConnection {
-  readonly channel: SoleChannel;
-  readonly #owner: DialOwner;
-
-  constructor(target: DialTarget, hello: ClientHello, owner: DialOwner) {
-    super(target, encodeClientHello(hello, firstClientProtocolVersion));
-    this.#owner = owner;
-    this.channel = new SoleChannel(owner, {
-      queuedBytes: () => this.socket.queuedBytes,
-      write: (frame) => this.write(frame),
-      close: (reason) => this.close(reason),
-    });
-  }
-
-  protected onWelcome(welcome: ClientWelcome): void {
-    this.socket.acceptBodiesUpTo(defaultFrameBytesMax + messageHeadBytes);
-    this.#owner.opened(welcome);
-  }
-
-  protected onBody(body: Uint8Array): void {
-    this.channel.receive(body);
-  }
-
-  protected onRefused(refusal: ClientRefusal): void {
-    this.#owner.refused?.(refusal);
-  }
-
-  protected onSilent(isSilent: boolean): void {
-    this.#owner.silent?.(isSilent);
-  }
-
-  protected onClosed(reason: string): void {
-    this.channel.end(reason);
+    this.#silence.stop();
+    const reason = 'the last channel was closed';
+    if (this.#isWelcomed) this.#socket.destroySoon(reason, this.#clock);
+    else this.#socket.destroy(reason);
   }
 }
 

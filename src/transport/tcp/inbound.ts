@@ -4,24 +4,13 @@ import type { ClusterId, GroupId, NodeId, ReplicaId } from '../../raft/identity.
 import { formatAddress } from '../address.ts';
 import { type AcceptClientOrMember, BACKUP_CHANNEL } from '../channels/member-channel.ts';
 import type { AcceptClient, IdentifyClient } from '../client-channel.ts';
-import {
-  clientProtocolVersion,
-  decodeClientHello,
-  firstClientProtocolVersion,
-  otherClientVersion,
-} from '../client-handshake.ts';
+import { checkClientVersion, clientProtocolVersion, decodeClientHello } from '../client-handshake.ts';
 import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
 import { MalformedFrame } from '../errors.ts';
 import { encodeFrame, tlsHint } from '../frame.ts';
-import {
-  checkHello,
-  decodeHello,
-  encodeRefusal,
-  encodeWelcome,
-  type OtherVersion,
-  type Refusal,
-} from '../handshake.ts';
+import { checkHello, decodeHello, encodeRefusal, encodeWelcome, type Refusal } from '../handshake.ts';
 import type { Lane } from '../lane.ts';
+import { KEEP_ALIVES_AFTER_WELCOME } from '../previous-release.ts';
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
@@ -128,9 +117,9 @@ export class TcpInbound {
 
   #onHello(body: Uint8Array): void {
     const { identity, settings } = this.#context;
-    const client = decodeClientHello(body);
-    if (client !== null) {
-      this.#onClient(client);
+    const clientVersion = decodeClientHello(body);
+    if (clientVersion !== null) {
+      this.#onClient(clientVersion);
       return;
     }
     const hello = decodeHello(body);
@@ -148,23 +137,14 @@ export class TcpInbound {
     if (sender !== null) this.#context.noteHandshake(sender.id);
     this.#socket.acceptBodiesUpTo(settings.frameBytesMax);
     this.#socket.write(encodeFrame(encodeWelcome(identity)));
-    // Advertise optional features by sending unsolicited keep-alive frames, because older releases reject a
-    // handshake response with extra fields but treat these frames as ordinary keep-alive replies. The first
-    // frame advertises support for a second connection for urgent messages.
-    this.#socket.write(keepAliveFrame);
-    // Keep-alive frames sent right after the handshake advertise optional features by their number. The
-    // second advertises support for forwarded proposals, and the third for host-to-host heartbeats.
-    this.#socket.write(keepAliveFrame);
-    this.#socket.write(keepAliveFrame);
+    for (let sent = 0; sent < KEEP_ALIVES_AFTER_WELCOME; sent += 1) this.#socket.write(keepAliveFrame);
     this.#owner.onWelcomed(this);
   }
 
-  #onClient(hello: { readonly group: GroupId | null } | OtherVersion): void {
-    const group = 'group' in hello ? hello.group : null;
-    const admitted = 'group' in hello ? this.#admitConnection(group) : otherClientVersion(hello.otherVersion);
-    if (admitted !== null && typeof admitted !== 'function') {
-      const version = group === null ? clientProtocolVersion : firstClientProtocolVersion;
-      this.#sendRefusal(null, admitted, encodeRefusal(admitted, version));
+  #onClient(version: number): void {
+    const refusal = checkClientVersion(version) ?? this.#checkAnyCertificate() ?? this.#checkRoom();
+    if (refusal !== null) {
+      this.#sendRefusal(null, refusal, encodeRefusal(refusal, clientProtocolVersion));
       return;
     }
     this.#timer.stop();
@@ -174,18 +154,13 @@ export class TcpInbound {
       onRefused: (refusal) => this.#context.reportRefusal(null, this.#address, refusal),
       onBadMessage: (reason) => this.#reportBadFrame(reason),
     });
-    // Register the connection before the group sees it, because the group may close it at once.
     this.#owner.onWelcomed(this);
-    if (admitted === null) this.client.serveShared();
-    else this.client.serveSole(admitted);
+    this.client.serve();
   }
 
-  /** Returns the reason to refuse a client's connection, or else the callback of the group that it named. */
-  #admitConnection(group: GroupId | null): Refusal | AcceptClient | null {
-    const admitted = group === null ? this.#checkAnyCertificate() : this.#admitChannel(group);
-    if (admitted !== null && typeof admitted !== 'function') return admitted;
-    const full = this.#owner.clientsFull();
-    return full === null ? admitted : { reason: 'overloaded', message: full };
+  #checkRoom(): Refusal | null {
+    const message = this.#owner.clientsFull();
+    return message === null ? null : { reason: 'overloaded', message };
   }
 
   #admitChannel(group: GroupId): AcceptClient | Refusal {

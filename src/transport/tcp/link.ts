@@ -1,7 +1,6 @@
 import { backoffMs } from '../../platform/backoff.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { Incarnation, NodeId } from '../../raft/identity.ts';
-import type { Message } from '../../raft/message.ts';
 import { parseAddress } from '../address.ts';
 import type { Lane } from '../lane.ts';
 import type { TcpContext } from './context.ts';
@@ -83,17 +82,6 @@ export class TcpLink {
     return this.#data?.answeredBy?.incarnation ?? null;
   }
 
-  /**
-   * Whether the connected peer supports this kind of message. An older release closes the connection when it
-   * receives an unknown kind.
-   */
-  peerSupports({ kind }: Message, lane: Lane): boolean {
-    const connection = this.#connectionFor(lane);
-    if (kind === 'HostWord') return connection?.supportsHostHeartbeats === true;
-    const isForwarding = kind === 'ProposeRequest' || kind === 'ProposeAnswer';
-    return !isForwarding || connection?.supportsForwarding === true;
-  }
-
   get queuedBytes(): number {
     return (this.#data?.queuedBytes ?? 0) + (this.#urgent?.connection?.queuedBytes ?? 0);
   }
@@ -163,8 +151,10 @@ export class TcpLink {
     }
     const request = { receiver: id, address: parsed, lane: 'data' } as const;
     const data: TcpOutbound = new TcpOutbound(this.#context, request, {
-      onReady: () => this.#onReady(),
-      onUrgentLaneSupported: () => this.#openUrgentLane(data, request),
+      onReady: () => {
+        this.#openUrgentLane(data, request);
+        this.#onReady();
+      },
       onSilent: () => this.#urgent?.check(),
       onAnswer: () => {
         this.#hasUrgentDied = false;

@@ -40,8 +40,6 @@ export interface CloseInfo {
 
 export interface OutboundOwner {
   onReady?(): void;
-  /** Called after `onReady` if the peer supports a separate connection for urgent messages. */
-  onUrgentLaneSupported?(): void;
   /** Called when the peer has stopped answering. The connection stays open. */
   onSilent?(): void;
   /** Called with each answer after the handshake. */
@@ -121,22 +119,6 @@ export class TcpOutbound {
     return this.#answeredBy;
   }
 
-  /**
-   * Whether the peer advertised support for forwarded proposals. The result cannot become outdated, because
-   * upgrading or downgrading the peer restarts its process and so ends this connection.
-   */
-  get supportsForwarding(): boolean {
-    return this.#unsolicitedFrames >= 2;
-  }
-
-  /**
-   * Whether the peer advertised support for host-to-host heartbeats, which replace the Raft heartbeats of
-   * idle groups.
-   */
-  get supportsHostHeartbeats(): boolean {
-    return this.#unsolicitedFrames >= 3;
-  }
-
   /** Whether the ping of the last `check` is unanswered. Replies have no ids, but they arrive in order. */
   get isBeingChecked(): boolean {
     return this.#repliesDue > 0;
@@ -181,11 +163,7 @@ export class TcpOutbound {
       this.#keepAlive.noteReceived();
       this.silence?.noteReceived();
       if (this.#repliesDue > 0) this.#repliesDue -= 1;
-      // The first keep-alive frame that answers no ping is the peer's way of advertising that it accepts a second
-      // connection for urgent messages (see `TcpInbound`).
-      const known = this.#unsolicitedFrames;
-      this.#unsolicitedFrames = Math.max(known, this.#keepAlive.unsolicited);
-      if (known === 0 && this.#unsolicitedFrames > 0) this.#owner.onUrgentLaneSupported?.();
+      this.#unsolicitedFrames = Math.max(this.#unsolicitedFrames, this.#keepAlive.unsolicited);
       this.#owner.onAnswer?.();
       return;
     }

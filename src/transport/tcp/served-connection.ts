@@ -4,20 +4,13 @@ import type { ChannelEnd } from '../channels/channel-end.ts';
 import { channelsMax, isolate, Multiplexer } from '../channels/client-multiplexer.ts';
 import { type ChannelRecord, recordFrameBytesMax, recordKinds } from '../channels/client-records.ts';
 import type { AcceptClient } from '../client-channel.ts';
-import {
-  clientProtocolVersion,
-  decodeChannelHello,
-  encodeChannelRefusal,
-  encodeClientWelcome,
-  firstClientProtocolVersion,
-} from '../client-handshake.ts';
+import { decodeChannelHello, encodeChannelRefusal, encodeClientWelcome } from '../client-handshake.ts';
 import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
 import type { Refusal } from '../handshake.ts';
 import type { TcpContext } from './context.ts';
 import type { FramedSocket } from './framed-socket.ts';
 import { ioTimer } from './liveness/io-timer.ts';
-import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
 
 export interface ServedConnectionOwner {
   /** Returns the callback of the group that serves this client, or the reason to refuse the client. */
@@ -27,8 +20,8 @@ export interface ServedConnectionOwner {
 }
 
 /**
- * The replica's end of the connection to a client process. It carries one channel in protocol version 1001,
- * and any number up to `channelsMax` in later versions. A client that stops reading is disconnected.
+ * The replica's end of the connection to a client process. It carries up to `channelsMax` channels.
+ * A client that stops reading is disconnected.
  */
 export class ServedConnection {
   readonly #context: TcpContext;
@@ -36,7 +29,6 @@ export class ServedConnection {
   readonly #owner: ServedConnectionOwner;
   readonly #channels = new Set<ChannelEnd>();
   readonly #multiplexer: Multiplexer;
-  #sole: SoleChannel | null = null;
   readonly #stallTimer: Timer;
   #stalledTicks = 0;
   /** The socket's `flushedBytes` at the previous check for a stalled client. */
@@ -62,30 +54,15 @@ export class ServedConnection {
     return this.#channels.size;
   }
 
-  /** Welcomes a client that opens its channels later. */
-  serveShared(): void {
+  /** Welcomes the client, which then opens its channels. */
+  serve(): void {
     this.#socket.acceptBodiesUpTo(recordFrameBytesMax);
-    this.#write(encodeFrame(this.#welcome(clientProtocolVersion)));
-  }
-
-  /** Welcomes a client of protocol version 1001, whose hello named the group. */
-  serveSole(accept: AcceptClient): void {
-    this.#socket.acceptBodiesUpTo(this.#context.settings.frameBytesMax);
-    this.#write(encodeFrame(this.#welcome(firstClientProtocolVersion)));
-    const channel = new SoleChannel(null, {
-      queuedBytes: () => this.#socket.queuedBytes,
-      write: (frame) => this.#write(frame),
-      close: (reason) => this.#socket.destroySoon(reason, this.#context.settings.clock),
-      onBadMessage: (reason) => this.#owner.onBadMessage(reason),
-    });
-    this.#sole = channel;
-    this.#channels.add(channel);
-    isolate(() => channel.accept(accept));
+    this.#write(encodeFrame(this.#welcome()));
   }
 
   /** @throws MalformedFrame */
   onFrame(body: Uint8Array): void {
-    (this.#sole ?? this.#multiplexer).receive(body);
+    this.#multiplexer.receive(body);
   }
 
   onDrain(): void {
@@ -95,7 +72,6 @@ export class ServedConnection {
   onClosed(reason: string): void {
     this.#stallTimer.stop();
     this.#multiplexer.end(reason);
-    isolate(() => this.#sole?.end(reason));
   }
 
   close(reason: string): void {
@@ -105,14 +81,13 @@ export class ServedConnection {
   }
 
   get #requestBytesMax(): number {
-    return this.#context.settings.frameBytesMax - messageHeadBytes;
+    return this.#context.settings.frameBytesMax - REQUEST_HEAD_BYTES;
   }
 
-  #welcome(version: number): Uint8Array {
+  #welcome(): Uint8Array {
     return encodeClientWelcome({
       ...this.#context.identity,
       messageBytesMax: this.#requestBytesMax,
-      version,
     });
   }
 
@@ -137,7 +112,7 @@ export class ServedConnection {
     }
     channel.receiveBytesMax = this.#requestBytesMax;
     channel.messageBytesMax = Math.max(this.#requestBytesMax, defaultFrameBytesMax);
-    channel.enqueue(recordKinds.answer, this.#welcome(clientProtocolVersion));
+    channel.enqueue(recordKinds.answer, this.#welcome());
     this.#channels.add(channel);
     isolate(() => channel.accept(admitted));
   }
@@ -166,5 +141,7 @@ export class ServedConnection {
   }
 }
 
+/** A request leaves room in `frameBytesMax` for its length. */
+const REQUEST_HEAD_BYTES = 4;
 const STALL_TICK_MS = 1000;
 const STALLED_TICKS_MAX = 15;

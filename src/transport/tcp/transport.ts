@@ -168,7 +168,7 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
     const lane = laneOf(envelope.message);
     if (!link) {
       this.#counters.droppedUnknownPeer += 1;
-    } else if (!link.ready || !link.peerSupports(envelope.message, lane)) {
+    } else if (!link.ready) {
       this.#counters.droppedDisconnected += 1;
     } else {
       const frame = this.#encode(envelope, link.peer);

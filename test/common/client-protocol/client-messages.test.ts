@@ -49,21 +49,35 @@ const answers: fc.Arbitrary<ClientAnswer> = fc.oneof(
     leader: fc.option(member),
     members: fc.array(member, { maxLength: 64 }),
     membersSince: fc.nat(),
+    clusterId: fc.constantFrom(null, '0123456789abcdef'),
   }),
-  fc.record({ kind: fc.constant('session-opened' as const), id: fc.nat(), session, window: count }),
-  fc.record({ kind: fc.constant('session-closed' as const), id: fc.nat() }),
-  fc.record({ kind: fc.constant('applied' as const), id: fc.nat(), isRefusal: fc.boolean(), payload: bytes }),
-  fc.record({ kind: fc.constant('answered' as const), id: fc.nat(), payload: bytes }),
+  fc.record({
+    kind: fc.constant('session-opened' as const),
+    id: fc.nat(),
+    appliedIndex: fc.nat(),
+    session,
+    window: count,
+  }),
+  fc.record({ kind: fc.constant('session-closed' as const), id: fc.nat(), appliedIndex: fc.nat() }),
+  fc.record({
+    kind: fc.constant('applied' as const),
+    id: fc.nat(),
+    appliedIndex: fc.nat(),
+    isRefusal: fc.boolean(),
+    payload: bytes,
+  }),
+  fc.record({ kind: fc.constant('answered' as const), id: fc.nat(), appliedIndex: fc.nat(), payload: bytes }),
   fc.record({
     kind: fc.constant('refused' as const),
     id: fc.nat(),
+    appliedIndex: fc.nat(),
     reason: fc.constantFrom('session-gone', 'acknowledged', 'result-dropped', 'other-command'),
     why: fc.stringMatching(/^[ -~]{0,255}$/),
   }),
   fc.record({
     kind: fc.constant('failed' as const),
-    appliedIndex: fc.nat(),
     id: fc.nat(),
+    appliedIndex: fc.nat(),
     failure: fc.record({
       code: fc.constantFrom('KONTIKI_NOT_LEADER', 'KONTIKI_OVERLOADED', 'KONTIKI_TOO_STALE'),
       message: fc
@@ -78,7 +92,7 @@ const answers: fc.Arbitrary<ClientAnswer> = fc.oneof(
 it('a client request survives encoding and decoding', () => {
   fc.assert(
     fc.property(count, count, requests, (id, timeoutMs, request) => {
-      const head = { id, timeoutMs };
+      const head = { id, timeoutMs, ...('query' in request && { appliedIndexMin: id }) };
       expect(decodeClientRequest(new Uint8Array(encodeClientRequest(head, request)))).toEqual({
         head,
         request,
@@ -136,7 +150,12 @@ it.each([
 it.each([Number.NaN, -1, Number.POSITIVE_INFINITY])(
   'a TooStale bound of %d is sent as unknown',
   (provenMs) => {
-    const answer = { kind: 'failed', id: 1, failure: failureOf(new TooStale(1, provenMs)) } as const;
+    const answer = {
+      kind: 'failed',
+      id: 1,
+      appliedIndex: 0,
+      failure: failureOf(new TooStale(1, provenMs)),
+    } as const;
     expect(decodeClientAnswer(encodeClientAnswer(answer))).toMatchObject({ failure: { provenMs: null } });
   },
 );

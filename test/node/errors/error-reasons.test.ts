@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { errorOf, failureOf, firstVersionOf } from '../../../src/common/client-protocol/client-failure.ts';
+import { errorOf, failureOf } from '../../../src/common/client-protocol/client-failure.ts';
 import { OutcomeUnknown, ProposalDropped, ReadFailed } from '../../../src/index.ts';
 import { VirtualClient } from '../../client/virtual-client.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
@@ -12,12 +12,11 @@ const failureIn = (call: Promise<unknown>): Promise<string> =>
   );
 
 it.each([ProposalDropped, OutcomeUnknown, ReadFailed])(
-  'the reason of an error is optional, and reaches a client unless it uses version 1001 (%o)',
+  'the reason of an error is optional, and reaches a client (%o)',
   (ErrorClass) => {
     expect(new ErrorClass('no', { cause: 1 })).toMatchObject({ reason: 'unspecified', cause: 1 });
     const failure = failureOf(new ErrorClass('no', { reason: 'aborted' }));
     expect(errorOf(failure)).toMatchObject({ name: ErrorClass.name, reason: 'aborted' });
-    expect(errorOf(firstVersionOf(failure))).toMatchObject({ name: ErrorClass.name, reason: 'unspecified' });
   },
 );
 

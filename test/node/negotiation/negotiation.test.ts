@@ -36,7 +36,7 @@ describe('feature negotiation', () => {
     b.negotiation.offer('timers', { min: 2, max: 3 });
     expect(a.negotiation.supports(b.self, 'timers')).toBe(false);
     exchange(a, b);
-    expect(a.negotiation.reportOf(b.self)?.features).toEqual(new Map([['timers', { min: 2, max: 3 }]]));
+    expect(a.negotiation.reportOf(b.self)?.features.get('timers')).toEqual({ min: 2, max: 3 });
     expect(a.negotiation.supports(b.self, 'timers')).toBe(true);
     expect(a.negotiation.supports(b.self, 'other')).toBe(false);
     a.boots.push({ member: b.self, boot: 2, heardAt: 0, sinceRound: 0 });
@@ -95,16 +95,19 @@ describe('feature negotiation', () => {
   });
 });
 
-describe('the forwarding probe', () => {
-  it.each([
-    ['is not sent to a leader that reports its features', 1, 0],
-    ['is sent to a leader that ignores the feature query', 0, 1],
-  ])('%s', (_name, copies, probes) =>
-    VirtualCluster.play(async (cluster) => {
-      const { followers } = await cluster.bootstrap(['a', 'b', 'c'], { forwardProposals: true });
-      cluster.fate = (message) => (extensionIn(message) === null ? undefined : copies);
-      expect(await (followers[0] as Node).propose(5)).toBe(5);
-      expect(cluster.ofKind('RepairRequest')).toHaveLength(probes);
-    }),
-  );
+it('a follower forwards although the leader answers no feature query', () =>
+  VirtualCluster.play(async (cluster) => {
+    cluster.fate = (message) => (extensionIn(message) === null ? undefined : 0);
+    const { followers } = await cluster.bootstrap(['a', 'b', 'c'], { forwardProposals: true });
+    expect(await (followers[0] as Node).propose(5)).toBe(5);
+  }));
+
+it('the forwarding probe of 0.11.0 is consumed without an answer, unlike a real repair request', () => {
+  const [a, b] = [replica('a'), replica('b')];
+  const request = (from) => ({ from: a.self, to: b.self, message: { kind: 'RepairRequest', from } });
+  expect([Number.MAX_SAFE_INTEGER, 7].map((from) => b.negotiation.receive(request(from)))).toEqual([
+    true,
+    false,
+  ]);
+  expect(b.outbox).toEqual([]);
 });

@@ -1,8 +1,9 @@
 import { cell, defineStateMachine, table } from 'kontiki';
 import { connect } from 'kontiki/client';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
 import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
 import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
@@ -29,7 +30,7 @@ const handWritten = () => {
 const count = (node, input: unknown = null) =>
   outcomeOf(node.propose([1, 'count', input], { forward: true }));
 
-/** Runs a cluster that n1 leads. A member without a heap checks and reports nothing, as one of release 0.10.0. */
+/** Runs a cluster that n1 leads. A member without a heap checks and reports nothing. */
 function play(create, heapsMiB: readonly (number | null)[], script) {
   const cluster = new VirtualCluster(create);
   const usedBytes = { n1: 0, n2: 0, n3: 0 };
@@ -172,23 +173,20 @@ describe('a leader whose heap is nearly full', () => {
     }));
 });
 
-describe('beside a follower that knows no refusal of a single command', () => {
-  const inputs = [null, inputOf(30), null];
+it('a follower that has no heap of its own gets the refusal of a single command too', () =>
+  play(handWritten, [40, null, null], async ({ follower }) => {
+    const outcomes = await Promise.all([null, inputOf(30), null].map((input) => count(follower, input)));
+    expect(outcomes).toEqual([1, 'ProposalDropped too-large', 2]);
+  }));
 
-  it.each([
-    ['writes', 'CommandRefused short-of-memory'],
-    ['commands', 'CommandRefused malformed'],
-  ] as const)("a definition's leader with '%s' appends a stand-in", (mode, refusal) =>
-    play(counting(mode), [40, null, null], async ({ follower }) => {
-      expect(await Promise.all(inputs.map((input) => count(follower, input)))).toEqual([1, refusal, 2]);
-    }),
-  );
-
-  it('the leader of a hand-written state machine reports an overload', () =>
-    play(handWritten, [40, null, null], async ({ follower }) => {
-      expect(await Promise.all(inputs.slice(0, 2).map((input) => count(follower, input)))).toEqual([
-        1,
-        'Overloaded uncommitted-bytes',
-      ]);
-    }));
+it('a follower that knows no such refusal, as one of 0.11.0 with a codec, gets an overload', () => {
+  const { offer } = Negotiation.prototype;
+  const spy = vi.spyOn(Negotiation.prototype, 'offer').mockImplementation(function (feature, range) {
+    if (feature !== 'first-refused') offer.call(this, feature, range);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return play(handWritten, [40, null, null], async ({ follower }) => {
+    const outcomes = await Promise.all([null, inputOf(30)].map((input) => count(follower, input)));
+    expect(outcomes).toEqual([1, 'Overloaded uncommitted-bytes']);
+  });
 });

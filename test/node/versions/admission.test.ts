@@ -166,17 +166,14 @@ describe('a server that lacks the active version', () => {
 });
 
 it(
-  'a server that never reports, like an earlier release, is added or replaced before the first activation',
+  'a server is added only once it has reported, also before the first activation',
   Deployment.test(oneToTwo, async (cluster) => {
     const { leader } = cluster;
-    const { id } = cluster.followers[0];
     cluster.fate = (message) => (extensionIn(message) === null ? undefined : 0);
     await cluster.deploy('d');
+    await expect(leader.changeMembership(addD)).rejects.toThrow('d did not report support for version 1');
+    cluster.fate = () => undefined;
     await leader.changeMembership(addD);
-    cluster.storages.delete(id);
-    await cluster.deploy(id);
-    await cluster.settle();
-    expect(leader.status().configuration.retired).toMatchObject([{ id }]);
   }),
 );
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { formatFoundEntry } from '../../../cli/operate/offline/entry-line.ts';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
@@ -138,10 +138,13 @@ it('stamps have the golden bytes, and give a command the golden seed', async () 
 
 it('a feature query and its report have the golden bytes', () => {
   const sent: Envelope[] = [];
+  // The golden report has only the features that this test offers.
+  const offer = vi.spyOn(Negotiation.prototype, 'offer').mockImplementation(() => {});
   const [a, b] = ['a', 'b'].map((id) => {
     const state = { self: { id, incarnation: id, boot: 3 }, clusterId: null, group: 'default', boots: [] };
     return new Negotiation(state as unknown as RaftState, (envelope) => sent.push(envelope));
   }) as [Negotiation, Negotiation];
+  offer.mockRestore();
   offerSupport(b, supportOf({ versions: { min: 2, max: 5 } }));
   a.beginRound();
   a.ask({ id: 'b', incarnation: 'b' });

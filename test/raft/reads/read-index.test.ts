@@ -89,10 +89,9 @@ describe('a linearizable read', () => {
 
   test('shares a later round or request once the window is full', () => {
     const cluster = clusterWithLeader();
-    cluster.core('n2').openReadWindow(cluster.now);
     for (let count = 0; count < 50; count += 1) for (const id of ['n1', 'n2', 'n3']) cluster.read(id);
     const sentBy = (id: string): number => cluster.network.filter(({ from }) => from.id === id).length;
-    expect(['n1', 'n2', 'n3'].map(sentBy)).toEqual([2 * READ_WINDOW, READ_WINDOW, 1]);
+    expect(['n1', 'n2', 'n3'].map(sentBy)).toEqual([2 * READ_WINDOW, READ_WINDOW, READ_WINDOW]);
     cluster.network = [];
     cluster.run(300);
     for (const id of ['n1', 'n2', 'n3']) expect(cluster.replica(id).reads).toHaveLength(50);

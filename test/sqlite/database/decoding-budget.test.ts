@@ -15,12 +15,12 @@ const trial = {
 };
 
 /** Each command takes 12 KiB for each of its values once it is decoded. */
-function offerOf(valueCounts: readonly number[], isDivisible = true) {
+function offerOf(valueCounts: readonly number[]) {
   const proposals = valueCounts.map((count) => ({
     kind: 'command',
     payload: codec.encode(Array(count).fill({ 1023: 1 })),
   }));
-  return { proposals, isDivisible, arrivedAt: 0 };
+  return { proposals, arrivedAt: 0 };
 }
 
 const waitingIn = (...offers) => candidatesOf(offers, trial, parts).map(({ mustWait }) => mustWait);
@@ -30,7 +30,6 @@ it('a trial ends before the command with which its decoded commands would exceed
   expect(waitingIn(offerOf(Array(500).fill(1)))).toEqual(Array(500).fill(false));
 });
 
-it('a trial takes its first command whatever the size, and divides no offer that must stay whole', () => {
+it('a trial takes its first command whatever the size', () => {
   expect(waitingIn(offerOf([2000, 1]))).toEqual([false, true]);
-  expect(waitingIn(offerOf([1000, 1000], false), offerOf([1], false))).toEqual([false, false, true]);
 });

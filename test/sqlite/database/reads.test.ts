@@ -35,11 +35,8 @@ describe('concurrent queries', () => {
     expect(sizes()).toEqual([1, 3, 2]);
   });
 
-  it.each([
-    ['are slow', (query) => ({ ...answerEach(query), slow: [0] })],
-    ['go to a replica of release 0.3.0', ([, , statements]) => statements.flatMap(answerTo)],
-  ])('stay apart if they %s', async (_, answer) => {
-    const { select, selectFour, sizes } = clientOf(answer);
+  it('stay apart if they are slow', async () => {
+    const { select, selectFour, sizes } = clientOf((query) => ({ ...answerEach(query), slow: [0] }));
     await select(0);
     expect(await selectFour()).toEqual([1, 2, 3, 4]);
     expect(sizes()).toEqual([1, 1, 1, 1, 1]);
@@ -47,7 +44,6 @@ describe('concurrent queries', () => {
 
   it.each([
     ['is cut short', ([, , [first]]) => ({ answers: [answerTo(first)], slow: [0] }), 2],
-    ['fails as a whole on a replica of release 0.3.0', () => ({ code: 'SQLITE_ERROR' }), 3],
     ['cannot be encoded', () => Promise.reject(new ValueRefused('', 'is odd', 'Change it')), 3],
   ])('are sent again alone if their group %s', async (_, answerGroup, resent) => {
     const { select, selectFour, sizes } = clientOf((query) =>

@@ -184,7 +184,9 @@ describe('a database of 0.3.0', () => {
       await cluster.lead('n1');
       await expect(cluster.leader.activateVersion(3)).rejects.toMatchObject({ members: ['n3'] });
       await cluster.lead('n3');
-      await expect(cluster.leader.activateVersion(2, { journal: true })).rejects.toThrow('earlier release');
+      await expect(cluster.leader.activateVersion(2, { journal: true })).rejects.toThrow(
+        'does not support format 2',
+      );
     }));
 
   it('replays a "down" section that it ran, and holds back a pending one until the journal begins', () =>

@@ -12,12 +12,14 @@ describe('urgent messages such as heartbeats', () => {
   it('do not wait behind megabytes of data that the peer is not reading', async () => {
     const a = await world.open('a');
     const connections: RawPeer[] = [];
-    const b = await world.welcome('b', (raw) => {
-      connections.push(raw);
-      if (connections.length > 1) return;
-      raw.socket.pause();
-      raw.frame(EMPTY);
-    });
+    const b = await world.welcome(
+      'b',
+      (raw) => {
+        connections.push(raw);
+        if (connections.length === 1) raw.socket.pause();
+      },
+      { hasUrgentLane: true },
+    );
     a.setPeers(b);
     await until(() => connections.length === 2, 'the second connection');
     expect(connections.map(({ bodies }) => decodeHello(bodies[0] ?? EMPTY))).toMatchObject([
@@ -34,7 +36,7 @@ describe('urgent messages such as heartbeats', () => {
     expect(a.transport.stats().queuedBytes).toBeGreaterThan(2 ** 20);
   });
 
-  it('use the data connection when the peer does not support a separate urgent connection', async () => {
+  it('use the data connection until the peer has accepted the urgent one', async () => {
     const a = await world.open('a');
     const connections: RawPeer[] = [];
     a.setPeers(await world.welcome('b', (raw) => connections.push(raw)));
@@ -48,10 +50,7 @@ describe('urgent messages such as heartbeats', () => {
   it('use the data connection while a lost urgent connection is reopened', async () => {
     const a = await world.open('a');
     const connections: RawPeer[] = [];
-    const b = await world.welcome('b', (raw) => {
-      connections.push(raw);
-      if (connections.length === 1) raw.frame(EMPTY);
-    });
+    const b = await world.welcome('b', (raw) => connections.push(raw), { hasUrgentLane: true });
     a.setPeers(b);
     await until(() => connections.length === 2, 'the second connection');
     connections[1]?.socket.destroy();
@@ -75,60 +74,4 @@ describe('urgent messages such as heartbeats', () => {
     expect(await c.waitForEvent('disconnected')).toMatchObject({ peer: 'b' });
     expect(b.events).toEqual([]);
   });
-});
-
-describe('newer message kinds that an older peer may not support', () => {
-  const request = envelope('a', 'b', {
-    kind: 'ProposeRequest',
-    requestId: { boot: 1, sequence: 1 },
-    leaderTerm: 1,
-    proposals: [],
-  });
-  const hostHeartbeat = envelope('a', 'b', { kind: 'HostWord', sequence: 1, body: Uint8Array.of(1) });
-
-  it('forwarded proposals are sent only after the peer advertises support, even if it does so late', async () => {
-    const a = await world.open('a', { keepAliveMs: 20 });
-    let data: RawPeer | undefined;
-    const b = await world.welcome('b', (raw) => {
-      data ??= raw;
-      // The peer replies to each ping, and advertises no features.
-      raw.onBody = (body) => {
-        if (body.length === 0) raw.frame(EMPTY);
-      };
-    });
-    a.setPeers(b);
-    await a.waitForEvent('connected');
-    const receivedCount = (): number => data?.bodies.filter((body) => body.length > 0).length ?? 0;
-    a.transport.send(request);
-    a.transport.send(vote);
-    await until(() => receivedCount() === 2, 'the hello and the vote');
-    expect(a.transport.stats().droppedDisconnected).toBe(1);
-    await until(() => data?.bodies.some((body) => body.length === 0) === true, 'a keep-alive ping');
-    a.transport.send(request);
-    expect(a.transport.stats().droppedDisconnected).toBe(2);
-    for (let i = 0; i < 2; i += 1) data?.frame(EMPTY);
-    await until(() => {
-      a.transport.send(request);
-      return receivedCount() > 2;
-    }, 'the request');
-    expect(decodeEnvelope(data?.bodies.findLast((body) => body.length > 0) ?? EMPTY)).toEqual(request);
-
-    // Two unsolicited keep-alive frames advertise forwarding, but not host heartbeats.
-    const { droppedDisconnected } = a.transport.stats();
-    a.transport.send(hostHeartbeat);
-    expect(a.transport.stats().droppedDisconnected).toBe(droppedDisconnected + 1);
-  });
-
-  it.each([request, hostHeartbeat])(
-    'forwarded proposals and host heartbeats are delivered between two endpoints of this release (case %#)',
-    async (message) => {
-      const [a, b] = [await world.open('a'), await world.open('b')];
-      a.setPeers(b);
-      await until(() => {
-        a.transport.send(message);
-        return b.received.length > 0;
-      }, 'the message');
-      expect(b.received[0]).toEqual(message);
-    },
-  );
 });

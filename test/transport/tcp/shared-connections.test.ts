@@ -3,11 +3,11 @@ import { connectPair } from '../../../src/transport/channels/channel-pair.ts';
 import { channelsMax } from '../../../src/transport/channels/client-multiplexer.ts';
 import { encodeRecords, recordKinds } from '../../../src/transport/channels/client-records.ts';
 import {
+  decodeClientAnswer,
+  encodeChannelHello,
   encodeClientHello,
-  encodeClientWelcome,
-  encodeSharedHello,
 } from '../../../src/transport/client-handshake.ts';
-import { encodeRefusal, readPreamble } from '../../../src/transport/handshake.ts';
+import { writePreamble } from '../../../src/transport/handshake.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { credentialsKey } from '../../../src/transport/tcp/tls/credentials-key.ts';
 import { Certificates, type TlsOptions } from '../../../src/transport/tcp/tls/tls-options.ts';
@@ -40,7 +40,6 @@ describe('the clients of one process', () => {
     const served = serveEcho(a.transport, 'h');
     const [g, h, unknown] = await Promise.all([open(a), open(a, 'h'), open(a, 'unknown')]);
     expect(counts(a)).toBe('2 on 1');
-    expect([g.welcome?.version, [...served][0]?.version]).toEqual([1002, 1002]);
     expect(unknown.closeReasons).toEqual([expect.stringContaining('group unknown')]);
     for (const channel of served) channel.close('the group is closed');
     await until(() => h.closeReasons.length > 0, 'the channel to close');
@@ -99,14 +98,11 @@ describe('the clients of one process', () => {
 });
 
 describe('a client slot', () => {
-  it('is released if the group closes the channel while it accepts it, in both protocol versions', async () => {
+  it('is released if the group closes the channel while it accepts it', async () => {
     const world = newWorld();
     const a = await world.open('a');
     const served = serveEcho(a.transport, 'g', (channel) => channel.close('the group is closed'));
     const current = await open(a);
-    const first = await world.dial(a);
-    first.frame(encodeClientHello({ group: 'g' }, 1001));
-    await first.waitForClose();
     await untilCounts(a, '0 on 0');
     expect(current.closeReasons).toEqual(['closed by the other side: the group is closed']);
     expect(served.size).toBe(0);
@@ -156,8 +152,8 @@ describe('a client slot', () => {
     const a = await world.open('a');
     const served = serveEcho(a.transport);
     const raw = await world.dial(a);
-    raw.frame(encodeSharedHello());
-    const payload = encodeClientHello({ group: 'g' }, 1002);
+    raw.frame(encodeClientHello());
+    const payload = encodeChannelHello({ group: 'g' });
     raw.write(
       encodeRecords(
         Array.from({ length: channelsMax + 1 }, (_, channel) => ({
@@ -172,25 +168,16 @@ describe('a client slot', () => {
   });
 });
 
-it('a client offers version 1002 to a replica of version 1001 once, and again after that replica has restarted', async () => {
-  const offered: number[] = [];
-  const connections: RawPeer[] = [];
-  const outdated = await newWorld().serve('a', (raw) => {
-    connections.push(raw);
-    raw.onBody = (body) => {
-      raw.onBody = () => {};
-      const { version } = readPreamble(body);
-      offered.push(version);
-      if (version === 1001)
-        raw.frame(encodeClientWelcome({ id: 'a', clusterId: null, messageBytesMax: 1000 }));
-      else raw.frame(encodeRefusal({ reason: 'other-version', message: 'unknown version' }, 1001));
-    };
+it.each([
+  [1001, 'upgrade the client'],
+  [1003, 'upgrade the replica'],
+])('a client of protocol version %i is refused with the advice to %s', async (version, advice) => {
+  const world = newWorld();
+  const raw = await world.dial(await world.open('a'));
+  raw.frame(writePreamble(version).name('group', 'g').pack());
+  await until(() => raw.bodies.length > 0, 'the refusal');
+  expect(decodeClientAnswer(raw.bodies[0])).toEqual({
+    refusal: 'other-version',
+    refused: expect.stringContaining(advice),
   });
-  const channels = [...(await Promise.all([open(outdated), open(outdated)])), await open(outdated)];
-  expect(channels.map(({ welcome }) => welcome?.version)).toEqual([1001, 1001, 1001]);
-  expect(offered.splice(0)).toEqual([1002, 1001, 1001, 1001]);
-  for (const { socket } of connections) socket.destroy();
-  await until(() => channels.every(({ closeReasons }) => closeReasons.length === 1), 'the channels to close');
-  await open(outdated);
-  expect(offered).toEqual([1002, 1001]);
 });

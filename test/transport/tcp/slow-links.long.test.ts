@@ -2,9 +2,9 @@ import { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { encodeRecords, pieceBytes, recordKinds } from '../../../src/transport/channels/client-records.ts';
 import {
+  encodeChannelHello,
   encodeClientHello,
   encodeClientWelcome,
-  encodeSharedHello,
 } from '../../../src/transport/client-handshake.ts';
 import { newCounters } from '../../../src/transport/counters.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
@@ -19,18 +19,15 @@ const recordOf = (kind: number, channel: number, payload: Uint8Array = NOTHING):
   encodeRecords([{ kind, channel, payload }]);
 
 /** Returns a replica with a raw client that reads nothing, and that has been sent more than the kernel holds. */
-async function withPausedClient(version: 1001 | 1002) {
+async function withPausedClient() {
   const world = newWorld();
   const clock = new TurnlessClock();
   const a = await world.open('a', { platform: { clock } });
   const served = serveEcho(a.transport, 'g', (channel) => channel.send(Buffer.alloc(24 * MiB)));
   const raw = await world.dial(a);
   raw.socket.pause();
-  if (version === 1001) raw.frame(encodeClientHello({ group: 'g' }, version));
-  else {
-    raw.frame(encodeSharedHello());
-    raw.write(recordOf(recordKinds.open, 1, encodeClientHello({ group: 'g' }, version)));
-  }
+  raw.frame(encodeClientHello());
+  raw.write(recordOf(recordKinds.open, 1, encodeChannelHello({ group: 'g' })));
   await until(() => served.size === 1, 'the channel to open');
   /** Writes to the replica, and waits until it has received the bytes. */
   const write = async (frame: Uint8Array): Promise<void> => {
@@ -42,23 +39,20 @@ async function withPausedClient(version: 1001 | 1002) {
 }
 
 describe('a replica whose answers are waiting for a client', () => {
-  it.each([1001, 1002] as const)(
-    'disconnects a client of version %i that pings but does not read',
-    async (version) => {
-      const { a, clock, served, write } = await withPausedClient(version);
-      let seconds = 0;
-      for (; served.size > 0 && seconds < 60; seconds += 1) {
-        await write(encodeFrame(NOTHING));
-        clock.advance(1000);
-      }
-      expect(seconds).toBeGreaterThanOrEqual(15);
-      expect(a.transport.stats()).toMatchObject({ clients: 0, clientConnections: 0 });
-      expect(clock.timersSet).toBe(0);
-    },
-  );
+  it('disconnects a client that pings but does not read', async () => {
+    const { a, clock, served, write } = await withPausedClient();
+    let seconds = 0;
+    for (; served.size > 0 && seconds < 60; seconds += 1) {
+      await write(encodeFrame(NOTHING));
+      clock.advance(1000);
+    }
+    expect(seconds).toBeGreaterThanOrEqual(15);
+    expect(a.transport.stats()).toMatchObject({ clients: 0, clientConnections: 0 });
+    expect(clock.timersSet).toBe(0);
+  });
 
   it('keeps a client that reads too slowly for the kernel to notice, but reports progress', async () => {
-    const { clock, served, write } = await withPausedClient(1002);
+    const { clock, served, write } = await withPausedClient();
     for (let i = 0; i < 10; i += 1) {
       await write(recordOf(recordKinds.progress, 0));
       clock.advance(14_000);
@@ -66,22 +60,8 @@ describe('a replica whose answers are waiting for a client', () => {
     expect(served.size).toBe(1);
   });
 
-  it('keeps a client of version 1001 for as long as data leaves the process', async () => {
-    const { clock, raw, served } = await withPausedClient(1001);
-    const queued = (): number => [...served][0]?.queuedBytes ?? 0;
-    for (let i = 0; i < 3; i += 1) {
-      const before = queued();
-      await until(() => {
-        raw.socket.read();
-        return queued() < before;
-      }, 'data to leave');
-      clock.advance(10_000);
-    }
-    expect(queued()).toBeGreaterThan(0);
-  });
-
   it('does not count a pause of its own process against the client', async () => {
-    const { clock, served } = await withPausedClient(1002);
+    const { clock, served } = await withPausedClient();
     // The timer that was set before the pause fires once, and is then an hour late.
     clock.advance(1000);
     const now = clock.now.bind(clock);
@@ -123,7 +103,7 @@ describe('while a large frame is in transit', () => {
       const clock = new TurnlessClock();
       const a = await world.open('a', { platform: { clock } });
       const raw = sender === 'peer' ? await world.dialAs('b', a) : await world.dial(a);
-      if (sender === 'client') raw.frame(encodeSharedHello());
+      if (sender === 'client') raw.frame(encodeClientHello());
       const handshakeFrames = sender === 'peer' ? 4 : 1;
       await until(() => raw.bodies.length === handshakeFrames, 'the handshake');
       const frame = encodeFrame(new Uint8Array(1000));

@@ -140,11 +140,12 @@ export class TcpWorld {
   }
 
   /** Starts a raw server that responds to every hello with a welcome, and passes the connection to `then`. */
-  async welcome(id: string, then: (raw: RawPeer) => void): Promise<Peer> {
+  async welcome(id: string, then: (raw: RawPeer) => void, { hasUrgentLane = false } = {}): Promise<Peer> {
     return this.serve(id, (raw) => {
       raw.onBody = (body) => {
-        decodeHello(body);
         raw.onBody = () => {};
+        // By default, the fake peer leaves the urgent lane unanswered, so that all messages use one connection.
+        if (Object(decodeHello(body)).lane === 'urgent' && !hasUrgentLane) return;
         raw.frame(encodeWelcome(identityOf(id)));
         then(raw);
       };

@@ -392,7 +392,7 @@ function migrationNotesOf(members: readonly MemberView[]): Finding[] {
     )
   ) {
     const message = 'The database has no journal, and knows its migrations only by their positions.';
-    const advice = 'Once you no longer need to return to 0.3.0, run `kontiki upgrade --journal`.';
+    const advice = 'Run `kontiki upgrade --journal`.';
     notes.push(finding('journal-inactive', null, message, advice));
   }
   return notes;

@@ -9,12 +9,10 @@ interface TimingNote {
 /**
  * Returns a note if a voter's heartbeats are too rare for the election timeout of another member. Whenever that voter leads, the
  * other member keeps losing its leader. Any other difference is harmless, and normal during a rolling change.
- *
- * Members of 0.10.0 and earlier report no timing, and are left out.
  */
 export function timingNotesOf(members: readonly MemberView[]): TimingNote[] {
   const timed = members.flatMap(({ id, membership, status }) =>
-    status?.timing === undefined ? [] : [{ id, membership, ...status.timing }],
+    status === null ? [] : [{ id, membership, ...status.timing }],
   );
   const shortestMs = Math.min(...timed.map(({ electionTimeoutMinMs }) => electionTimeoutMinMs));
   const slow = timed.filter((one) => one.membership !== 'learner' && one.heartbeatIntervalMs >= shortestMs);

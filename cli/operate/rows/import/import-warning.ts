@@ -56,9 +56,8 @@ export class ImportWarning {
 
   #giveUp(error: unknown): null {
     const { output, signal } = this.#context;
-    const isOlder = Object(error).reason === 'unknown-operation';
-    const cause = isOlder ? 'the leader runs an earlier release of Kontiki' : messageOf(error);
-    if (!signal.aborted) output.note(`The types and index keys of the rows are not checked: ${cause}.`);
+    if (!signal.aborted)
+      output.note(`The types and index keys of the rows are not checked: ${messageOf(error)}.`);
     return null;
   }
 }

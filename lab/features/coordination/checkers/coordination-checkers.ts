@@ -50,7 +50,7 @@ export function coordinationCheckers(scenario: Scenario, history: CoordinationHi
     new WatchesEqualLog(history, spec.historyRevisions),
     new MirrorsEqualStore(history, Math.min(clocks.slowest, 1 - spec.driftPerMille / 1000)),
     new LeaderWork(history),
-    new RenewalsAdmitted(history, (scenario.network.tcp?.oldClientsPerMille ?? 0) > 0),
+    new RenewalsAdmitted(history),
     outcomes,
   ];
 }

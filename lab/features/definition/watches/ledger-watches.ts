@@ -57,11 +57,6 @@ export class LedgerWatches {
     return holder === undefined ? null : `${holder} keeps memory for watches that have ended`;
   }
 
-  /** A connection with the first version of the protocol carries no watches. */
-  get #mayHaveOldClient(): boolean {
-    return (this.#run.scenario.network.tcp?.oldClientsPerMille ?? 0) > 0;
-  }
-
   onProcess(member: NodeId, process: SimulatedProcess): void {
     this.#clocks.set(member, this.#run.cluster.machine(member).clock.forProcess(process));
   }
@@ -135,7 +130,6 @@ export class LedgerWatches {
     const { reason } = Object(error);
     return (
       REPLICA_REASONS.includes(reason) ||
-      (reason === 'other-version' && viewer.place === ON_CLIENT && this.#mayHaveOldClient) ||
       (reason === 'aborted' && this.#ended.signal.aborted) ||
       (reason === 'timed-out' && timeoutMs !== undefined) ||
       (codeOf(error) === 'KONTIKI_CLOSED' && viewer.place !== ON_CLIENT)

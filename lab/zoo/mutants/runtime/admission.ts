@@ -18,7 +18,7 @@ export const admissionMutants: readonly Mutant[] = [
           'if (isSameState && isSameSeed && !turns.some(({ taken }) => taken.some((one) => one.request?.settled)))',
       },
       // That release also tried a member's whole batch at once.
-      { find: 'isDivisible: batch.isDivisible()', plant: 'isDivisible: false' },
+      { find: 'isCut && end.position === 0', plant: 'isCut' },
       {
         find: 'candidates.filter(({ mustWait }) => !mustWait)',
         plant: 'candidates.map((one) => ({ ...one, waitedMs: -Infinity }))',

@@ -21,7 +21,7 @@ export const connectionMutants: readonly Mutant[] = [
     description: 'A shared connection stays open after the last of its clients has closed.',
     source: 'a common mistake in connection pools',
     file: 'src/transport/tcp/dialled-connection.js',
-    edits: [{ find: "this.close('the last channel was closed');", plant: '' }],
+    edits: [{ find: 'if (this.#owners.size > 0)', plant: 'if (true)' }],
   },
   {
     name: 'split-header-misread',

@@ -66,7 +66,7 @@ export const staleWatchMutants: readonly Mutant[] = [
     description:
       "A client, such as that of a service's member, counts a stuck replica as serving its watches.",
     file: 'src/common/client-protocol/notice.js',
-    edits: [{ find: 'payload[4] === 1', plant: 'false' }],
+    edits: [{ find: 'payload[STUCK_AT] === 1', plant: 'false' }],
   },
   {
     ...common,

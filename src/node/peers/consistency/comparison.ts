@@ -231,7 +231,7 @@ function doubtAbout(peers: readonly Peer[], requiredIndex: Index): string | null
   if (peers.length === 0) return 'there is no other member to compare with';
   const behind = peers.filter(({ view }) => (view?.comparedThrough ?? 0) < Math.max(1, requiredIndex));
   if (behind.length > 0)
-    return `no recent comparison with ${idsOf(behind).join(', ')}, which may be down, behind or of an earlier release`;
+    return `no recent comparison with ${idsOf(behind).join(', ')}, which may be down or behind`;
   const suspects = withOtherBytes(peers);
   if (suspects.length === 0) return null;
   return `the snapshot bytes differ from those of ${idsOf(suspects).join(', ')}; only a digest() hook can show whether the states differ`;

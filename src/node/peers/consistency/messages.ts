@@ -3,7 +3,7 @@ import { parseConfigurationValue, plainConfiguration } from '../../../raft/log/e
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { Report } from './comparison.ts';
 
-/** The topic of the extension messages that compare and repair replicas. An earlier release ignores them. */
+/** The topic of the extension messages that compare and repair replicas. */
 export const TOPIC = 'consistency';
 
 export type ConsistencyMessage =

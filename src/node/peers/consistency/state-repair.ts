@@ -170,7 +170,7 @@ export class StateRepair {
   async #chunkAt(transfer: Transfer, offset: number): Promise<StateChunk> {
     const { id, source, limits, indexMin } = transfer;
     const { clock, settings } = this.#parts;
-    let why = 'it may be down, or of an earlier release';
+    let why = 'it may be down';
     const result = (): StateChunk | null | undefined => {
       this.#open(transfer.current);
       const { answer } = transfer;

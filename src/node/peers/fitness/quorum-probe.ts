@@ -11,8 +11,7 @@ const ANSWER_LASTS_FOR = 2;
 
 /**
  * Finds out whether a follower reaches enough voters to win an election. Followers do not talk to each other,
- * so one that reaches only its leader looks healthy. The probe is a feature query, which earlier releases
- * answer too.
+ * so one that reaches only its leader looks healthy. The probe is a feature query.
  */
 export class QuorumProbe {
   readonly #state: RaftState;

@@ -13,7 +13,7 @@ const MIB = 2 ** 20;
 
 /**
  * Finds out the heaps of the other members, when a leader first needs them. A member that stays silent for an election timeout
- * is not awaited again until it restarts. Neither that member nor one of an earlier release has a known heap.
+ * is not awaited again until it restarts. Neither that member nor one with the option `codec` has a known heap.
  */
 export class MemberHeaps {
   readonly #state: RaftState;

@@ -28,7 +28,7 @@ const SILENT_QUERIES = 3;
  * and again at every start. Memory differs between replicas, so it may decide what is proposed, but never what is applied.
  *
  * Members exchange capacities and not verdicts. A member that is down therefore stays protected, and deletions in this
- * group end the shortage without it. A member of release 0.3.0 neither reports nor refuses.
+ * group end the shortage without it.
  *
  * A capacity also depends on the other groups of the member's thread (`ThreadMemory`), which the leader cannot see. So a
  * member reports unasked when its own shortage begins and ends.

@@ -1,14 +1,12 @@
 import type { Message, RepairAnswer } from '../../../raft/message.ts';
 
 /**
- * A kind of message that was added after the first two releases, identified by its topic. A replica ignores a topic that
- * it does not know.
+ * A kind of message that is identified by its topic. A replica ignores a topic that it does not know, so a release can
+ * add one.
  *
- * An earlier release closes the connection on an unknown wire code, and a transport that was written for such a
- * release may be unable to encode one. Asking first is not enough, because a peer can restart as an earlier
- * release while a message is queued. An extension message therefore has no wire code of its own. It travels as
- * a `RepairAnswer` to a request of boot 0. No replica has that boot number, so every release decodes the answer
- * and discards it. The payload of its one entry is:
+ * A new wire code would make a member of the previous release close the connection, and a user's transport may be unable
+ * to encode it. An extension message therefore travels as a `RepairAnswer` to a request of boot 0, which no replica
+ * has. The payload of its one entry is:
  *
  *     length of the topic 1, the topic in ASCII, then the body to the end
  */
@@ -19,7 +17,7 @@ export interface ExtensionMessage {
 }
 
 /** The boot number in the request id of a repair message that has nothing to do with repair. */
-export const NO_BOOT = 0;
+const NO_BOOT = 0;
 
 export function wrapExtension({ topic, body }: ExtensionMessage): RepairAnswer {
   const payload = new Uint8Array(1 + topic.length + body.length);

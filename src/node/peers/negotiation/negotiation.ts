@@ -1,9 +1,10 @@
 import type { VersionRange } from '../../../common/status/node-status.ts';
 import { envelopeOf } from '../../../raft/context.ts';
 import { type MemberId, type ReplicaId, sameMember } from '../../../raft/identity.ts';
-import type { Envelope } from '../../../raft/message.ts';
+import type { Envelope, Message } from '../../../raft/message.ts';
 import { bootOf } from '../../../raft/replication/boots.ts';
 import type { RaftState } from '../../../raft/state.ts';
+import { EXPECTED_FEATURES, FORWARDING_PROBE_INDEX } from '../../../transport/previous-release.ts';
 import type { BootService } from '../../base/service.ts';
 import { extensionIn, wrapExtension } from './extension-message.ts';
 import { encodeFeatureReport, type Features, parseFeatureReport } from './feature-report.ts';
@@ -26,17 +27,17 @@ const FIRST_VERSION: VersionRange = { min: 1, max: 1 };
 const REPORTS_MAX = 256;
 
 /**
- * Finds out which features each peer supports, and exchanges the messages of features that earlier releases
- * lack (see `ExtensionMessage`). It lives for one boot, and works over any transport.
+ * Finds out which features each peer supports, and exchanges the messages that have a topic instead of
+ * a wire code (see `ExtensionMessage`). It lives for one boot, and works over any transport.
  *
- * A report is valid for one boot of the peer, because an upgrade or a rollback needs a restart. An earlier
- * release never reports, so a silent peer must be treated as one that supports nothing.
+ * A report is valid for one boot of the peer, because an upgrade or a rollback needs a restart. A peer that has not
+ * reported must be treated as one that supports nothing.
  *
  * Nothing here sets a timer, sends unasked or involves the Raft core, so a quiescent group stays quiescent.
  * Messages can be lost, duplicated and reordered. A feature that needs an answer repeats its request.
  */
 export class Negotiation implements BootService {
-  readonly receives = ['RepairAnswer'] as const;
+  readonly receives = ['RepairAnswer', 'RepairRequest'] as const;
   readonly #state: RaftState;
   readonly #send: (envelope: Envelope) => void;
   readonly #features = new Map<string, VersionRange>();
@@ -48,6 +49,7 @@ export class Negotiation implements BootService {
   constructor(state: RaftState, send: (envelope: Envelope) => void) {
     this.#state = state;
     this.#send = send;
+    for (const feature of EXPECTED_FEATURES) this.offer(feature);
   }
 
   /**
@@ -101,6 +103,7 @@ export class Negotiation implements BootService {
 
   /** @returns true if the envelope was an extension message, which no other component needs. */
   receive({ clusterId, group, from, to, message }: Envelope): boolean {
+    if (message.kind === 'RepairRequest') return message.from === FORWARDING_PROBE_INDEX;
     const extension = extensionIn(message);
     if (extension === null) return false;
     const state = this.#state;
@@ -138,4 +141,8 @@ export class Negotiation implements BootService {
   #hasRestarted(peer: ReplicaId): boolean {
     return peer.boot < (bootOf(this.#state, peer) ?? 0);
   }
+}
+
+export function isFeatureQuery(message: Message): boolean {
+  return extensionIn(message)?.topic === QUERY;
 }

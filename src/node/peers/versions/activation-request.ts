@@ -18,7 +18,7 @@ export interface ActivationOptions extends RequestOptions {
   readonly stamps?: boolean | undefined;
   /** Starts the journal of a `sqlDatabase` that has none. The version must then be the active one. Default: false. */
   readonly journal?: boolean | undefined;
-  /** Also activates this command format of `sqlDatabase`. Format 3 rules out a return to 0.4.0. Default: the active one. */
+  /** Also activates this command format of `sqlDatabase`. Default: the active one. */
   readonly commandFormat?: number | undefined;
   /** Called when the leader begins to hold back commands for the trial of the migration. */
   readonly onTrial?: (() => void) | undefined;
@@ -57,7 +57,7 @@ export class ActivationRequest extends AwaitedRequest<void> {
       const members = silent();
       const detail =
         members.length > 0
-          ? `${members.join(', ')} did not report support for it, and may be down or run an earlier release of Kontiki`
+          ? `${members.join(', ')} did not report support for it, and may be down`
           : progress.hasTrial
             ? 'the trial of its migration has not finished'
             : 'the leader could not append the entry yet';

@@ -12,9 +12,6 @@ const STATE_MACHINE = 'state-machine';
 
 const STAMPS = 'stamps';
 
-/** A member that has this feature also has one for each of its migrations, named by the fingerprint. */
-const FINGERPRINTS = 'fingerprints';
-
 /** Follows the name of a member whose manifest differs from that of a leader with this option. */
 export const LACKS_WRITES = "lacks `replicate: 'writes'`, so deploy the same code to every member";
 
@@ -24,9 +21,7 @@ export function offerSupport(negotiation: Negotiation, support: Support, migrati
   for (const [at, offered] of (migrations?.offered ?? [max]).entries())
     negotiation.offer(versionsFeature(at + 1), { min, max: Math.max(min, offered) });
   if (support.stamps) negotiation.offer(STAMPS);
-  if (migrations === undefined) return;
-  negotiation.offer(FINGERPRINTS);
-  for (const fingerprint of migrations.fingerprints) negotiation.offer(fingerprint);
+  for (const fingerprint of migrations?.fingerprints ?? []) negotiation.offer(fingerprint);
 }
 
 /** Offers a feature for the manifest of each version, so that a leader activates none that a member would stop at. */
@@ -57,9 +52,9 @@ export function supportInFormat(features: Features, commandFormat = 1): Support 
   return stateMachine === undefined ? null : { ...supportIn(features), stateMachine };
 }
 
-/** A release that reports no fingerprints is taken to have every step up to its highest version. */
+/** A member has a feature for each of its migrations, named by the fingerprint. */
 export function lacksStep(features: Features, { fingerprint }: PlannedStep): boolean {
-  return features.has(FINGERPRINTS) && !features.has(fingerprint);
+  return !features.has(fingerprint);
 }
 
 function versionsFeature(commandFormat: number): string {

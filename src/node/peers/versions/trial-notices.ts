@@ -55,12 +55,12 @@ export class TrialNotices implements BootService {
     const { self, hardState } = this.#state;
     const body = Buffer.alloc(NOTICE_BYTES);
     for (const [at, value] of [hardState.term, trial, waitMs].entries()) body.writeDoubleLE(value, 8 * at);
-    const peers = members.filter((one) => one.id !== self.id && this.#negotiation.supports(one, TOPIC));
+    const peers = members.filter((one) => one.id !== self.id);
     for (const { id, incarnation } of peers) this.#negotiation.send({ id, incarnation }, TOPIC, body);
     return peers.map(({ id }) => id);
   }
 
-  /** @returns true if the envelope is to be dropped. A member of an earlier release gets no notice, and so campaigns. */
+  /** @returns true if the envelope is to be dropped. */
   receive({ from, message: { kind } }: Envelope): boolean {
     if (this.#obeyed === null) return false;
     if (from.id !== this.#obeyed.leader)

@@ -1,10 +1,10 @@
 import type { Clock } from '../../../platform/clock.ts';
-import { type MemberId, sameMember } from '../../../raft/identity.ts';
+import type { MemberId } from '../../../raft/identity.ts';
 import { isMember } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import { initialVersions, TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
+import { TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import { whyUnsupported } from '../../state/support.ts';
@@ -26,22 +26,18 @@ interface Inquiry {
   /** The round of queries that began when the change was first checked. */
   readonly round: number;
   isAsked: boolean;
-  /** True once a server has had an election timeout to report. */
-  isOverdue: boolean;
 }
 
 /**
  * Keeps a server that lacks the active versions from being added, by an operator or as the automatic replacement
  * of a wiped member. See `VersionAgreement` for the races.
  *
- * Earlier releases send no report. Before the first activation, a server that was asked and stays silent is
- * therefore added. A leader whose state machine has only version 1, and no timers or events, does not ask at all.
+ * A leader whose state machine has only version 1, and no timers or events, does not ask at all.
  */
 export class VersionAdmission implements BootService {
   readonly watches = Change.cluster;
   readonly receives = ['JoinRequest'] as const;
   readonly #state: RaftState;
-  readonly #clock: Clock;
   readonly #negotiation: Negotiation;
   readonly #agreement: VersionAgreement;
   readonly #parts: VersionAdmissionParts;
@@ -64,7 +60,6 @@ export class VersionAdmission implements BootService {
     actions: BootActions,
   ) {
     this.#state = state;
-    this.#clock = clock;
     this.#negotiation = negotiation;
     this.#agreement = agreement;
     this.#parts = parts;
@@ -83,18 +78,13 @@ export class VersionAdmission implements BootService {
     const inquiry = this.#inquiries.get(change) ?? {
       round: this.#negotiation.beginRound(),
       isAsked: false,
-      isOverdue: false,
     };
     this.#inquiries.set(change, inquiry);
-    const obstacle = this.#judge(server, (report) => report.round >= inquiry.round, inquiry.isOverdue);
+    const obstacle = this.#judge(server, (report) => report.round >= inquiry.round);
     if (obstacle?.kind === 'unreported' && !inquiry.isAsked) {
       inquiry.isAsked = true;
       this.#awaitedRound = Math.max(this.#awaitedRound, inquiry.round);
       this.#negotiation.ask(server);
-      this.#clock.setTimer(this.#state.options.electionTimeoutMaxMs, () => {
-        inquiry.isOverdue = true;
-        this.#parts.membership.reconsider();
-      });
     }
     return obstacle;
   }
@@ -109,11 +99,7 @@ export class VersionAdmission implements BootService {
     const { from } = envelope;
     const isCurrent = (report: PeerReport): boolean =>
       report.from.boot === from.boot && report.round >= this.#awaitedRound;
-    const wasAsked = this.#state.newcomers.some(
-      ({ member, boot }) => sameMember(member, from) && boot === from.boot,
-    );
-    const isSilent = wasAsked && this.#negotiation.reportOf(from)?.from.boot !== from.boot;
-    const obstacle = this.#judge(from, isCurrent, isSilent);
+    const obstacle = this.#judge(from, isCurrent);
     if (obstacle === null) return false;
     const heldAs = obstacle.kind === 'unsupported' ? 'waiting-for-operator' : 'waiting-for-change';
     this.#actions.input((now, core) => core.receive(now, envelope, heldAs));
@@ -130,12 +116,7 @@ export class VersionAdmission implements BootService {
     return false;
   }
 
-  /** @param isSilent - Whether the server has had the time to report. */
-  #judge(
-    server: MemberId,
-    isCurrent: (report: PeerReport) => boolean,
-    isSilent: boolean,
-  ): AdmissionObstacle | null {
+  #judge(server: MemberId, isCurrent: (report: PeerReport) => boolean): AdmissionObstacle | null {
     const state = this.#state;
     const { stateMachine, format, stamps } = this.#parts.versions.support;
     const hasVersions = stateMachine.max > 1 || format.max >= TIME_FORMAT || stamps === true;
@@ -144,7 +125,6 @@ export class VersionAdmission implements BootService {
     if (required === null) return { kind: 'own-term' };
     const report = this.#negotiation.reportOf(server);
     if (report === null || !isCurrent(report)) {
-      if (isSilent && required.format === initialVersions.format) return null;
       const why = `${server.id} did not report support for ${describe(required)}`;
       return { kind: 'unreported', why };
     }

@@ -4,12 +4,10 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { BootActions } from '../../base/boot.ts';
 import type { BootService } from '../../base/service.ts';
-import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
 import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
 
 interface NoticeParts {
   readonly agreement: Pick<VersionAgreement, 'notices' | 'isTrying'>;
-  readonly negotiation: Negotiation;
 }
 
 /** For this long after a slow handler, a silent failure of this leader is detected later. */
@@ -59,10 +57,8 @@ export class SlowHandlerNotices implements BootService {
   }
 
   #send(waitMs: number): void {
-    const { agreement, negotiation } = this.#parts;
+    const { agreement } = this.#parts;
     const all = members(currentConfiguration(this.#state));
-    // Only a member that has reported its features gets a notice.
-    for (const member of all) if (negotiation.reportOf(member) === null) negotiation.ask(member);
     agreement.notices.send(all, NO_TRIAL, waitMs);
     this.#actions.input((now, core) => core.expectPauses(now, true));
   }

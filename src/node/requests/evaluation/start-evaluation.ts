@@ -1,7 +1,6 @@
 import type { EvaluationHooks } from '../../base/evaluation.ts';
 import type { Instruments } from '../../base/instruments.ts';
 import type { BootService } from '../../base/service.ts';
-import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
 import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
 import type { ProposalQueue } from '../proposals/proposal-queue.ts';
 import { Evaluator, type EvaluatorBoot, type EvaluatorParts } from './evaluator.ts';
@@ -16,7 +15,6 @@ export interface EvaluationParts extends EvaluatorParts {
 
 export interface EvaluationBoot extends Omit<EvaluatorBoot, 'reports'> {
   readonly agreement: VersionAgreement;
-  readonly negotiation: Negotiation;
 }
 
 /** A call needs two turns of handlers (`MemberTurns`) to be committed and answered. This is an estimate, and is not fitted. */

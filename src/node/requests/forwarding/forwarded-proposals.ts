@@ -29,9 +29,9 @@ export interface ForwardedProposalsActions {
     isHighPriority: boolean,
   ): Appended | null;
   send(to: ReplicaId, answer: Answer): void;
-  takesPartialAnswers(sender: ReplicaId): boolean;
-  takesFirstRefused(sender: ReplicaId): boolean;
-  readonly heapCheck: Pick<HeapCheck, 'verdictOnForwarded' | 'standInFor'> | null;
+  /** A member of 0.11.0 with the option `codec` does not. */
+  takesFirstRefused(sender: ReplicaId): boolean | 'unknown';
+  readonly heapCheck: Pick<HeapCheck, 'verdictOnForwarded'> | null;
   readonly gate: Pick<ProposalGate, 'admit'>;
   readonly stages: Pick<LeaderStages, 'offer' | 'extend'>;
 }
@@ -102,15 +102,12 @@ export class ForwardedProposals {
     if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
     if (offered.length === 0) return { ...refused, reason: 'not-received' };
     const deferred = { ...refused, ...OFFER_AGAIN };
-    const isDivisible = (): boolean => this.#actions.takesPartialAnswers(from);
-    const admitted =
-      isHighPriority || request.isReleased ? offered.length : this.#admit(from, request, isDivisible);
+    const admitted = isHighPriority || request.isReleased ? offered.length : this.#admit(from, request);
     if (admitted === 0) return deferred;
     const proposals = this.#fitting(from, request, admitted);
     if ('requestId' in proposals) return proposals;
     const count = proposals.length;
     const stage = this.#actions.stages.offer(from.id, proposals, {
-      isDivisible,
       take: () => proposals,
       release: (released) =>
         this.receive(
@@ -136,8 +133,7 @@ export class ForwardedProposals {
    * Returns the admitted proposals that fit into the heaps, or the answer to a request that cannot proceed.
    *
    * A proposal that does not fit fails alone. The batch ends before that proposal, which is refused once it is the first of a
-   * request. A follower of an earlier release knows no such refusal, so the leader appends a stand-in instead. If the state
-   * machine has no stand-in, the leader refuses the request as an overload, which also fails the proposals behind that one.
+   * request. If the follower knows no such refusal, the leader refuses the whole request as an overload.
    */
   #fitting(from: ReplicaId, request: Request, admitted: number): readonly CommandProposal[] | Answer {
     const { heapCheck } = this.#actions;
@@ -148,17 +144,15 @@ export class ForwardedProposals {
     for (const [position, proposal] of proposals.entries()) {
       const refusal = heapCheck.verdictOnForwarded(proposal);
       if (refusal === null) continue;
-      if (position > 0 && this.#actions.takesPartialAnswers(from)) return proposals.slice(0, position);
-      if (refusal === 'unknown') return { ...refused, ...OFFER_AGAIN };
-      if (this.#actions.takesFirstRefused(from)) return { requestId, refusal };
-      const standIn = heapCheck.standInFor(proposal, refusal);
-      if (standIn === null) return { ...refused, reason: 'uncommitted-bytes' };
-      proposals[position] = standIn;
+      if (position > 0) return proposals.slice(0, position);
+      const takesRefusal = this.#actions.takesFirstRefused(from);
+      if (refusal === 'unknown' || takesRefusal === 'unknown') return { ...refused, ...OFFER_AGAIN };
+      return takesRefusal ? { requestId, refusal } : { ...refused, reason: 'uncommitted-bytes' };
     }
     return proposals;
   }
 
-  /** Only a leader with `replicate: 'writes'` does this, and every release with that mode takes partial answers. */
+  /** Only a leader with `replicate: 'writes'` does this. */
   #extend(
     from: ReplicaId,
     begun: PartialAnswer,
@@ -183,10 +177,10 @@ export class ForwardedProposals {
     });
   }
 
-  #admit(from: ReplicaId, { requestId, proposals }: Request, isDivisible: () => boolean): number {
+  #admit(from: ReplicaId, { requestId, proposals }: Request): number {
     const last = this.#admitted.get(keyOf(from));
     if (last !== undefined && compare(last.requestId, requestId) === 0) return last.count;
-    const count = this.#actions.gate.admit(from.id, proposals.length, isDivisible);
+    const count = this.#actions.gate.admit(from.id, proposals.length);
     this.#admitted.set(keyOf(from), { requestId, count });
     return count;
   }

@@ -1,10 +1,10 @@
-import { NotLeader, OutcomeUnknown } from '../../../common/errors.ts';
+import { OutcomeUnknown } from '../../../common/errors.ts';
 import { sameRequest } from '../../../common/requests/request.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { type ReplicaId, type RequestId, sameMember } from '../../../raft/identity.ts';
 import type { Term } from '../../../raft/log/entry.ts';
-import type { Message, ProposalsRefused, ProposeAnswer, RepairAnswer } from '../../../raft/message.ts';
+import type { Message, ProposalsRefused, ProposeAnswer } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { leaderOf } from '../../base/leader.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
@@ -12,13 +12,9 @@ import { OFFER_AGAIN } from '../proposals/appender.ts';
 import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
 import { overloadedAt } from '../proposals/proposal-refusal.ts';
 import type { QueuedProposal } from '../proposals/queued-proposal.ts';
-import { forwardingProbe, parseProbeAnswer } from './capability-probe.ts';
 import type { FirstRefused } from './first-refused.ts';
 import { inTransitMs } from './hand-over.ts';
 import { encodePriorityRequest, PRIORITY_TOPIC } from './priority-request.ts';
-
-/** The name under which a replica reports that it accepts forwarded proposals. */
-const FORWARDING = 'forwarding';
 
 /** A forwarding request that the leader has not answered yet. */
 interface InFlightRequest {
@@ -73,16 +69,8 @@ export class Forwarder {
   #lastSequence = 0;
   /** Whether the leader has just deferred a batch of normal priority. High-priority proposals skip the pause after that. */
   #isNormalRefused = false;
-  /**
-   * The known state of the leader of `term`. `takes` says whether its release accepts forwarded proposals,
-   * and is null until it has answered. `wasAsked` is true once it has been sent a feature query.
-   */
-  #leader: {
-    readonly term: Term;
-    readonly takes: boolean | null;
-    readonly wasAsked: boolean;
-    readonly isDeposed: boolean;
-  } = unprobedLeader(0);
+  /** The term to whose leader proposals go, and whether that leader has answered that it no longer leads. */
+  #leader: { readonly term: Term; readonly isDeposed: boolean } = { term: 0, isDeposed: false };
   /** The retry timer, which runs while the forwarder awaits an answer or pauses before resending. */
   readonly #timer: Timer;
 
@@ -99,10 +87,6 @@ export class Forwarder {
     this.#outgoing = outgoing;
     this.#negotiation = negotiation;
     this.#actions = actions;
-    negotiation.offer(FORWARDING);
-    negotiation.onReport(({ from, features }) =>
-      this.#onLeaderSupport(from, state.hardState.term, features.has(FORWARDING)),
-    );
   }
 
   get hasWork(): boolean {
@@ -122,7 +106,7 @@ export class Forwarder {
       return;
     }
     if (this.#leader.term !== term) {
-      this.#leader = unprobedLeader(term);
+      this.#leader = { term, isDeposed: false };
       if (this.#inFlight === null) this.#timer.stop();
     }
     const overtakes = this.#isNormalRefused && this.#outgoing.waiting.hasHighPriority;
@@ -189,28 +173,6 @@ export class Forwarder {
   }
 
   /**
-   * Handles the leader's answer to the probe that asks whether it accepts forwarded proposals. The answer
-   * arrives as a `RepairAnswer`.
-   *
-   * @returns false if the message is an ordinary repair answer.
-   */
-  onRepairAnswer(from: ReplicaId, answer: RepairAnswer): boolean {
-    const probeResult = parseProbeAnswer(answer);
-    if (probeResult === null) return false;
-    this.#onLeaderSupport(from, probeResult.term, probeResult.takes);
-    return true;
-  }
-
-  #onLeaderSupport(from: ReplicaId, term: Term, takes: boolean): void {
-    const { hardState, leader } = this.#state;
-    const isOfLeader = leader !== null && sameMember(leader, from) && term === hardState.term;
-    if (!isOfLeader || this.#leader.term !== term || this.#leader.takes !== null) return;
-    this.#leader = { ...this.#leader, takes };
-    if (this.#inFlight === null) this.#timer.stop();
-    this.#actions.wake();
-  }
-
-  /**
    * Stops forwarding when the storage closes or fails. The in-flight proposals fail with `OutcomeUnknown`.
    */
   stop(): void {
@@ -235,32 +197,19 @@ export class Forwarder {
       this.#outgoing.refuse(overloadedAt(null, 'disk-nearly-full'));
       return;
     }
-    if (this.#leader.takes === false) {
-      this.#outgoing.refuse(new NotLeader(leaderOf(this.#state)));
-      return;
-    }
-    if (this.#leader.takes === null && !this.#negotiation.supports(to, FORWARDING)) {
-      this.#negotiation.ask(to);
-      // A leader that has ignored a query may be an earlier release, which answers only the probe.
-      if (this.#leader.wasAsked) this.#actions.send(to, forwardingProbe(hardState.term));
-      this.#leader = { ...this.#leader, wasAsked: true };
-    } else {
-      if (this.#leader.takes === null) this.#leader = { ...this.#leader, takes: true };
-      const proposals = this.#outgoing.next();
-      if (proposals.length === 0) return;
-      this.#lastSequence += 1;
-      const requestId = { boot: self.boot, sequence: this.#lastSequence };
-      this.#inFlight = {
-        requestId,
-        to,
-        term: hardState.term,
-        proposals,
-        isLost: true,
-        leaderHeardAt: this.#state.leaderHeardAt,
-        givesUpAt: null,
-      };
-      this.#sendInFlight(this.#inFlight);
-    }
+    const proposals = this.#outgoing.next();
+    if (proposals.length === 0) return;
+    this.#lastSequence += 1;
+    this.#inFlight = {
+      requestId: { boot: self.boot, sequence: this.#lastSequence },
+      to,
+      term: hardState.term,
+      proposals,
+      isLost: true,
+      leaderHeardAt: this.#state.leaderHeardAt,
+      givesUpAt: null,
+    };
+    this.#sendInFlight(this.#inFlight);
     this.#arm();
   }
 
@@ -272,13 +221,8 @@ export class Forwarder {
     const isHighPriority = inFlight.isLost && inFlight.proposals[0]?.isHighPriority === true;
     inFlight.isLost = false;
     const request = { kind: 'ProposeRequest', requestId, leaderTerm: term, proposals } as const;
-    if (isHighPriority && this.#negotiation.supports(to, PRIORITY_TOPIC)) {
-      this.#negotiation.send(to, PRIORITY_TOPIC, encodePriorityRequest(request));
-      return;
-    }
-    // The leader may have answered only the probe, because its report was lost.
-    if (isHighPriority && this.#negotiation.reportOf(to) === null) this.#negotiation.ask(to);
-    this.#actions.send(to, request);
+    if (isHighPriority) this.#negotiation.send(to, PRIORITY_TOPIC, encodePriorityRequest(request));
+    else this.#actions.send(to, request);
   }
 
   #onRefused({ to, term, proposals }: InFlightRequest, { reason }: ProposalsRefused): void {
@@ -319,5 +263,3 @@ export class Forwarder {
     });
   }
 }
-
-const unprobedLeader = (term: Term) => ({ term, takes: null, wasAsked: false, isDeposed: false });

@@ -11,7 +11,6 @@ import type { HeapCheck } from '../proposals/heap-check.ts';
 import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
-import { answerForwardingProbe } from './capability-probe.ts';
 import { encodeFirstRefused, FIRST_REFUSED_TOPIC, parseFirstRefused } from './first-refused.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
@@ -32,7 +31,7 @@ interface ForwardingParts {
  */
 export class Forwarding implements BootService {
   readonly watches = Change.cluster;
-  readonly receives = ['ProposeRequest', 'ProposeAnswer', 'RepairRequest', 'RepairAnswer'] as const;
+  readonly receives = ['ProposeRequest', 'ProposeAnswer'] as const;
   readonly #boot: Boot;
   readonly #actions: BootActions;
   readonly #forwarder: Forwarder;
@@ -61,14 +60,8 @@ export class Forwarding implements BootService {
         else send(to, answer);
       },
       takesFirstRefused: (sender) =>
-        negotiation.reportOf(sender)?.from.boot === sender.boot &&
-        negotiation.supports(sender, FIRST_REFUSED_TOPIC),
+        negotiation.reportOf(sender)?.features.has(FIRST_REFUSED_TOPIC) ?? 'unknown',
       heapCheck,
-      takesPartialAnswers: (sender) => {
-        const isKnown = negotiation.reportOf(sender)?.from.boot === sender.boot;
-        if (!isKnown) negotiation.ask(sender);
-        return isKnown && negotiation.supports(sender, PARTIAL_TOPIC);
-      },
       gate,
       stages,
       propose: (proposals, forwardedBy, isHighPriority) => {
@@ -88,11 +81,10 @@ export class Forwarding implements BootService {
       const answer = parsePartialAnswer(body);
       if (answer !== null) this.#forwarder.onAnswer(from, answer, answer.count);
     });
-    if (heapCheck !== null)
-      negotiation.handle(FIRST_REFUSED_TOPIC, (from, body) => {
-        const answer = parseFirstRefused(body);
-        if (answer !== null) this.#forwarder.onFirstRefused(from, answer);
-      });
+    negotiation.handle(FIRST_REFUSED_TOPIC, (from, body) => {
+      const answer = parseFirstRefused(body);
+      if (answer !== null) this.#forwarder.onFirstRefused(from, answer);
+    });
   }
 
   /**
@@ -126,31 +118,13 @@ export class Forwarding implements BootService {
     this.#forwarder.stop();
   }
 
-  /**
-   * Handles an incoming message that belongs to proposal forwarding, including the probe that is exchanged
-   * with earlier releases.
-   *
-   * @returns true if the envelope was consumed.
-   */
+  /** @returns true, because no other component needs these kinds of message. */
   receive(envelope: Envelope): boolean {
     const { from, message } = envelope;
-    switch (message.kind) {
-      case 'ProposeRequest':
-        if (this.#isForThisReplica(envelope)) this.#forwarded.receive(from, message);
-        return true;
-      case 'ProposeAnswer':
-        if (this.#isForThisReplica(envelope)) this.#forwarder.onAnswer(from, message);
-        return true;
-      case 'RepairRequest': {
-        const answer = answerForwardingProbe(message);
-        if (answer !== null && this.#isForThisReplica(envelope)) this.#send(from, answer);
-        return answer !== null;
-      }
-      case 'RepairAnswer':
-        return this.#isForThisReplica(envelope) && this.#forwarder.onRepairAnswer(from, message);
-      default:
-        return false;
-    }
+    if (!this.#isForThisReplica(envelope)) return true;
+    if (message.kind === 'ProposeRequest') this.#forwarded.receive(from, message);
+    else if (message.kind === 'ProposeAnswer') this.#forwarder.onAnswer(from, message);
+    return true;
   }
 
   #isForThisReplica({ clusterId, group, to }: Envelope): boolean {

@@ -3,8 +3,7 @@ import type { ProposeAnswer } from '../../../raft/message.ts';
 
 /**
  * The topic of an extension message that accepts only the first proposals of a request. The follower sends the others
- * again, in its next request. A follower that has not reported this topic assumes that its whole batch follows the first
- * index, so its batches are never divided.
+ * again, in its next request.
  */
 export const PARTIAL_TOPIC = 'partial-proposals';
 

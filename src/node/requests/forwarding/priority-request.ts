@@ -5,8 +5,8 @@ import { HeaderWriter } from '../../../transport/wire/header-writer.ts';
 import { readProposeRequest, writeProposeRequest } from '../../../transport/wire/propose.ts';
 
 /**
- * The topic of an extension message whose body is a `ProposeRequest` with high-priority commands. Earlier releases
- * would drop a `ProposeRequest` that had a field for the priority. Both forms share one sequence of request ids and
+ * The topic of an extension message whose body is a `ProposeRequest` with high-priority commands.
+ * Both forms share one sequence of request ids and
  * are answered alike, so a request that is sent in both is still proposed at most once.
  */
 export const PRIORITY_TOPIC = 'priority-proposals';

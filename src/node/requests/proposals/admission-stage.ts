@@ -23,7 +23,6 @@ export type Proposed = CommandProposal & Partial<TimedCall>;
 
 /** The proposals of one member that wait for their turn. */
 export interface WaitingBatch {
-  isDivisible(): boolean;
   /** Returns the proposals. They stay the same until `release` or `putBack`, even if callers give up. */
   take(): readonly Proposed[];
   /** Proposes that many of them in one append, with these payloads. The member offers the rest again. */

@@ -5,7 +5,7 @@ export type Appended = ProposeResult & { readonly left?: number };
 
 /**
  * The refusal after which a member keeps its proposals in its queue, and offers them again. Its reason is that of the core during a
- * leadership transfer, because a follower of any release reacts to that in the same way.
+ * leadership transfer, because a follower reacts to that in the same way.
  */
 export const OFFER_AGAIN = Object.freeze({ accepted: false, reason: 'transferring-leadership' } as const);
 

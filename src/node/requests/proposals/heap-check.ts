@@ -1,7 +1,5 @@
-import type { CommandCodec } from '../../../common/codec/command-codec.ts';
 import { ASK_MEMBERS_FROM_BYTES, ROW_COPIES, SMALL_REQUEST_BYTES } from '../../../common/memory-factors.ts';
 import type { RequestHooks } from '../../../common/memory-hooks.ts';
-import { encodeSessionRecord, parseSessionRecord } from '../../../common/sessions/session-record.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { MemberHeaps } from '../../peers/memory/member-heaps.ts';
 import type { ReplicaMemory } from '../../peers/memory/replica-memory.ts';
@@ -11,7 +9,6 @@ import type { ProposalList } from './proposal-list.ts';
 import { decodedSizeOf } from './proposal-size.ts';
 
 export interface HeapCheckParts {
-  readonly codec: CommandCodec<unknown>;
   readonly versions: Pick<AppliedVersions, 'defined'>;
   readonly memory: ReplicaMemory | null;
   /** Only Kontiki's own state machines have them. */
@@ -25,7 +22,7 @@ export type HeapVerdict = Error | null | 'unknown';
  * Lets a leader refuse a command whose decoded form does not fit into the heap of a member that would decode it. This is the last
  * place to do so: a committed entry is never refused, and would end that member again at every start.
  *
- * The member that received the call has checked only its own heap, and a member of release 0.10.0 has checked nothing.
+ * The member that received the call has checked only its own heap.
  */
 export class HeapCheck {
   readonly #heap: RequestHeap;
@@ -60,23 +57,8 @@ export class HeapCheck {
     return true;
   }
 
-  /** The form of a refusal depends on the sender's release, so it too waits for the reports. */
   verdictOnForwarded(proposal: CommandProposal): HeapVerdict {
-    const verdict = isSmall(proposal) ? null : this.#verdictOn(proposal);
-    return verdict === null || this.#members.areKnown() ? verdict : 'unknown';
-  }
-
-  /**
-   * Returns a harmless proposal that fails in the place of this one, or null if the state machine has none. It keeps the session
-   * and the sequence number, so an earlier attempt that has committed still decides the result (dissertation 6.3).
-   */
-  standInFor({ kind, payload }: CommandProposal, refusal: Error): CommandProposal | null {
-    const { requestHooks, codec } = this.#parts;
-    if (requestHooks === undefined) return null;
-    const command = codec.encode(requestHooks.standIn(refusal.message));
-    const record = kind === 'session' ? parseSessionRecord(payload) : null;
-    if (record?.kind !== 'command') return { kind, payload: command };
-    return { kind, payload: encodeSessionRecord({ ...record, command }, record.stampMs) };
+    return isSmall(proposal) ? null : this.#verdictOn(proposal);
   }
 
   /** Returns the heap that one decoded row of a definition may take. It asks for the members' heaps, and is cautious until it has them. */

@@ -16,7 +16,7 @@ export interface AnswerQueueOwner {
 interface Answer {
   readonly id: number;
   readonly outcome: RequestOutcome;
-  readonly appliedIndex: Index | undefined;
+  readonly appliedIndex: Index;
 }
 
 /**
@@ -52,7 +52,7 @@ export class AnswerQueue {
     return this.#isCongested;
   }
 
-  push(id: number, outcome: RequestOutcome, appliedIndex: Index | undefined, isHighPriority = false): void {
+  push(id: number, outcome: RequestOutcome, appliedIndex: Index, isHighPriority = false): void {
     if (this.isCongested) {
       const position = isHighPriority ? this.highPriorityLength++ : this.#answers.length;
       this.#answers.splice(position, 0, { id, outcome, appliedIndex });
@@ -72,7 +72,7 @@ export class AnswerQueue {
     this.bytes = 0;
   }
 
-  #send(id: number, outcome: RequestOutcome, appliedIndex: Index | undefined): void {
+  #send(id: number, outcome: RequestOutcome, appliedIndex: Index): void {
     const { messageBytesMax = defaultFrameBytesMax } = this.#channel;
     let message = encodeOutcome(id, outcome, appliedIndex);
     if (message.length > messageBytesMax) {

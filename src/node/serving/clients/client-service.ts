@@ -1,8 +1,4 @@
-import {
-  encodeClientAnswer,
-  isExtendedVersion,
-  type TopologyUpdate,
-} from '../../../common/client-protocol/client-answer.ts';
+import { encodeClientAnswer } from '../../../common/client-protocol/client-answer.ts';
 import { encodeNotice } from '../../../common/client-protocol/notice.ts';
 import type { ClusterId, MemberId } from '../../../raft/identity.ts';
 import { type Configuration, emptyConfiguration, members } from '../../../raft/membership/configuration.ts';
@@ -23,7 +19,14 @@ export class ClientService {
   #lastSent: TopologyKey | null = null;
   #isolation: string | null = null;
   #isStuck = false;
-  #encodeTopology = topologyEncoder({ term: 0, leader: null, members: [], membersSince: 0 }, null);
+  #topology = encodeClientAnswer({
+    kind: 'news',
+    term: 0,
+    leader: null,
+    members: [],
+    membersSince: 0,
+    clusterId: null,
+  });
 
   constructor(node: ServingNode) {
     this.#node = node;
@@ -35,13 +38,13 @@ export class ClientService {
     // A client sends no request before the first topology update, so it has the notice by then.
     this.#sendNotice(channel);
     // An isolated replica sends no topology, because that would reset the client's backoff at every attempt.
-    if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
+    if (this.#isolation === null) channel.send(this.#topology);
     else channel.close(this.#isolation);
     return new ServedClient(this.#node, channel);
   }
 
   /**
-   * Disconnects all clients, and turns new ones away until it is called with null. A client of any release then
+   * Disconnects all clients, and turns new ones away until it is called with null. A client then
    * retries its calls on another replica.
    */
   refuseAll(why: string | null): void {
@@ -60,8 +63,8 @@ export class ClientService {
     this.#lastSent = { term, leader: state.leader, configuration, clusterId: state.clusterId };
     const listed = members(configuration).map(({ id, address }) => ({ id, address }));
     const topology = { term, leader: leaderOf(state), members: listed, membersSince };
-    this.#encodeTopology = topologyEncoder(topology, state.clusterId);
-    for (const channel of this.#node.channels) channel.send(this.#encodeTopology(channel));
+    this.#topology = encodeClientAnswer({ kind: 'news', ...topology, clusterId: state.clusterId });
+    for (const channel of this.#node.channels) channel.send(this.#topology);
   }
 
   /** A stuck replica keeps its clients' subscriptions and watches, because a client may have no other replica to move to. */
@@ -71,28 +74,9 @@ export class ClientService {
   }
 
   #sendNotice(channel: ClientChannel): void {
-    if (!isExtendedVersion(channel.version)) return;
     const { longQueries, takesBarriers } = this.#node;
-    channel.send(
-      encodeNotice({
-        longQueries,
-        takesPriority: true,
-        takesBarriers,
-        takesWatches: true,
-        isStuck: this.#isStuck,
-      }),
-    );
+    channel.send(encodeNotice({ longQueries, takesBarriers, isStuck: this.#isStuck }));
   }
-}
-
-/** Encodes a topology update once per protocol version, and returns a function that picks a channel's. */
-function topologyEncoder(
-  topology: TopologyUpdate,
-  clusterId: ClusterId | null,
-): (channel: ClientChannel) => Uint8Array {
-  const first = encodeClientAnswer({ kind: 'news', ...topology });
-  const extended = encodeClientAnswer({ kind: 'news', ...topology, clusterId });
-  return ({ version }) => (isExtendedVersion(version) ? extended : first);
 }
 
 interface TopologyKey {

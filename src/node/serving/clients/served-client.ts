@@ -1,8 +1,4 @@
-import {
-  failed,
-  isExtendedVersion,
-  type RequestOutcome,
-} from '../../../common/client-protocol/client-answer.ts';
+import { failed, type RequestOutcome } from '../../../common/client-protocol/client-answer.ts';
 import {
   type ClientRequest,
   decodeClientRequest,
@@ -306,8 +302,7 @@ export class ServedClient implements ChannelOwner {
   }
 
   #sendOutcome(id: number, outcome: RequestOutcome, isHighPriority = false): void {
-    const index = isExtendedVersion(this.#channel.version) ? this.#node.answeredIndex : undefined;
-    this.#answers.push(id, outcome, index, isHighPriority);
+    this.#answers.push(id, outcome, this.#node.answeredIndex, isHighPriority);
     this.#countRequestBytes();
   }
 }

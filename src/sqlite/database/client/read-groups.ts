@@ -72,13 +72,8 @@ export class ReadGroups {
     try {
       const direct = areQuick && consistency === 'local' ? this.#direct?.read(statements) : null;
       const reply = (direct && (await direct)) ?? (await this.#askReplica(statements, consistency));
-      if ('answers' in reply) {
-        this.#learn(statements, reply);
-        return reply.answers;
-      }
-      // A replica of release 0.3.0 has run the statements as those of one caller, so it must get no more groups.
-      this.#quickTexts.clear();
-      return statements.length === 1 ? [reply] : [];
+      this.#learn(statements, reply);
+      return reply.answers;
     } finally {
       this.#inFlight -= 1;
       this.#wasLastShared = statements.length > 1;
@@ -88,9 +83,9 @@ export class ReadGroups {
   async #askReplica(
     statements: readonly WireStatement[],
     consistency: ReadConsistency | undefined,
-  ): Promise<EachAnswer | Answer> {
+  ): Promise<EachAnswer> {
     const sentAt = this.#link.clock.now();
-    const reply = await this.#link.read<EachAnswer | Answer>(['read', null, statements, 'each'], {
+    const reply = await this.#link.read<EachAnswer>(['read', null, statements, 'each'], {
       consistency,
     });
     this.#direct?.onServed(sentAt);

@@ -54,7 +54,6 @@ export interface TransactionStep extends Step {
 
 export type Query =
   | TransactionStep
-  | { readonly kind: 'direct' }
   | { readonly kind: 'direct-outcome'; readonly address: string; readonly isWrite: boolean }
   | { readonly kind: 'wait'; readonly ticket: Ticket; readonly wantsTime: boolean }
   | { readonly kind: 'each'; readonly statements: readonly WireStatement[] }
@@ -70,7 +69,6 @@ export function decodeCommand(value: unknown, format = LATEST_FORMAT): Command |
 
 export function decodeQuery(value: unknown): Query | null {
   const [kind, ticket, sql, position] = Array.isArray(value) ? value : [];
-  if (kind === 'direct') return { kind };
   if (kind === 'direct-outcome') return { kind, address: ticket, isWrite: sql === true };
   if (kind === 'wait') return { kind, ticket, wantsTime: sql === 'time' };
   if (kind === 'read' && isListOf(sql, isStatement))

@@ -60,11 +60,8 @@ export type SqlCommand =
 export type SqlQuery =
   /** Runs in a query process. With a ticket, it answers null if that has lost the lock. */
   | readonly ['read', Ticket | null, readonly WireStatement[]]
-  /** The statements of separate callers. Answers with `EachAnswer`, but release 0.3.0 answers as it does any `read`. */
+  /** The statements of separate callers. Answers with `EachAnswer`. */
   | readonly ['read', null, readonly WireStatement[], 'each']
-  /** These two answer null. Up to release 0.6.0, they gave the address of a child process: see direct-address.ts. */
-  | readonly ['direct']
-  | readonly ['direct', 'writer']
   /** Answers once the writer is free: with null, or as `step` would if a step from this address has ended the writer. */
   | readonly [kind: 'direct-outcome', address: string, isWrite: boolean]
   /** Answers true once the ticket has the lock, and false if it has expired. */
@@ -129,7 +126,7 @@ export interface CommandFormat {
 
 /**
  * A client that has a timeout of its own appends it to a command that runs statements, and to the query `step`. Only the
- * time limit of a trial depends on it, and every release ignores it otherwise.
+ * time limit of a trial depends on it.
  */
 export function withTimeout<Message extends SqlCommand | SqlQuery>(
   message: Message,

@@ -29,7 +29,7 @@ export type DirectStepReply =
 /** For how long after a step that the replica has accepted others may bypass it. */
 export const PERMIT_MS = 50;
 
-/** Returns `step` if that has the same meaning, because every release has it. */
+/** Returns the shorter query `step` if that has the same meaning. */
 export function stepQuery({ ticket, statement, position, writes, turn }: Step): SqlQuery {
   return turn[0] === 0 && statement !== null
     ? ['step', ticket, statement, position, writes]

@@ -37,11 +37,6 @@ export function isRefusal({ sql }: Work): boolean {
   return sql.kind !== 'migrate' && statementsIn(sql).every(isRefused);
 }
 
-/** Returns a command with the answer of a held write lock, after which every client sends its write again. */
-export function postponementOf({ command }: Refused): unknown {
-  return ['unlock', command.ticket];
-}
-
 /** The substitute gives up the same ticket as the command would have. It ends a shared hold, so the successors fail too. */
 export function substituteFor(
   { command: { sql, ticket, timeoutMs }, work }: Refused,

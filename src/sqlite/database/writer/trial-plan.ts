@@ -2,15 +2,13 @@ import type { Candidate } from '../../replica/writer-hooks.ts';
 import { decide, decodeCommand, type Work } from '../commands/commands.ts';
 import type { WriteLock } from '../commands/write-lock.ts';
 import type { CommandFormat, Failure } from '../protocol/protocol.ts';
-import { isRefusal, postponementOf, type Refused, substituteFor } from './substitutes.ts';
+import { isRefusal, type Refused, substituteFor } from './substitutes.ts';
 
 /** A part of a trial that can be refused by itself: a command, or one caller's statement in a group. */
 export interface Piece extends Refused {
   readonly candidate: Candidate;
   /** The position of its command among the candidates. */
   readonly position: number;
-  /** The position at which its *unit* begins: the candidates that can only be appended together. */
-  readonly unit: number;
 }
 
 /** No client groups this many statements. A larger group is tried as a whole, because its pieces could fill the heap. */
@@ -34,7 +32,7 @@ export class TrialPlan {
   /** Returns how many candidates may be appended if these pieces have passed. The plan may have changed since. */
   candidatesAfter(passed: readonly Piece[]): number {
     const untried = this.pieces.find(({ position }, at) => position !== passed[at]?.position);
-    return untried?.unit ?? this.#candidates.length;
+    return untried?.position ?? this.#candidates.length;
   }
 
   refuse(piece: Piece, failure: Failure): void {
@@ -42,14 +40,10 @@ export class TrialPlan {
     this.#update();
   }
 
-  /** Refuses a piece and all later ones of its unit. */
+  /** Refuses a piece and all later ones of its command. */
   refuseRest(from: Piece, failure: Failure): void {
-    const rest = this.pieces.slice(this.pieces.indexOf(from)).filter(({ unit }) => unit === from.unit);
-    for (const piece of rest.filter(({ position }, at) => position !== rest[at - 1]?.position))
-      this.substitutes.set(
-        piece.position,
-        substituteFor({ ...piece, work: restOfCommand(piece) }, failure, this.#format),
-      );
+    const rest = { ...from, work: restOfCommand(from) };
+    this.substitutes.set(from.position, substituteFor(rest, failure, this.#format));
     this.#update();
   }
 
@@ -60,15 +54,11 @@ export class TrialPlan {
 
   #piecesOfCandidates(): Piece[] {
     const lock = this.#lock.copy();
-    let unit = 0;
     return this.#candidates.flatMap((candidate, position) => {
-      if (!candidate.isTied) unit = position;
       const command = decodeCommand(this.substitutes.get(position) ?? candidate.command);
       const whole = command && decide(command, candidate.meta, lock);
       if (command?.kind !== 'run' || whole === null || 'result' in whole) return [];
-      return split(whole).flatMap((work) =>
-        isRefusal(work) ? [] : { candidate, position, unit, command, work },
-      );
+      return split(whole).flatMap((work) => (isRefusal(work) ? [] : { candidate, position, command, work }));
     });
   }
 
@@ -79,17 +69,12 @@ export class TrialPlan {
   #separateKeySwitch(): boolean {
     const { pieces } = this;
     const switching = pieces.find(switchesKeys);
-    if (switching === undefined || pieces.length === 1) return false;
-    const next = pieces.find(({ unit }) => unit !== pieces[0]?.unit && unit >= switching.unit);
-    if (next !== undefined) {
-      this.#candidates = this.#candidates.slice(0, next.unit);
-      return true;
-    }
-    // A transaction would fail if it were postponed.
-    const hasCommit = pieces.some(({ work }) => work.sql.kind === 'commit');
-    for (const piece of pieces.filter((one) => (hasCommit ? switchesKeys(one) : one !== switching)))
-      this.substitutes.set(piece.position, postponementOf(piece));
-    return true;
+    if (switching === undefined) return false;
+    const next = pieces.find(
+      ({ position }) => position !== pieces[0]?.position && position >= switching.position,
+    );
+    if (next !== undefined) this.#candidates = this.#candidates.slice(0, next.position);
+    return next !== undefined;
   }
 }
 

@@ -34,7 +34,7 @@ interface Pass {
 export const TRIAL_MS = 100;
 /** After a refusal, a trial starts again without the refused statement. */
 const PASSES_MAX = 16;
-/** Each piece costs a message even if its pass has ended before it, so only the first unit may exceed this number. */
+/** Each piece costs a message even if its pass has ended before it, so only the first command may exceed this number. */
 const PIECES_MAX = 512;
 /** A writer can also be killed from outside, so a write is blamed only when this many have died in a row. */
 const DEATHS_MAX = 3;
@@ -66,11 +66,11 @@ export class WriteTrials {
     const plan = new TrialPlan(candidates, lock.copy(), format);
     const [endsAt, index] = [this.#clock.now() + TRIAL_MS, stream.idleAt];
     for (let passes = 1; ; passes += 1) {
-      const pieces = firstUnitsOf(plan.pieces);
+      const pieces = firstCommandsOf(plan.pieces);
       const { passed, obstacle, usesSeed } = await this.#run(pieces);
       const next = pieces[passed] as Piece;
-      // The earlier units may have taken the time or the space of a later one, so it waits for a trial in which it is the first.
-      const isFirst = next?.unit === pieces[0]?.unit;
+      // The earlier commands may have taken the time or the space of a later one, so it waits for a trial in which it is the first.
+      const isFirst = next?.position === pieces[0]?.position;
       if (obstacle === 'late' && isFirst) plan.refuseRest(next, this.#report(tooLate()));
       const isRefused =
         obstacle !== null && obstacle !== 'late' && (isFirst || obstacle.code !== 'SQLITE_FULL');
@@ -93,7 +93,7 @@ export class WriteTrials {
     const lacking = host?.lackingFunctions() ?? new Map();
     const tries = Promise.allSettled(
       pieces.map((piece) => {
-        const startBeforeMs = piece.unit === pieces[0]?.unit ? this.#timeLeftFor(piece) : TRIAL_MS;
+        const startBeforeMs = piece.position === pieces[0]?.position ? this.#timeLeftFor(piece) : TRIAL_MS;
         return link.ask('try', piece.work, { limits: this.#limitsOf(piece), lacking }, startBeforeMs);
       }),
     );
@@ -141,9 +141,9 @@ export class WriteTrials {
   }
 }
 
-function firstUnitsOf(pieces: readonly Piece[]): Piece[] {
-  const end = pieces[PIECES_MAX]?.unit ?? Number.POSITIVE_INFINITY;
-  return pieces.filter(({ unit }) => unit < end || unit === pieces[0]?.unit);
+function firstCommandsOf(pieces: readonly Piece[]): Piece[] {
+  const end = pieces[PIECES_MAX]?.position ?? Number.POSITIVE_INFINITY;
+  return pieces.filter(({ position }) => position < end || position === pieces[0]?.position);
 }
 
 function tooLate(): Failure {

@@ -7,7 +7,7 @@ const COPY_MARK =
 
 /**
  * Returns why the step at a position must not run yet, or null. Unlike a refusal, a doubt does not keep a member from
- * starting, because its cluster may have applied the step under an earlier release.
+ * starting, because its cluster may already have applied the step.
  */
 export function doubtAboutStep(steps: readonly Step[], at: number): string | null {
   const step = steps[at];

@@ -11,7 +11,7 @@ type Lists = Partial<Record<Reading, readonly StepIdentity[]>>;
 
 /**
  * What a member remembers of its own steps, in a database without a journal. It is a file beside the database, because
- * the digests of earlier releases would count a table.
+ * a table would change the database's digest.
  *
  * The file is written once per start, and lists the pending steps too. Whatever is applied until the next start comes
  * from that list, so the file needs no update that would have to be atomic with a migration. A step that the file does

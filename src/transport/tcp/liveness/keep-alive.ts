@@ -59,10 +59,8 @@ export class KeepAlive {
   }
 
   /**
-   * A lower bound on the number of keep-alive frames that the peer sent without being pinged, which is how it
-   * advertises optional features. It is only a lower bound because the reply to a ping may still be in
-   * flight. Receipts (see `Receipts`) also raise it, but come only from peers that advertise three features, so
-   * a fourth feature cannot be advertised this way.
+   * A lower bound on the number of keep-alive frames that the peer sent without being pinged, such as receipts (see
+   * `Receipts`). It is only a lower bound because the reply to a ping may still be in flight.
    */
   get unsolicited(): number {
     return this.#pongs - this.#pings;

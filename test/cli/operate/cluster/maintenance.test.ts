@@ -5,7 +5,7 @@ import {
   transferLeaderCommand,
 } from '../../../../cli/operate/cluster/maintenance.ts';
 import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
-import { hooks, InvalidOptions } from '../../../../src/index.ts';
+import { hooks } from '../../../../src/index.ts';
 import { Total } from '../../../node/nodes.ts';
 import { Operator } from './operator.ts';
 
@@ -70,19 +70,11 @@ describe('the maintenance commands', () => {
     );
   });
 
-  it('activate stamps, or say that the leader runs a release without them', () =>
+  it('activate stamps', () =>
     Operator.play(
       async (operator) => {
         const { leader } = operator.cluster;
         const upgrade = () => operator.run(upgradeCommand, { version: '1', stamps: true });
-        const { activateVersion } = leader;
-        leader.activateVersion = () =>
-          Promise.reject(new InvalidOptions(['stamps: no such option; valid options are version']));
-        expect(await upgrade()).toMatchObject({
-          code: 1,
-          err: expect.stringContaining('upgrade every member first'),
-        });
-        leader.activateVersion = activateVersion;
         expect(await upgrade()).toMatchObject({ code: 0, out: 'Version 1 is active, with stamps.\n' });
         expect(leader.status().versions.active.stamped).toBe(true);
       },

@@ -1,7 +1,6 @@
 import { table } from 'kontiki';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { ACK_WITHIN_MS } from '../../../../src/node/serving/admin/admin-call.ts';
-import { AdminService } from '../../../../src/node/serving/admin/admin-service.ts';
 import { deploy } from '../../../definition/cluster.ts';
 import { shop } from '../../../definition/writes/shop.ts';
 import { Total } from '../../../node/nodes.ts';
@@ -161,13 +160,3 @@ it('refuses a state machine without tables', () =>
       expect(await rows([])).toMatchObject({ code: 2, err: expect.stringContaining('defineStateMachine') }),
     () => ({ stateMachine: new Total() }),
   ));
-
-it('names a member whose release lacks the operation', () => {
-  const serve = vi.spyOn(AdminService, 'serve');
-  return withRows(async ({ cluster, rows }) => {
-    for (const { value } of serve.mock.results) value.operations.delete('readState');
-    expect((await rows([])).err).toContain(
-      `${cluster.leader.id} runs a release of Kontiki that has no \`kontiki rows\``,
-    );
-  }).finally(() => serve.mockRestore());
-});

@@ -37,7 +37,5 @@ it('a report of room keeps its format, and an invalid one is ignored', () => {
   const golden = Buffer.from('41300000000000007ff000000000000041400000000000004150000000000000', 'hex');
   expect(encodeRoom(room)).toEqual(golden);
   expect(parseRoom(golden)).toEqual(room);
-  // Release 0.5.0 sends the first two numbers.
-  expect(parseRoom(golden.subarray(0, 16))).toEqual({ ...room, unvacuumedBytesMax: MIB, diskBytes: 0 });
-  expect([parseRoom(golden.subarray(0, 15)), parseRoom(Buffer.alloc(16, 0xff))]).toEqual([null, null]);
+  expect([parseRoom(golden.subarray(0, 31)), parseRoom(Buffer.alloc(32, 0xff))]).toEqual([null, null]);
 });

@@ -71,7 +71,9 @@ it('no query returns the address of a child process, or cuts the connection of t
   play(async (caller, cluster) => {
     await cluster.runs();
     for (const query of [['direct'], ['direct', 'writer']] as const)
-      expect(await cluster.leader.read(query, { consistency: 'local' })).toBe(null);
+      await expect(cluster.leader.read(query, { consistency: 'local' })).rejects.toThrow(
+        'not one of sqlDatabase',
+      );
     expect(await caller.run(`${COUNT}; ${COUNT}`)).toEqual(['ok']);
     expect(caller.direct).toContain('answered');
   }));

@@ -11,7 +11,7 @@ describe('a scenario with `network.tcp`', () => {
   it('is the same run each time, even if two runs overlap in one process', async () => {
     const scenario = parse(`
       duration: 2s
-      network: {loss: 2%, tcp: {buffer: 2KiB, resets: 0.5%, old-clients: 50%}}
+      network: {loss: 2%, tcp: {buffer: 2KiB, resets: 0.5%}}
       workload: {operations-per-second: 20, outside: all}
       timeline: [{at: 1s, for: 300ms, crash: {on: leader, power: true}}]
       expect: {recovery-within: 20s}`);
@@ -34,20 +34,17 @@ describe('a scenario with `network.tcp`', () => {
     expect(checkers).toContainEqual(expect.objectContaining({ name: 'connections-kept' }));
   });
 
-  it.each([
-    ['0%', 1],
-    ['100%', 2],
-  ])('with %s old clients, a process reaches two groups over %i connection(s)', async (old, connections) => {
+  it('a process reaches two groups over one connection', async () => {
     const scenario = parse(`
       duration: 1s
       cluster: {replicas: 1, groups: 2}
-      network: {tcp: {old-clients: ${old}}}
+      network: {tcp: {}}
       workload: {clients: 1, operations-per-second: 10, outside: all}`);
     const stage = new CheckedCluster({ scenario, seed: 1, features });
     stage.cluster.start();
     for (const { clients } of [stage, ...stage.otherGroups]) clients.start();
     await stage.runUntil(30_000, () => stage.otherGroups[0]?.clients.history.counts().acknowledged === 1);
     const [server] = (stage.cluster.wiring as TcpNetwork).servers;
-    expect(server?.transport.stats()).toMatchObject({ clients: 2, clientConnections: connections });
+    expect(server?.transport.stats()).toMatchObject({ clients: 2, clientConnections: 1 });
   });
 });
