@@ -18,12 +18,11 @@ export { type CertifyOptions, certify } from './certification/certify.ts';
 export type { StorageFactory } from './certification/disk-model/storage-process.ts';
 export type { DamageKind } from './certification/faults/damage.ts';
 export type { Verdict } from './certification/verification/check-recovery.ts';
-export type { WorldObservation } from './checkers/checker.ts';
-export type { Checker, ReportedViolation, Violation } from './checkers/public-types.ts';
+export type { Violation, WorldObservation } from './checkers/checker.ts';
 export { scenarioJsonSchema } from './parser/json-schema.ts';
 export { parseScenario } from './parser/parse.ts';
 export { type RunOptions, runScenario } from './runner/run-scenario.ts';
-export { type Mistake, ScenarioError, type ScenarioProblem } from './scenario/problems.ts';
+export { ScenarioError, type ScenarioProblem } from './scenario/problems.ts';
 export type {
   ClusterSpec,
   DiskSpec,

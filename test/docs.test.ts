@@ -9,9 +9,6 @@ import { referencePages } from '../tools/reference/pages.ts';
 import { blocksOf } from './support/doc-programs.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-/** Reads a source file without its deprecated members, which the manual does not document. */
-const readCurrent = (file: string): string =>
-  read(file).replace(/ *\/\*\*(?:(?!\*\/)[\s\S])*@deprecated[\s\S]*?\*\/\n.*\n/g, '');
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
 const filesIn = (folder: string): string[] =>
@@ -162,7 +159,7 @@ it('the reference names every error code', () => {
 });
 
 it('docs/reference/events.md documents every event', () => {
-  const declared = [...readCurrent('src/node/base/events.ts').matchAll(/^ {2}'?([a-z-]+)'?: \[/gm)].map(
+  const declared = [...read('src/node/base/events.ts').matchAll(/^ {2}'?([a-z-]+)'?: \[/gm)].map(
     ([, name]) => name,
   );
   const rows = read('docs/reference/events.md').match(/^\| `[^|]*/gm) ?? [];
@@ -213,7 +210,7 @@ it.each([
 ])('docs/reference/options.md lists every option of %s', (section, files) => {
   const declared = files.flatMap((file) => {
     const [, body = ''] =
-      /export interface \w*(?:Options|Settings)\b[^{]*\{\n([\s\S]*?)\n\}/.exec(readCurrent(file)) ?? [];
+      /export interface \w*(?:Options|Settings)\b[^{]*\{\n([\s\S]*?)\n\}/.exec(read(file)) ?? [];
     return [...body.matchAll(/^ {2}readonly (\w+)\??:/gm)].map(([, name]) => name);
   });
   expect(declared.length).toBeGreaterThan(2);

@@ -59,7 +59,6 @@ it('an option set to undefined is treated as omitted', async () => {
     isolateDiverged: undefined,
     logger: undefined,
     platform: undefined,
-    doors: undefined,
     observer: undefined,
     sessionTimeoutMs: undefined,
     sessionsMax: undefined,
@@ -77,7 +76,6 @@ it('an option set to undefined is treated as omitted', async () => {
     reconnect: undefined,
     tls: undefined,
     platform: undefined,
-    doors: undefined,
   };
   const undefinedStorageOptions: UndefinedOptions<FileStorageOptions> = {
     backend: undefined,
@@ -88,7 +86,6 @@ it('an option set to undefined is treated as omitted', async () => {
     scrubBytesPerSecond: undefined,
     reserveBytes: undefined,
     platform: undefined,
-    doors: undefined,
   };
   const call: UndefinedOptions<ProposeOptions> = {
     timeoutMs: undefined,

@@ -252,7 +252,7 @@ class CommandRun {
     return {
       ...outcome,
       verdict: verdictOf(violation),
-      violation: violation && { ...violation, sentence: violation.message },
+      violation,
       seed: this.#options.seed,
       world: 'processes',
       notExpressed: notExpressed(this.#scenario, []),

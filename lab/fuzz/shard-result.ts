@@ -23,7 +23,7 @@ export interface ShardResult {
   readonly focus?: string | undefined;
   /** A sentence for each part that the shard's installation could not run. */
   readonly leftOut?: readonly string[] | undefined;
-  /** These three are as in `Progress`. Results from older versions lack them. */
+  /** These three are as in `Progress`. A file that an earlier release has written can lack them. */
   readonly planned?: number | undefined;
   readonly missed?: number | undefined;
   readonly situations?: Readonly<Record<string, number>> | undefined;

@@ -240,9 +240,6 @@ export const faultKeys = [
   ...Object.keys(featureFaults),
 ];
 
-/** `faultKeys`, plus `hand-over`, the deprecated name of `transfer-leadership`. */
-export const acceptedFaultKeys = [...faultKeys, 'hand-over'];
-
 /**
  * The schema of one step (one fault) of a scenario's timeline. The result lacks the step's line number in the
  * file, which `parseScenario` adds afterwards.
@@ -280,9 +277,6 @@ export const step = section({
   unmount: unmount.optional(),
   'state-machine': stateMachine.optional(),
   'transfer-leadership': transferLeadership.optional(),
-  'hand-over': transferLeadership
-    .optional()
-    .meta({ deprecated: true, description: 'Deprecated: use `transfer-leadership`.' }),
   membership: membership.optional(),
   ...featureFaults,
 })
@@ -310,12 +304,10 @@ export const step = section({
       fault,
     };
   })
-  .meta({ oneOf: acceptedFaultKeys.map((key) => ({ required: [key] })) });
+  .meta({ oneOf: faultKeys.map((key) => ({ required: [key] })) });
 
 function faultsOf(item: Readonly<Record<string, unknown>>): Fault[] {
-  return acceptedFaultKeys
-    .map((key) => item[key] as Fault | undefined)
-    .filter((fault) => fault !== undefined);
+  return faultKeys.map((key) => item[key] as Fault | undefined).filter((fault) => fault !== undefined);
 }
 
 /**

@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import type { PartialScenario } from '../scenario/checks/partial-scenario.ts';
 import type { FlatIssue } from './explain-issues.ts';
 import { valueAt } from './explain-issues.ts';
-import { acceptedFaultKeys, step as stepSchema } from './fault-settings.ts';
+import { faultKeys, step as stepSchema } from './fault-settings.ts';
 import { clusterSettings, networkSettings, sections, workloadSettings } from './schema.ts';
 
 export function readPartially(value: unknown, issues: readonly FlatIssue[]): PartialScenario {
@@ -13,7 +13,7 @@ export function readPartially(value: unknown, issues: readonly FlatIssue[]): Par
     const step = read(stepSchema, item);
     if (step === null) return [];
     const path = ['timeline', index];
-    const faultPath = [...path, ...acceptedFaultKeys.filter((key) => mapping(item)[key] !== undefined)];
+    const faultPath = [...path, ...faultKeys.filter((key) => mapping(item)[key] !== undefined)];
     return [{ path, faultPath, step: { ...step, line: 0 } }];
   });
   return {

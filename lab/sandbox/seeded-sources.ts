@@ -8,7 +8,7 @@ const fills = new WeakMap<object, number>();
 /** Returns the seeded sources of a handler or a script. */
 export function seededSources(random: SimulatedRandom, uptimeMs: () => number): SeededSources {
   const uptimeNs = (): number => Math.round(uptimeMs() * 1e6);
-  // Draws with a callback were real in 0.10.0, so they must not shift the values of a saved seed.
+  // Draws with a callback have their own stream, so they do not shift the values of the others.
   const forCallbacks = random.stream('callbacks');
   return {
     uptime: () => uptimeNs() / 1e9,

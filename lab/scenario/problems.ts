@@ -14,23 +14,17 @@ export interface ScenarioProblem {
   readonly expected: string;
 }
 
-/** @deprecated Use `ScenarioProblem`. */
-export type Mistake = ScenarioProblem;
-
 /** The error for an invalid scenario. `problems` lists every validation problem, in file order. */
 export class ScenarioError extends Error {
   readonly code = 'KONTIKI_SCENARIO_INVALID';
   readonly file: string;
   readonly problems: readonly ScenarioProblem[];
-  /** @deprecated Use `problems`. */
-  readonly mistakes: readonly ScenarioProblem[];
   constructor(file: string, problems: readonly ScenarioProblem[]) {
     const ordered = [...problems].sort((a, b) => a.line - b.line || a.column - b.column);
     super(ordered.map((problem) => formatProblem(file, problem)).join('\n'));
     this.name = 'ScenarioError';
     this.file = file;
     this.problems = ordered;
-    this.mistakes = ordered;
   }
 }
 

@@ -42,11 +42,10 @@ export function keyword<const Words extends readonly string[]>(words: Words) {
 
 /**
  * The schema of a YAML mapping that allows only the keys in `shape`. The error for an unknown key lists the
- * allowed keys, except deprecated ones.
+ * allowed keys.
  */
 export function section<Shape extends z.core.$ZodLooseShape>(shape: Shape) {
-  const listed = Object.keys(shape).filter((key) => !z.globalRegistry.get(shape[key])?.deprecated);
-  return z.strictObject(shape, { error: `one of ${listed.join(', ')}` });
+  return z.strictObject(shape, { error: `one of ${Object.keys(shape).join(', ')}` });
 }
 
 export function integer(from: number, to: number) {

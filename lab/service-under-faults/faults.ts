@@ -3,7 +3,7 @@ import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Boot, ServiceInstance } from '../world/simulated/service/instance.ts';
 import { type Call, groupOf, isInJobRetry, placeOf } from './calls.ts';
 import type { AnyRelease, ServiceFaultKind } from './options.ts';
-import { isRequestFault, type PlannedFault, pick, type RequestFaultKind, type RunPlan } from './plan.ts';
+import { isRequestFault, type PlannedFault, pick, type RequestFaultKind } from './plan.ts';
 import type { Disturbance, FaultFinder, InjectedFault, RunContext } from './run-context.ts';
 import type { UserProgram } from './user-program.ts';
 
@@ -80,7 +80,7 @@ const CONNECT_TIMEOUT_MS = 10_000;
 function disturbanceOf(
   { kind, variant, forMs }: PlannedFault,
   call: Call,
-  { random, plan }: { readonly random: SimulatedRandom; readonly plan: RunPlan },
+  random: SimulatedRandom,
 ): readonly [Disturbance, string] {
   const [id, place] = [call.instance, placeOf(call)];
   const timeout = { answer: 'ETIMEDOUT', answerAfterMs: REQUEST_TIMEOUT_MS } as const;
@@ -125,10 +125,7 @@ function disturbanceOf(
       ];
     default: {
       // The longer wait lets the caller's own signal end a `fetch` first.
-      const ofFetch = {
-        answer: plan.plannedAs ? 'ETIMEDOUT' : 'UND_ERR_HEADERS_TIMEOUT',
-        answerAfterMs: forMs,
-      } as const;
+      const ofFetch = { answer: 'UND_ERR_HEADERS_TIMEOUT', answerAfterMs: forMs } as const;
       return [
         { ...(call.role === 'fetch' ? ofFetch : timeout), arrivesAfterMs: 0 },
         `${id} lost the answer to ${place}`,
@@ -214,7 +211,7 @@ export class FaultInjector {
 
   /** Injects a fault into a request to the outside, and returns the fault's length and its sentence. */
   #disturb(fault: PlannedFault, call: Call, random: SimulatedRandom): readonly [number, string] {
-    const { outages, disturbances, nowMs, plan } = this.#run;
+    const { outages, disturbances, nowMs } = this.#run;
     const { destination, instance } = call;
     if (fault.kind === 'outage' && fault.variant === undefined) {
       outages.set(destination, Math.max(outages.get(destination) ?? 0, nowMs + fault.forMs));
@@ -223,7 +220,7 @@ export class FaultInjector {
         `the provider was down for ${formatDuration(fault.forMs)} when ${instance} called ${placeOf(call)}`,
       ];
     }
-    const [disturbance, sentence] = disturbanceOf(fault, call, { random, plan });
+    const [disturbance, sentence] = disturbanceOf(fault, call, random);
     disturbances.set(call, disturbance);
     return [Math.max(disturbance.arrivesAfterMs ?? 0, disturbance.answerAfterMs ?? 0), sentence];
   }

@@ -12,6 +12,7 @@ import {
 import { isUrl, type ServiceOptions, serviceOptions } from '../../src/service/options.ts';
 import type { Service } from '../../src/service/service.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import { parseReplay } from './replay-string.ts';
 
 /** The second argument of an application under `serviceUnderFaults`. */
 export interface ApplicationContext<World> {
@@ -89,7 +90,7 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Relea
   readonly scenario?: Scenario | undefined;
   /** The same seed gives the same runs. Default: a new seed for each call. */
   readonly seed?: number | undefined;
-  /** The string with which a failure's message reproduces it. */
+  /** The string with which a failure's message reproduces it. One of another release causes a warning if it passes. */
   readonly replay?: string | undefined;
   /** The file for the HTML report of a failure, or false for none. Default: a file in a new temporary folder. */
   readonly html?: string | false | undefined;
@@ -106,7 +107,7 @@ export interface ServiceUnderFaultsReport {
   readonly calls: number;
   /** The share of a full round's faults that were injected, from 0 to 1. Absent if a round has no faults. */
   readonly coverage?: number;
-  /** The reasons why the test has shown little. Absent if there are none. They are also emitted as a process warning. */
+  /** The reasons why the test has shown little. Absent if there are none. They are also printed. */
   readonly warnings?: readonly string[];
 }
 
@@ -155,8 +156,8 @@ const table: OptionTable<AnyOptions> = {
   ),
   seed: expecting('an integer', Number.isSafeInteger),
   replay: expecting(
-    "the string from a failure's message, such as '42:s7:0'",
-    (text) => isText(text) && /^-?\d{1,16}:[rst]?\d{1,9}(:\d{1,9})*v?$/.test(text),
+    "the string from a failure's message, such as '42:7:0@0.12.0'",
+    (text) => isText(text) && parseReplay(text) !== null,
   ),
   html: expecting('a path or false', (path) => path === false || isText(path)),
 };

@@ -49,8 +49,6 @@ export interface Window {
 /** The time between the scheduling of a rare job and its occurrence, in which the instances agree on the job's record. */
 export const JOB_LEAD_MS = 5000;
 
-export type EarlierRelease = '0.4.0' | '0.5.0';
-
 export interface RunPlan {
   readonly number: number;
   readonly seed: number;
@@ -58,10 +56,6 @@ export interface RunPlan {
   readonly faults: readonly PlannedFault[];
   /** The run injects this scenario's timeline, and checks its `expect`. */
   readonly scenario?: Scenario;
-  /** The run is planned as an earlier release did, so that a `replay` string from that release keeps its faults. */
-  readonly plannedAs?: EarlierRelease | undefined;
-  /** See `SimulationOptions`. */
-  readonly activationsDropTime?: boolean;
 }
 
 export interface Survey {
@@ -69,8 +63,6 @@ export interface Survey {
   readonly calls: readonly Call[];
   /** A fault of this length outlasts the application's leases and the timeout of its calls. */
   readonly outlastMs: number;
-  /** See `RunPlan.plannedAs`. */
-  readonly plannedAs: EarlierRelease | undefined;
 }
 
 type Injection = readonly [ServiceFaultKind, Edge, PlannedFault['variant']?];
@@ -172,7 +164,7 @@ export class Planner {
             weight,
             injection: [kind, edge === 'after' && !ends ? 'during' : edge, variant],
           }));
-      const typical = INJECTIONS[call.role].filter((injection) => isKnownTo(survey.plannedAs, injection));
+      const typical = INJECTIONS[call.role];
       this.#typical.push(...targetsOf(typical));
       this.#others.push(
         ...targetsOf(
@@ -259,12 +251,6 @@ export class Planner {
   #long(random: SimulatedRandom): number {
     return Math.round((this.#survey.outlastMs * random.integer(130, 190)) / 100);
   }
-}
-
-function isKnownTo(release: EarlierRelease | undefined, [kind, edge, variant]: Injection): boolean {
-  if (release === undefined) return true;
-  if (release === '0.4.0' && kind === 'crash' && edge === 'before') return false;
-  return variant !== 'closed' && variant !== 'in-body' && variant !== 'no-connection';
 }
 
 function suits(kind: ServiceFaultKind, { role }: Call): boolean {

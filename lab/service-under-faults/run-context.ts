@@ -21,7 +21,6 @@ import type { AnyOptions, ServiceFaultKind } from './options.ts';
 import { prepareRequest } from './outside/fetch-handler.ts';
 import type { NetworkCode } from './outside/network-errors.ts';
 import type { Edge, PlannedFault, RunPlan } from './plan.ts';
-import { legacyFormOf } from './tracing/invocations.ts';
 
 /** The date at which a simulated clock starts by default. */
 export const EPOCH_MS = Date.UTC(2026, 0, 1);
@@ -101,7 +100,7 @@ export class RunContext {
   readonly #ordinals = new Map<string, number>();
 
   constructor(options: AnyOptions, plan: RunPlan, observe?: Observer) {
-    const simulation = new Simulation({ seed: plan.seed, activationsDropTime: plan.activationsDropTime });
+    const simulation = new Simulation({ seed: plan.seed });
     const quality = { latency: { fromUs: 200, toUs: 3000 }, lossPerMille: 0, duplicatePerMille: 0 };
     const clock = new SimulatedClock({ simulation, name: 'world' });
     this.plan = plan;
@@ -144,8 +143,7 @@ export class RunContext {
     if (ms > this.outlastMs) this.outlastMs = Math.min(ms, OUTLAST_MS_MAX);
   }
 
-  addCall(instance: NodeId, given: Invocation): Call {
-    const invocation = this.plan.plannedAs === '0.4.0' ? legacyFormOf(given) : given;
+  addCall(instance: NodeId, invocation: Invocation): Call {
     const ordinal = this.#ordinals.get(invocation.site) ?? 0;
     this.#ordinals.set(invocation.site, ordinal + 1);
     const parent = callbackContext.getStore() as Call | undefined;

@@ -5,17 +5,7 @@ import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
 import { type Call, describeCall } from './calls.ts';
 import { type AnyOptions, DURATION_MS, faultKinds, isPath } from './options.ts';
-import {
-  type EarlierRelease,
-  isRequestFault,
-  JOB_LEAD_MS,
-  type PlannedFault,
-  Planner,
-  type RunPlan,
-  targetOf,
-  type Window,
-} from './plan.ts';
-import type { Replay } from './replay-string.ts';
+import { JOB_LEAD_MS, type PlannedFault, Planner, type RunPlan, targetOf, type Window } from './plan.ts';
 import { EPOCH_MS, type RunContext } from './run-context.ts';
 
 /** A failure with at most this many faults is simple enough to report. */
@@ -31,16 +21,10 @@ export class Search {
   readonly #planners: Planner[] = [];
   /** The last round in which each target was covered. */
   readonly #covered = new Map<string, number>();
-  readonly #plannedAs: EarlierRelease | undefined;
-  readonly #activationsDropTime: boolean;
   #round = 0;
   readonly #surveyed: RunContext[] = [];
 
-  /** @param replayed - Names the earlier releases whose plans and simulation a `replay` string expects. */
-  constructor(options: AnyOptions, seed: number, replayed?: Pick<Replay, 'plannedAs' | 'simulatedAs'>) {
-    this.#plannedAs = replayed?.plannedAs;
-    this.#activationsDropTime =
-      options.previous !== undefined && (replayed?.simulatedAs ?? 'current') !== 'current';
+  constructor(options: AnyOptions, seed: number) {
     this.#options = options;
     this.#random = SimulatedRandom.fromSeed(seed);
   }
@@ -137,11 +121,7 @@ export class Search {
   }
 
   execute(plan: RunPlan, settings?: RunSettings): Promise<ApplicationRun> {
-    return new ApplicationRun(
-      this.#options,
-      { ...plan, activationsDropTime: this.#activationsDropTime },
-      settings,
-    ).execute();
+    return new ApplicationRun(this.#options, plan, settings).execute();
   }
 
   /**
@@ -174,13 +154,7 @@ export class Search {
   }
 
   #planWith(number: number, window: Window, faults: readonly PlannedFault[]): RunPlan {
-    return {
-      number,
-      seed: this.#random.stream(`seed ${number}`).integer(0, 2 ** 31),
-      window,
-      faults,
-      plannedAs: this.#plannedAs,
-    };
+    return { number, seed: this.#random.stream(`seed ${number}`).integer(0, 2 ** 31), window, faults };
   }
 
   /** A package is loaded only once, and may draw random numbers then. That must not happen in a run that counts. */
@@ -197,15 +171,10 @@ export class Search {
     if (run.failure !== null) return run;
     const { faults = faultKinds, previous, instances } = this.#options;
     // With a previous release each run has a deploy already, and a single instance has no links.
-    const kinds = faults
-      .filter((kind) => !(kind === 'deploy' && previous) && !(kind === 'partition' && instances === 1))
-      .filter((kind) => !(this.#plannedAs === '0.4.0' && isRequestFault(kind)));
-    const survey = {
-      window: run.plan.window,
-      calls: run.calls,
-      outlastMs: run.outlastMs,
-      plannedAs: this.#plannedAs,
-    };
+    const kinds = faults.filter(
+      (kind) => !(kind === 'deploy' && previous) && !(kind === 'partition' && instances === 1),
+    );
+    const survey = { window: run.plan.window, calls: run.calls, outlastMs: run.outlastMs };
     this.#planners.push(new Planner(survey, kinds, this.#random.stream(`plans ${this.#planners.length}`)));
     this.#surveyed.push(run);
     return null;

@@ -5,6 +5,7 @@ import { NotSimulated } from '../sandbox/application/refusal.ts';
 import { withApplicationSandbox } from '../sandbox/application/thread-environment.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { defaultSeed } from '../support/default-seed.ts';
+import { warnOfOtherRelease } from '../support/replay-release.ts';
 import { ApplicationAtFault } from './errors.ts';
 import { describeFailure } from './explanation/describe-failure.ts';
 import { FailurePage } from './explanation/failure-page.ts';
@@ -14,6 +15,7 @@ import {
   type ServiceUnderFaultsReport,
   validate,
 } from './options.ts';
+import type { RunPlan } from './plan.ts';
 import { formatReplay, parseReplay, type Replay } from './replay-string.ts';
 import type { RunContext } from './run-context.ts';
 import { timelinePlans, withScenario } from './scenario/scenario-options.ts';
@@ -42,7 +44,8 @@ export async function serviceUnderFaults<World = undefined, Value = unknown>(
       type: 'KontikiWarning',
       code: 'KONTIKI_TESTED_LITTLE',
     });
-  return report;
+  const warnings = [...warnOfOtherRelease('serviceUnderFaults', options.replay), ...(report.warnings ?? [])];
+  return warnings.length === 0 ? report : { ...report, warnings };
 }
 
 /** A test runner's fake timers do not replace `uptime`. */
@@ -51,7 +54,7 @@ const realNowMs = (): number => uptime() * 1000;
 class ApplicationTest {
   readonly #options: AnyOptions;
   readonly #seed: number;
-  readonly #replayed: Replay | undefined;
+  readonly #replayed: Replay | null;
   readonly #search: Search;
   readonly #deadlineMs: number;
   readonly #totals = { runs: 0, faults: 0, calls: 0 };
@@ -63,12 +66,12 @@ class ApplicationTest {
       rounds,
       timeMs = (runs ?? rounds) === undefined ? TIME_MS : Number.POSITIVE_INFINITY,
     } = options;
-    const replayed = replay === undefined ? undefined : parseReplay(replay);
+    const replayed = replay === undefined ? null : parseReplay(replay);
     const seed = replayed?.seed ?? options.seed ?? defaultSeed();
     this.#options = options;
     this.#seed = seed;
     this.#replayed = replayed;
-    this.#search = new Search(options, seed, replayed);
+    this.#search = new Search(options, seed);
     this.#deadlineMs = realNowMs() + timeMs;
   }
 
@@ -77,7 +80,7 @@ class ApplicationTest {
     if (failed !== null) throw await this.#explain(failed);
     const { scenario, rounds } = this.#options;
     const warnings = scenario === undefined ? [] : await this.#playTimeline(scenario);
-    if (this.#replayed !== undefined) warnings.push(...(await this.#replay(this.#replayed)));
+    if (this.#replayed !== null) warnings.push(...(await this.#replay(this.#replayed)));
     else if (scenario === undefined || rounds !== undefined) warnings.push(...(await this.#explore()));
     const { coverage } = this.#search;
     return {
@@ -91,7 +94,7 @@ class ApplicationTest {
   /** Each run has the next seed. Returns the warnings. */
   async #playTimeline(scenario: Scenario): Promise<string[]> {
     const replayed = this.#replayed;
-    const length = replayed === undefined ? (this.#options.runs ?? 1) : Number(replayed.number === 0);
+    const length = replayed === null ? (this.#options.runs ?? 1) : Number(replayed.number === 0);
     const seeds = Array.from({ length }, (_, run) => this.#seed + (replayed?.ids[0] ?? run));
     const warnings = new Set<string>();
     for (const plan of seeds.flatMap((seed) => timelinePlans(scenario, seed, this.#search.windows))) {
@@ -185,15 +188,13 @@ class ApplicationTest {
   /** Runs a failure again, to learn whether it can be replayed, and to record it for the report. */
   async #repeat(run: RunContext): Promise<{ shown: RunContext; replay: string | null; advice: string[] }> {
     const { html } = this.#options;
-    const simulatedAs = this.#replayed?.simulatedAs ?? 'current';
     const page = new FailurePage(run);
     const { context: again } = await this.#search.execute(
       run.plan,
       html === false ? {} : { observe: page.observe },
     );
     const difference = differenceBetween(run, again);
-    const replay =
-      difference === null ? formatReplay(this.#seed, run.plan, simulatedAs, this.#options) : null;
+    const replay = difference === null ? formatReplay(replayOf(run.plan, this.#seed)) : null;
     const lines = [
       replay === null
         ? `The failure cannot be replayed, because ${difference}.`
@@ -209,4 +210,11 @@ class ApplicationTest {
     }
     return { shown, replay, advice: [lines.join('\n')] };
   }
+}
+
+/** @param seed - The seed of the whole test. */
+function replayOf(plan: RunPlan, seed: number): Replay {
+  const { number, faults, scenario } = plan;
+  const ids = scenario !== undefined && plan.seed !== seed ? [plan.seed - seed] : faults.map(({ id }) => id);
+  return { seed, number, ids };
 }

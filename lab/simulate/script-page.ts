@@ -47,7 +47,7 @@ function resultOf(
     latencies: latenciesOf(operations),
     longestUnavailableMs: longestOutage(operations, nowMs)?.durationMs ?? 0,
     checkers: [],
-    violation: message === null ? null : { checker: 'script', message, sentence: message, atMs: nowMs },
+    violation: message === null ? null : { checker: 'script', message, atMs: nowMs },
     shown: null,
     notes: withoutEffect,
     trace: [],

@@ -87,8 +87,8 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
    */
   readonly scenario?: Scenario;
   /**
-   * The string that a failure message gives for reproducing that failure, such as `cluster:42`. If set, only
-   * that failing case is run. If it passes with other values than those that failed, the report has a warning.
+   * The string that a failure message gives for reproducing that failure. If set, only that failing case is run. If it
+   * passes with other values than those that failed, or in another release, the report has a warning.
    */
   readonly replay?: string;
 }
@@ -153,7 +153,7 @@ export interface UnderFaultsReport {
   readonly faults: number;
   /**
    * The reasons why the test has shown little, such as too few commands, and each use of something that can differ
-   * between servers. Absent if there are none. They are also emitted as process warnings.
+   * between servers. Absent if there are none. They are also printed.
    */
   readonly warnings?: readonly string[];
 }

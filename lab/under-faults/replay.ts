@@ -7,9 +7,8 @@
 // - `/c0:2`: a cluster was shrunk by these choices.
 // - `/c0:2.t1f`: the commands that this cluster has committed then failed without it, and were trimmed.
 //
-// The string ends with `#` and the fingerprint of the drawn case (fingerprint.ts). Those of 0.9.0 and earlier have none. It is
-// followed by `VERSIONS_MARK` if the state machine has timers, or if a cluster activates a version.
-import { type SimulatedAs, VERSIONS_MARK } from '../support/simulated-as.ts';
+// After that come `#` and the fingerprint of the drawn case (fingerprint.ts), and the release (replay-release.ts).
+import { splitRelease, withRelease } from '../support/replay-release.ts';
 import type { ClusterTrial } from './cluster/cluster-trial.ts';
 
 /** The parsed form of a replay string, which identifies a failure so that it can be reproduced. */
@@ -17,8 +16,6 @@ export type Replay = StandaloneReplay | ClusterReplay;
 
 interface Origin {
   readonly seed: number;
-  readonly simulatedAs: SimulatedAs;
-  /** Null exactly if `simulatedAs` is 0.9.0. */
   readonly fingerprint: string | null;
 }
 
@@ -58,12 +55,13 @@ export function withChoices(drawn: string, choices: readonly number[], trimmed?:
   return `${drawn}/c${choices.join(':')}${trimmed === undefined ? '' : `.t${trimmed.toString(16)}`}`;
 }
 
-export function withFingerprint(replay: string, fingerprint: string, isMarked: boolean): string {
-  return `${replay}#${fingerprint}${isMarked ? VERSIONS_MARK : ''}`;
+export function withOrigin(replay: string, fingerprint: string): string {
+  return withRelease(`${replay}#${fingerprint}`);
 }
 
 export const FINGERPRINT_LENGTH = 8;
 
+/** Saved strings of 0.11.0 and earlier can lack the fingerprint, or have a `v` after it, which is ignored. */
 const REPLAY =
   /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?=[cpt])(?:c([\d:]*)(?:\.(?=t)|(?![pt]))|p([\d:]+)\.(?=t))?(?:t([\da-f]+))?)?(?:#([\da-f]{8})v?)?$/;
 
@@ -73,10 +71,10 @@ const REPLAY =
  * @throws RangeError if the string is malformed.
  */
 export function parseReplay(text: string): Replay {
-  const [, kind, digits, rest, choices, path = '', trimmed, fingerprint = null] = REPLAY.exec(text) ?? [];
+  const [, kind, digits, rest, choices, path = '', trimmed, fingerprint = null] =
+    REPLAY.exec(splitRelease(text).run) ?? [];
   const common = {
     seed: Number(digits),
-    simulatedAs: simulatedAsOf(text, fingerprint),
     fingerprint,
     shrunk: trimmed === undefined ? null : { path, trimmed: BigInt(`0x${trimmed}`) },
   };
@@ -91,11 +89,6 @@ export function parseReplay(text: string): Replay {
   if (kind === 'large' && rest?.includes(':') === false) return { kind, ...common, count: Number(rest) };
   if ((kind === 'long' || kind === 'walk') && rest === undefined) return { kind, ...common };
   throw new RangeError(
-    `replay: expected the replay string from a failure message, such as "cluster:42", found ${JSON.stringify(text)}`,
+    `replay: expected the replay string from a failure message, such as "cluster:42/c0#9f3a61c7@0.12.0", found ${JSON.stringify(text)}`,
   );
-}
-
-function simulatedAsOf(text: string, fingerprint: string | null): SimulatedAs {
-  if (fingerprint === null) return '0.9.0';
-  return text.endsWith(VERSIONS_MARK) ? 'current' : '0.10.0';
 }

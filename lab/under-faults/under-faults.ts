@@ -2,11 +2,11 @@ import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
 import { printable } from '../../src/platform/printable.ts';
-import { withFailoverByTimeout } from '../features/failover/settings.ts';
 import { realNow } from '../sandbox/real-clock.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { observeSources } from '../sandbox/state-machine/observe-sources.ts';
 import { defaultSeed, SEEDS } from '../support/default-seed.ts';
+import { warnOfOtherRelease } from '../support/replay-release.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { QueryErrors } from './calls/query-errors.ts';
 import {
@@ -42,7 +42,7 @@ import {
   type Replay,
   type ShrunkCommands,
   withChoices,
-  withFingerprint,
+  withOrigin,
   withShrunkCommands,
 } from './replay.ts';
 import { repeatCommitted, shrinkCommitted } from './standalone/committed-calls.ts';
@@ -156,23 +156,17 @@ class Trials {
     this.#subject = subject;
     this.#replay = options.replay === undefined ? null : parseReplay(options.replay);
     const machine = examineNewInstances(subject);
-    const isCurrent = (this.#replay?.simulatedAs ?? 'current') === 'current';
-    subject.mayStopAtTimers &&= isCurrent;
     subject.queryErrors = new QueryErrors(subject);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = machine.query.length === 0 ? fc.constant(undefined) : null;
-    const isOldReplay = this.#replay?.simulatedAs === '0.9.0';
-    const hasOwnFaults = scenario !== null || options.faults !== undefined;
     this.#search = {
       subject: this.#subject,
       commands: proposable(commands as unknown as fc.Arbitrary<unknown>, subject.codec),
       queries: (queries ?? noArguments) as unknown as fc.Arbitrary<unknown> | null,
       replicas,
       families: faults,
-      scenario: scenario && isOldReplay ? withFailoverByTimeout(scenario) : scenario,
-      setsDatesBack: hasOwnFaults && !isOldReplay,
-      announcesCommits: !isOldReplay,
-      activationsDropTime: !isCurrent,
+      scenario,
+      setsDatesBack: scenario !== null || options.faults !== undefined,
     };
     this.#standalone = new StandalonePhase(this.#search, this.#time, (replay) => this.#completed(replay));
     this.#seed = options.seed ?? defaultSeed();
@@ -198,7 +192,7 @@ class Trials {
         code: 'KONTIKI_HANDLER_MISTAKE',
         detail: [...slips].map(printable).join('\n'),
       });
-    const all = [...warnings, ...uses, ...slips];
+    const all = [...warnOfOtherRelease('underFaults', this.#options.replay), ...warnings, ...uses, ...slips];
     return all.length === 0 ? report : { ...report, warnings: all };
   }
 
@@ -258,14 +252,9 @@ class Trials {
     return fingerprint === null || fingerprint === fingerprintOf(this.#search, replay) ? [] : [OTHER_VALUES];
   }
 
-  /** Adds the fingerprint to a failure's replay string, unless the failure was found in the simulation of 0.9.0. */
+  /** Adds the fingerprint and the release to a failure's replay string. */
   #completed(replay: string): string {
-    if (this.#replay?.simulatedAs === '0.9.0') return replay;
-    const parsed = parseReplay(replay);
-    const { before, after } = this.#subject.versions;
-    const keepsTime = parsed.kind === 'cluster' && before < after && !this.#search.activationsDropTime;
-    const isMarked = keepsTime || this.#subject.mayStopAtTimers;
-    return withFingerprint(replay, fingerprintOf(this.#search, parsed), isMarked);
+    return withOrigin(replay, fingerprintOf(this.#search, parseReplay(replay)));
   }
 
   #untestedHandlers(): string[] {
@@ -379,9 +368,7 @@ class Trials {
 
   readonly #mayShrink = (): boolean => this.#time.remainingMs(SHRINK_UNTIL) > 0;
 
-  /** A string without a fingerprint may not record its shrinking, and must still lead to the failure that it was printed with. */
   async #throwIfCommandsSuffice(outcome: ClusterOutcome, choices: readonly number[]): Promise<void> {
-    if (this.#replay?.simulatedAs === '0.9.0') return;
     const found = await shrinkCommitted(this.#subject, outcome, this.#mayShrink);
     if (found !== null) this.#throwForCommitted(found, outcome, choices);
   }

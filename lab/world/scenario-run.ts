@@ -413,7 +413,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       ...this.#availability,
       checkers: results.flatMap(({ passed, ...one }) => (passed === null ? [] : [{ ...one, passed }])),
       notChecked: results.filter(({ passed }) => passed === null).map(({ name }) => name),
-      violation: violation && { ...violation, sentence: violation.message },
+      violation,
       shown: this.#shown,
       ...(notes.length > 0 && { notes }),
     };

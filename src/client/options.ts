@@ -14,7 +14,6 @@ import {
   isOptions,
   nested,
   type OptionTable,
-  platformKey,
   required,
   unchecked,
   validateOptions,
@@ -82,8 +81,6 @@ export interface ClientOptions<Command, Result, Query, Answer> {
         readonly dial?: Dial | undefined;
       }
     | undefined;
-  /** @deprecated Use `platform`, which takes precedence. */
-  readonly doors?: ClientOptions<Command, Result, Query, Answer>['platform'];
 }
 
 /** Like `ClientOptions`, but a member may also be a string: its `host:port`, or `id=host:port`. */
@@ -138,7 +135,7 @@ export function clientSettings<Command, Result, Query, Answer>(
   const members = problems.length === 0 ? options.members.map(parseMember) : [];
   if (problems.length === 0) problems.push(...validateNetwork(options, members));
   if (problems.length > 0) throw new InvalidOptions(problems);
-  const platform = options[platformKey(options)];
+  const { platform } = options;
   const clock = platform?.clock ?? systemClock;
   const timing = { clock, ...dialTiming };
   const tls = certificates === null ? null : clientTls(certificates, members, clock);
@@ -190,7 +187,6 @@ const clientOptions: OptionTable<AnyOptions> = {
     toMs: aPositiveInteger,
   }),
   platform: aPlatform,
-  doors: aPlatform,
 };
 
 /** One object for all clients, because only clients with the same clock share connections. */
@@ -231,9 +227,8 @@ function validateClientMembers(_name: string, members: unknown, { tls }: AnyOpti
 
 /** Checks that the client can dial at least one member, from which it learns the addresses of the others. */
 function validateNetwork(options: AnyOptions, members: readonly BootstrapMember[]): string[] {
-  const key = platformKey(options);
-  const dial = options[key]?.dial ?? null;
-  if (dial !== null) return validateMethods(key, options[key], ['dial']);
+  const dial = options.platform?.dial ?? null;
+  if (dial !== null) return validateMethods('platform', options.platform, ['dial']);
   const mistakes = members.map(({ address }) => tcpAddressMistake(address));
   return mistakes.includes(null) ? [] : mistakes.map((mistake, at) => `members[${at}].address: ${mistake}`);
 }

@@ -312,12 +312,9 @@ export class InvalidOptions extends KontikiError {
   readonly code = 'KONTIKI_INVALID_OPTIONS';
   readonly outcomeKnown = true;
   readonly problems: readonly string[];
-  /** @deprecated Use `problems`. */
-  readonly mistakes: readonly string[];
   constructor(problems: readonly string[]) {
     super(`invalid options:\n${problems.map((problem) => `  - ${problem}`).join('\n')}`);
     this.problems = problems;
-    this.mistakes = problems;
   }
 }
 

@@ -48,8 +48,6 @@ export interface RaftHostOptions {
   readonly serveAdmin?: ServeAdmin | undefined;
   /** The platform's clock and source of randomness. The default is the real machine's. */
   readonly platform?: { readonly clock: Clock; readonly random: Random } | undefined;
-  /** @deprecated Use `platform`, which takes precedence. */
-  readonly doors?: { readonly clock: Clock; readonly random: Random } | undefined;
 }
 
 /**

@@ -19,7 +19,6 @@ import { nodeClock } from '../platform/system/node-clock.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import { asError } from '../platform/thrown-value.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
-import { platformKey } from '../raft/option-validation.ts';
 import type { TransportEvent } from '../transport/contract.ts';
 import { GroupStorage } from './group-storage.ts';
 import { hostOperations } from './host-operations.ts';
@@ -131,7 +130,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     super();
     this.id = options.id;
     this.#options = options;
-    const platform = options[platformKey(options)];
+    const { platform } = options;
     const { clock, random } = platform ?? { clock: nodeClock(), random: nodeRandom() };
     this.#customPlatform = platform;
     this.#reporter = new EventReporter(this, {

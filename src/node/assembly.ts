@@ -7,7 +7,6 @@ import { Slices } from '../platform/slices.ts';
 import { heapOf } from '../platform/system/node-heap.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import { selfIsSoleVoter } from '../raft/membership/membership.ts';
-import { platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import type { DefinedHooks } from './base/defined-hooks.ts';
 import type { Emit } from './base/events.ts';
@@ -47,7 +46,7 @@ import { inSlices } from './state/snapshots/snapshot-source.ts';
 import { SnapshotTaker } from './state/snapshots/snapshot-taker.ts';
 import { Standstill } from './state/standstill.ts';
 import { withSnapshotHead } from './state/tables/snapshot-head.ts';
-import { activationsDropTime, TimedState } from './state/time/timed-state.ts';
+import { TimedState } from './state/time/timed-state.ts';
 import { DiskSpace } from './storage/disk-space.ts';
 
 /** The default request timeout, in milliseconds. */
@@ -95,7 +94,7 @@ export class NodeParts<Command, Result, Query, Answer> {
 
   constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {
     const { id, group = 'default', transport, stateMachine, observer = null } = options;
-    const platform = options[platformKey(options)];
+    const { platform } = options;
     const hosting = hostingOf(options);
     const clock = bindClockToAsyncContext(platform?.clock);
     const codec =
@@ -153,7 +152,6 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.timed = new TimedState(stateMachine[hooks], this.versions);
     this.sessions = new NodeSessions(this, options, codec);
     const { defined } = this.versions;
-    this.timed.activationsDropTime = Object(customPlatformOf(options))[activationsDropTime] === true;
     this.memory = ReplicaMemory.of(stateMachine[hooks], this.timed, customPlatformOf(options));
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(

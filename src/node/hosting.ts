@@ -1,4 +1,3 @@
-import { platformKey } from '../raft/option-validation.ts';
 import type { RaftNodeEvents } from './base/events.ts';
 import type { TurnBacklog } from './base/turn-backlog.ts';
 import type { AdminService } from './serving/admin/admin-service.ts';
@@ -33,10 +32,7 @@ export function hostingOf(options: object): Hosting | undefined {
 }
 
 /** Returns the `platform` option that the program gave the node or its host, if any. */
-export function customPlatformOf(options: {
-  readonly platform?: object | undefined;
-  readonly doors?: object | undefined;
-}): object | undefined {
+export function customPlatformOf(options: { readonly platform?: object | undefined }): object | undefined {
   const hosting = hostingOf(options);
-  return hosting === undefined ? options[platformKey(options)] : hosting.customPlatform;
+  return hosting === undefined ? options.platform : hosting.customPlatform;
 }

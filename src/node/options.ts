@@ -172,8 +172,6 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
   readonly logger?: Logger | undefined;
   /** Replaces the clock and the source of randomness, for example in a simulation. Default: the system's. */
   readonly platform?: { readonly clock: Clock; readonly random: Random } | undefined;
-  /** @deprecated Use `platform`, which takes precedence. */
-  readonly doors?: { readonly clock: Clock; readonly random: Random } | undefined;
   /**
    * Receives every message, write and state change of this replica. Intended for simulations and test
    * harnesses.
@@ -187,10 +185,7 @@ export { COMMAND_BYTES_MAX };
 
 type AnyOptions = RaftNodeOptions<unknown, unknown, unknown, unknown>;
 
-type ServerOptions = Pick<
-  AnyOptions,
-  'id' | 'storage' | 'transport' | 'serveAdmin' | 'logger' | 'platform' | 'doors'
->;
+type ServerOptions = Pick<AnyOptions, 'id' | 'storage' | 'transport' | 'serveAdmin' | 'logger' | 'platform'>;
 
 const aPlatform = andThen(expecting('{ clock, random }', isOptions), (name, value) => {
   const { clock, random } = value as Record<string, unknown>;
@@ -208,7 +203,6 @@ export const serverOptions: OptionTable<ServerOptions> = {
   serveAdmin: (_name, _value, options) => validateServeAdmin(options),
   logger: withMethods('child'),
   platform: aPlatform,
-  doors: aPlatform,
 };
 
 const BOOTSTRAP_AND_JOIN =

@@ -30,8 +30,7 @@ export function validateOptions<Options>(given: unknown, table: OptionTable<Opti
   const prefix = path && `${path}.`;
   const problems = unknownOptions(given, Object.keys(table), prefix);
   for (const [name, check] of Object.entries<Check<Options> | RequiredCheck<Options>>(table)) {
-    // The deprecated alias `doors` is ignored if `platform` is set.
-    const value = name === 'doors' && platformKey(given) !== name ? undefined : given[name];
+    const value = given[name];
     if (typeof check !== 'function') problems.push(...check.required(prefix + name, value, given as Options));
     else if (value !== undefined) problems.push(...check(prefix + name, value, given as Options));
   }
@@ -99,16 +98,7 @@ export function isOptions(value: unknown): value is Readonly<Record<string, unkn
  * Returns one error message for each unknown property, so that a misspelled option is not silently ignored.
  */
 export function unknownOptions(given: object, known: readonly string[], prefix = ''): string[] {
-  const documented = known.filter((name) => name !== 'doors').join(', ');
   return Object.keys(given)
     .filter((name) => !known.includes(name))
-    .map((name) => `${prefix}${name}: no such option; valid options are ${documented}`);
-}
-
-/**
- * Returns the name of the option in which the user passed the platform interfaces (clock, disk and so on):
- * `platform`, or its deprecated alias `doors`.
- */
-export function platformKey(options: { readonly platform?: unknown }): 'platform' | 'doors' {
-  return options.platform === undefined ? 'doors' : 'platform';
+    .map((name) => `${prefix}${name}: no such option; valid options are ${known.join(', ')}`);
 }

@@ -322,7 +322,7 @@ export class Member {
   readonly #onEvent = ({ id, group, name, event }: EventMessage): void => {
     if (id !== this.#settings.id) return;
     this.#post({ kind: 'event', group, name, event: packErrors(event) });
-    if (['joining', 'state-orphaned', 'storage-put-aside'].includes(name)) this.#added.delete(group);
+    if (['joining', 'state-orphaned', 'storage-quarantined'].includes(name)) this.#added.delete(group);
     if (name !== 'stopped') return;
     const { error } = event as { error: unknown };
     this.#errors.set(group, error);

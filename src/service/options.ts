@@ -136,7 +136,7 @@ export interface ServiceOptions {
   /** Options for the nodes of all groups, such as `raft`. They cannot contain functions; see `module`. */
   readonly node?: NodeOptions | undefined;
   /** The options of `fileStorage`, such as `codec` for compression. `backend` and `shards` are fixed at the first start. */
-  readonly storage?: Omit<FileStorageOptions, 'directory' | 'platform' | 'doors'> | undefined;
+  readonly storage?: Omit<FileStorageOptions, 'directory' | 'platform'> | undefined;
   /** The options of the coordinator, which runs on the application's thread. */
   readonly coordinator?: CoordinatorOptions | undefined;
   /**
@@ -237,7 +237,6 @@ export const serviceOptions: OptionTable<ServiceOptions> = {
     ...(storageOptions as OptionTable<Partial<FileStorageOptions>>),
     directory: supplied,
     platform: supplied,
-    doors: supplied,
   }),
   coordinator: anObject,
   thread: expecting("'worker' or 'main'", (value) => value === 'worker' || value === 'main'),

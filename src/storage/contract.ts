@@ -167,9 +167,6 @@ export interface Quarantine {
   readonly why: string;
 }
 
-/** @deprecated Use `Quarantine`. */
-export type PutAside = Quarantine;
-
 /**
  * The state of a log when it was opened. For a damaged log, it describes the part before the first missing
  * entry.

@@ -11,7 +11,6 @@ export type { HardState } from '../raft/effect.ts';
 export type { Entry } from '../raft/log/entry.ts';
 export { entryBytes } from '../raft/log/entry-size.ts';
 export type { BackupHeader } from './backup-format.ts';
-export { type StorageConformanceHooks, type StorageFixture, storageConformance } from './conformance.ts';
 export type {
   CoveredDamage,
   LogDamage,
@@ -20,7 +19,6 @@ export type {
   LogPosition,
   LogStorage,
   OpenLogOptions,
-  PutAside,
   Quarantine,
   RecoveredLog,
   SnapshotMeta,
@@ -39,7 +37,6 @@ export {
   type FileSnapshotsOptions,
   fileSnapshots,
 } from './disk/snapshots/file-snapshots.ts';
-export type { StorageDoors } from './disk/storage-doors.ts';
 export { nodeStoragePlatform, type StoragePlatform } from './disk/storage-platform.ts';
 export {
   EntriesGone,

@@ -8,7 +8,6 @@ import {
   isOptions,
   nested,
   type OptionTable,
-  platformKey,
   required,
   unchecked,
   validateOptions,
@@ -66,8 +65,6 @@ export interface TcpTransportOptions {
   readonly platform?:
     | { readonly clock?: Clock | undefined; readonly random?: Random | undefined }
     | undefined;
-  /** @deprecated Use `platform`, which takes precedence. */
-  readonly doors?: { readonly clock?: Clock | undefined; readonly random?: Random | undefined } | undefined;
 }
 
 /** The validated options, with defaults filled in. */
@@ -99,7 +96,7 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
     const list = problems.map((problem) => `  - ${problem}`).join('\n');
     throw new TransportFailed(`invalid options for tcpTransport:\n${list}`, { reason: 'wrong-options' });
   }
-  const platform = options[platformKey(options)];
+  const { platform } = options;
   const settings: Omit<TcpSettings, 'tls'> = {
     listen: parseAddress(options.listen) as Address,
     alsoIpv6: Reflect.get(options, ALSO_IPV6) === true,
@@ -137,7 +134,6 @@ const tcpOptions: OptionTable<TcpTransportOptions> = {
   // `certificatesOf` validates this option as it loads the certificates.
   tls: unchecked,
   platform: aPlatform,
-  doors: aPlatform,
 };
 
 function anAddress(name: string, text: unknown): string[] {

@@ -75,7 +75,7 @@ export class DirectoryCluster {
     const running: Running = { node, numbers, outcomes: [] };
     node.on('damage-repaired', ({ by }) => running.outcomes.push(`repaired by ${by}`));
     node.on('damage-covered', () => running.outcomes.push('covered by its snapshot'));
-    node.on('storage-put-aside', () => running.outcomes.push('quarantined, rejoined as a new server'));
+    node.on('storage-quarantined', () => running.outcomes.push('quarantined, rejoined as a new server'));
     this.running.set(id, running);
     return running;
   }

@@ -3,6 +3,7 @@
 
 import { parseScenario, type ServiceUnderFaultsOptions, serviceUnderFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
+import { withRelease } from '../../lab/support/replay-release.ts';
 import { projectWith, SERVER } from '../cli/lab/scenarios/subject-project.ts';
 import { packedTemplate } from './packed-template.ts';
 
@@ -45,7 +46,7 @@ describe('a small program on real processes', { timeout }, () => {
 timeline:
   - {at: 0s, for: 4s, clock: {on: n1, offset: 1h}}
   - {at: 8s, for: 1s, network: {on: leader, latency: 100ms}}
-  - {at: 10s, hand-over: one follower}
+  - {at: 10s, transfer-leadership: one follower}
   - {at: 11s, for: 1s, disk: {on: leader, hang: true}}
   - {at: 13s, for: 2s, disk: {on: one follower, full: true}}
   - {at: 20s, for: 1s, wipe: n3}
@@ -100,7 +101,7 @@ const options: ServiceUnderFaultsOptions<undefined> = {
 it('serviceUnderFaults takes each kind of step, and every instance recovers', async () => {
   const scenario = parseScenario(`duration: 24s
 timeline:
-  - {at: 0s, hand-over: one follower}
+  - {at: 0s, transfer-leadership: one follower}
   - {at: 1s, disk: {on: n1, fail: write}}
   - {at: 3s, for: 1s, crash: {on: leader, power: true}}
   - {at: 6s, for: 10ms, close: n2}
@@ -126,6 +127,6 @@ it.each(['new-leader-within', 'step-down-within', 'recovery-within', 'settles-wi
       (error) => error,
     );
     expect(message).toContain(`\`${name}\` was violated`);
-    expect(replay).toBe('7:0');
+    expect(replay).toBe(withRelease('7:0'));
   },
 );

@@ -47,9 +47,7 @@ it.each([
     `${NETWORK_OPTIONS} --group --cluster-id`,
     `sql-export f ${NETWORK} --group g`,
   ],
-  ['fuzz --no-guided', '--no-guided', 'fuzz --no-shrink'],
   ['fuzz --machine m --fail-fast --out o', '--fail-fast', 'fuzz --fail-fast'],
-  ['zoo --no-guided', '--no-guided', 'zoo'],
   ['explore --list --time 1s --states 1 --out o', '--time --states --out', 'explore --list'],
   [
     'explore --replay t --time 1s --states 1 --out o',

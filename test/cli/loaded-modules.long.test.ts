@@ -17,14 +17,11 @@ function record(...args: string[]): { output: string; loaded: string[] } {
 const ofLab = (loaded: string[]): string[] =>
   loaded.filter((path) => /^(cli\/)?lab\//.test(path) && !/^cli\/lab\/\w+\/commands\.js$/.test(path));
 
-it.each([
-  ['cli/main.js', []],
-  ['lab/cli/kontiki.js', ['lab/cli/kontiki.js']],
-])('`kontiki status` loads nothing of the lab when it is started as %s', (program, expected) => {
-  const { output, loaded } = record(pathOf(program), 'status');
+it('`kontiki status` loads nothing of the lab', () => {
+  const { output, loaded } = record(pathOf('cli/main.js'), 'status');
   expect(output).toContain('--endpoints');
   expect(loaded).toContain('cli/operate/cluster/status.js');
-  expect(ofLab(loaded)).toEqual(expected);
+  expect(ofLab(loaded)).toEqual([]);
 });
 
 it("no module of the operators' commands loads anything of the lab", () => {

@@ -11,17 +11,16 @@ import {
 interface Options {
   readonly size: number;
   readonly platform?: { readonly isFast?: boolean };
-  readonly doors?: { readonly isFast?: boolean };
 }
 
 const platform = nested<{ isFast?: boolean }>('an object', { isFast: aBoolean });
-const table: OptionTable<Options> = { size: required(anInteger(1, 9)), platform, doors: platform };
+const table: OptionTable<Options> = { size: required(anInteger(1, 9)), platform };
 
 describe('an option table', () => {
   it.each([
     [{ size: 1, platform: undefined }, []],
-    [{ size: 9, platform: {}, doors: 5 }, []],
-    [{ size: 1, doors: 5 }, ['doors: expected an object, found 5']],
+    [{ size: 9, platform: {} }, []],
+    [{ size: 1, platform: 5 }, ['platform: expected an object, found 5']],
     [[], ['expected an object of options, found a list']],
     [
       { platform: { isFast: null }, sise: 1 },
@@ -37,7 +36,7 @@ describe('an option table', () => {
 });
 
 // @ts-expect-error The table lacks an option.
-({ size: table.size, platform }) satisfies OptionTable<Options>;
+({ size: table.size }) satisfies OptionTable<Options>;
 // @ts-expect-error The table has a surplus option.
 ({ ...table, extra: aBoolean }) satisfies OptionTable<Options>;
 // @ts-expect-error The check of a required option must also run when the option is absent.

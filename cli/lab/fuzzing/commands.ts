@@ -20,9 +20,8 @@ export const fuzz = {
     '--no-shrink': 'save failing scenarios as they were generated',
     '--machine <file>':
       'fuzz your own state machine: a module whose default export is the options of `underFaults`',
-    '--no-guided': 'has no effect; accepted for compatibility',
   },
-  ignores: [{ options: ['--no-guided'] }, { options: ['--fail-fast'], with: '--machine' }],
+  ignores: [{ options: ['--fail-fast'], with: '--machine' }],
   help: `
 Generates clusters of 1 to 5 replicas with random clients and faults of every
 kind, and runs them in the simulator. Each kind of violation is reported once,
@@ -83,10 +82,8 @@ export const zoo = {
     '--time <duration>': { help: 'time limit of each campaign', default: '60s' },
     '--seed <n>': { help: 'seed of the first campaign', default: '1' },
     '--jobs <n>': { help: 'number of mutants to test in parallel', default: '1' },
-    '--no-guided': 'has no effect; accepted for compatibility',
     '--no-shrink': 'do not shrink the scenario that caught a mutant',
   },
-  ignores: [{ options: ['--no-guided'] }],
   help: `
 This command tests the lab, while \`kontiki fuzz\` tests the library.
 

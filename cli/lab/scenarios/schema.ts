@@ -14,7 +14,6 @@ export function schemaCommand({ markdown }: ArgumentsOf<typeof schema>, env: Cli
 /** The subset of JSON Schema that the scenario schema uses. */
 interface Schema {
   readonly description?: string;
-  readonly deprecated?: boolean;
   readonly type?: string | readonly string[];
   readonly default?: unknown;
   readonly enum?: readonly string[];
@@ -80,9 +79,7 @@ export function scenarioReference(): string {
   const schema = JSON.parse(scenarioJsonSchema()) as Schema;
   const { timeline, ...rest } = schema.properties ?? {};
   const step = timeline?.items?.properties ?? {};
-  const others = Object.entries(step).filter(
-    ([name, { deprecated }]) => !(name in faultExamples) && !deprecated,
-  );
+  const others = Object.entries(step).filter(([name]) => !(name in faultExamples));
   const single = Object.entries(rest).filter(([, { properties }]) => properties === undefined);
   const sections = Object.entries(rest).filter(([, { properties }]) => properties !== undefined);
   return [

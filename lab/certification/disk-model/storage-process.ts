@@ -1,9 +1,9 @@
 import type { Compressor, Work } from '../../../src/platform/work.ts';
 import type {
   Storage,
-  StorageDoors,
   StorageInstance,
   StorageOpenRequest,
+  StoragePlatform,
 } from '../../../src/storage/index.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { frame, magics, unframe } from '../../world/simulated/engine/run-length-codec.ts';
@@ -17,7 +17,7 @@ import { ProcessClock } from './process-clock.ts';
  * Creates the storage under test, given the simulated disk, clock and other platform interfaces that it must
  * use. It is called once for each simulated process that opens the storage.
  */
-export type StorageFactory = (platform: StorageDoors) => Storage;
+export type StorageFactory = (platform: StoragePlatform) => Storage;
 
 /**
  * If a storage operation is still pending after this many idle event-loop turns, it is assumed to be waiting

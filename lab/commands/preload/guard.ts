@@ -1,7 +1,5 @@
 import { appendFileSync, realpathSync } from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
 import { basename, dirname, join, resolve, sep } from 'node:path';
-import threads from 'node:worker_threads';
 import type { PartKind, PathUse, ReplicaParts } from '../../../src/platform/lab-hooks.ts';
 import type { MemberSettings } from '../../../src/service/settings.ts';
 import { type Address, formatAddress } from '../../../src/transport/address.ts';
@@ -89,25 +87,6 @@ export class Guard {
       this.#refuse(`connects to ${host}:${port}, which is not in the lab's KONTIKI_ENDPOINTS`);
     const url = new URL(`tcp://${route}`);
     return { host: url.hostname, port: Number(url.port) };
-  }
-
-  refuseEarlierRelease(): never {
-    this.#refuse('uses an earlier release of Kontiki than this command');
-  }
-
-  /** Releases before 0.5.0, for example in a bundle, call no hooks. Their member is recognized by the data of its worker. */
-  watchWorkers(): void {
-    const Worker = new Proxy(threads.Worker, {
-      construct: (target, args, subclass) => {
-        const { port, settings } = Object(args[1]?.workerData);
-        const isMember =
-          port !== undefined && ['members', 'directory', 'certs'].every((key) => key in Object(settings));
-        if (isMember && !this.#hasCheckedService) this.refuseEarlierRelease();
-        return Reflect.construct(target, args, subclass);
-      },
-    });
-    Object.assign(threads, { Worker });
-    syncBuiltinESMExports();
   }
 
   #expect(option: string, found: string | null | undefined, expected: string): void {

@@ -38,10 +38,7 @@ function install(setup: PreloadSetup): void {
     withObserver: (options) => agent?.withObserver(options) ?? options,
     onOpened: (node) => agent?.onOpened(node),
   };
-  // Only a member of release 0.5.0 calls `runMember`.
-  const value = { ...hooks, runMember: () => guard.refuseEarlierRelease() };
-  Reflect.defineProperty(globalThis, LAB_HOOKS, { value });
-  guard.watchWorkers();
+  Reflect.defineProperty(globalThis, LAB_HOOKS, { value: hooks });
   if (member !== null && isMainThread) recordDeath(member.deathsFile);
   if (member?.clockFile) skewClocks(member.clockFile);
 }

@@ -88,8 +88,7 @@ export class FailurePage {
       latencies: latenciesOf(operations),
       longestUnavailableMs: longestOutage(operations, nowMs)?.durationMs ?? 0,
       checkers: [],
-      violation:
-        message === null ? null : { checker: 'application', message, sentence: message, atMs: nowMs },
+      violation: message === null ? null : { checker: 'application', message, atMs: nowMs },
       shown: null,
       trace: (message === null ? [] : eventsOf(run))
         .slice(-TRACE_LINES)

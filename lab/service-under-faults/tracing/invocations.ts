@@ -112,15 +112,3 @@ function shapeOf(method: string, name: string): string {
     .filter((word) => /^\D+$/.test(word));
   return [method, ...words.slice(0, SHAPE_WORDS)].join(' ');
 }
-
-/** Release 0.4.0 aimed its faults at shapes, and took each SQL statement for a write. See `RunPlan.plannedAs`. */
-export function legacyFormOf(invocation: Invocation): Invocation {
-  const { shape, role } = invocation;
-  return {
-    ...invocation,
-    site:
-      /^(?:sql|transaction)\.(?:batch|migrate)|^kv\.(?:range|list)(?=\(\{)/.exec(invocation.text)?.[0] ??
-      shape,
-    role: /^(sql|transaction)\.execute|\.batch/.test(shape) ? 'write' : role,
-  };
-}

@@ -16,8 +16,6 @@ export interface ClusterTrial {
   readonly seed: number;
   readonly steps: readonly Step[];
   readonly setsDatesBack: boolean;
-  readonly announcesCommits: boolean;
-  readonly activationsDropTime: boolean;
   /**
    * Stops the clients and faults this long after they start, overriding the scenario. Null uses the
    * scenario's full duration.
@@ -143,7 +141,7 @@ function asUndecided(result: RunResult): RunResult {
   return {
     ...result,
     verdict: 'undecided',
-    violation: { checker, message, sentence: message, atMs: result.virtualMs, undecided: true },
+    violation: { checker, message, atMs: result.virtualMs, undecided: true },
   };
 }
 
@@ -159,15 +157,7 @@ class ClusterRun {
 
   constructor(
     subject: Subject,
-    {
-      scenario,
-      seed,
-      steps,
-      setsDatesBack,
-      announcesCommits,
-      activationsDropTime,
-      endsAfterMs,
-    }: ClusterTrial,
+    { scenario, seed, steps, setsDatesBack, endsAfterMs }: ClusterTrial,
     time: TimeBudget,
     playOptions?: ScenarioPlayOptions,
   ) {
@@ -180,8 +170,6 @@ class ClusterRun {
       seed,
       steps,
       setsDatesBack,
-      announcesCommits,
-      activationsDropTime,
       observe: (observation) => (this.play ?? this.#timeline).observe(observation),
       onViolation: (violation) => this.play?.run.found(violation),
       afterSlice: () => {

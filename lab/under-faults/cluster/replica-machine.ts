@@ -256,18 +256,6 @@ function withoutNodeServices(given: StateMachineHooks): StateMachineHooks {
   };
 }
 
-/** Keeps the node of a wrapped definition from announcing its commits. */
-export function withoutAnnouncements<Machine extends { readonly [hooks]?: StateMachineHooks | undefined }>(
-  machine: Machine,
-): Machine {
-  const defined = definedHooksOf(machine[hooks]);
-  if (defined === undefined) return machine;
-  return {
-    ...machine,
-    [hooks]: { ...machine[hooks], [definedKey]: { ...defined, announcesCommits: false } },
-  };
-}
-
 /** Shows `report` what `call` throws, or what its promise rejects with. */
 function reportingErrors<T>(call: () => T, report: (error: unknown) => void): T {
   const onError = (error: unknown): never => {

@@ -120,7 +120,7 @@ export function resultWithoutCluster(
     latencies: latenciesOf([]),
     longestUnavailableMs: 0,
     checkers: [{ name: MACHINE_CHECKER, property: message.replace(RULE_HEADING, ''), passed: false }],
-    violation: { checker: MACHINE_CHECKER, message, sentence: message, atMs: 0 },
+    violation: { checker: MACHINE_CHECKER, message, atMs: 0 },
     shown: null,
     notes: ['the state machine fails even without a cluster, so the timeline was not run'],
     trace,

@@ -20,8 +20,6 @@ export interface ClusterSearch extends StandaloneSearch {
   readonly scenario: Scenario | null;
   /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
   readonly setsDatesBack: boolean;
-  readonly announcesCommits: boolean;
-  readonly activationsDropTime: boolean;
 }
 
 /**
@@ -53,16 +51,8 @@ export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial
       search.subject.isPersistent,
     );
   const timeline = [...faults, ...generateRollout(random.stream('rollout'), search.subject, scenario)];
-  const { setsDatesBack, announcesCommits, activationsDropTime } = search;
-  return {
-    scenario: { ...scenario, timeline },
-    seed,
-    steps,
-    setsDatesBack,
-    announcesCommits,
-    activationsDropTime,
-    endsAfterMs: null,
-  };
+  const { setsDatesBack } = search;
+  return { scenario: { ...scenario, timeline }, seed, steps, setsDatesBack, endsAfterMs: null };
 }
 
 export function generateSteps(search: StandaloneSearch, seed: number, random: SimulatedRandom): Step[] {
@@ -148,7 +138,7 @@ function* smallerThan(trial: ClusterTrial): Generator<ClusterTrial> {
 
 /**
  * Returns a short scenario with frequent snapshots, so that restarted replicas restore a snapshot and lagging
- * replicas receive one from the leader. Its replicas fail over by timeout, so that a test's seed keeps its runs.
+ * replicas receive one from the leader. Its replicas fail over by timeout.
  */
 export function defaultScenario(replicas: number): Scenario {
   const text = `

@@ -24,7 +24,6 @@ import { checkFinalState } from './final-state.ts';
 import { LogWitness } from './log-witness.ts';
 import { type Caller, RealCalls } from './real-calls.ts';
 import { ReplicaClocks } from './replica-clocks.ts';
-import { withoutAnnouncements } from './replica-machine.ts';
 import { ReplicaMachines } from './replica-machines.ts';
 import { Rollout } from './rollout.ts';
 import { type SentCommand, sentCommandCodec } from './sent-command.ts';
@@ -36,10 +35,6 @@ export interface WitnessedClusterOptions {
   readonly steps: readonly Step[];
   /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
   readonly setsDatesBack: boolean;
-  /** False for a `replay` string of 0.9.0. The announcements would draw latencies, and so give its seed another run. */
-  readonly announcesCommits?: boolean;
-  /** See `SimulationOptions`. */
-  readonly activationsDropTime?: boolean;
   /** Set for a run that cannot be started again when the first query turns out to wait. */
   readonly mayQueriesWait?: boolean;
   readonly observe: (observation: WorldObservation) => void;
@@ -85,7 +80,7 @@ export class WitnessedCluster {
     this.#subject = subject;
     this.#scenario = scenario;
     this.witness = new LogWitness(subject, (operation) => this.clients.calls[operation]?.value);
-    this.simulation = new Simulation({ seed, activationsDropTime: options.activationsDropTime });
+    this.simulation = new Simulation({ seed });
     const simulation = this.simulation;
     this.#realCalls = new RealCalls(simulation);
     this.clocks = new ReplicaClocks(options.setsDatesBack);
@@ -106,10 +101,7 @@ export class WitnessedCluster {
     this.world = new SimulatedCluster({
       simulation,
       scenario,
-      stateMachine: (name) => {
-        const machine = this.#machines.create(this.world.machine(name), this.rollout.codeOf(name));
-        return options.announcesCommits === false ? withoutAnnouncements(machine) : machine;
-      },
+      stateMachine: (name) => this.#machines.create(this.world.machine(name), this.rollout.codeOf(name)),
       codec: sentCommandCodec(subject.codec),
       observe: (observation) => this.#observe(observation),
       found: (violation) => {

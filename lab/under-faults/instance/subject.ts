@@ -80,8 +80,8 @@ export class Subject {
   seeksCulprit = false;
   /** Whether a replayed handler has read its stamp, or an input's function the clock. The rows can then hold simulated dates. */
   hasSimulatedDates = false;
-  /** Whether the state machine has timers, and the test does not replay a string of 0.10.0. See confirm-invariant.ts. */
-  mayStopAtTimers = false;
+  /** Whether the state machine has timers. See confirm-invariant.ts. */
+  hasTimers = false;
   /** Whether the standalone run in progress stops the time at the deadlines of timers. */
   stopsAtTimers = false;
   /** Whether the standalone run in progress leaves the invariant out. */
@@ -223,7 +223,7 @@ export class Subject {
     const { min, max } = versionsOf(machine);
     const before = previous === undefined ? min : versionsOf(previous).max;
     this.#versions = { before, after: max };
-    this.mayStopAtTimers = hasTimers(machine);
+    this.hasTimers = hasTimers(machine);
     this.logsWrites = internalsOf(machine)?.evaluation !== undefined;
     const deployed = previous && internalsOf(previous);
     if (this.logsWrites && deployed?.evaluation === undefined)

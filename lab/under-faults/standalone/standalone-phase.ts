@@ -40,7 +40,7 @@ export class StandalonePhase {
   readonly #time: TimeShares;
   readonly #complete: (replay: string) => string;
 
-  /** @param complete - Adds the fingerprint to a replay string. */
+  /** @param complete - Adds the fingerprint and the release to a replay string. */
   constructor(search: StandaloneSearch, time: TimeShares, complete: (replay: string) => string) {
     this.#complete = complete;
     this.#search = search;

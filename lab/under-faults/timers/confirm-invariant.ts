@@ -13,7 +13,7 @@ export async function withConfirmedInvariant(
 ): Promise<Fault | null> {
   const fault = await run();
   const { hasInvariantReadDate: hasReadDate, isDefined, logsWrites } = subject;
-  if (fault?.kind !== 'invariant' || !subject.mayStopAtTimers) return fault;
+  if (fault?.kind !== 'invariant' || !subject.hasTimers) return fault;
   // The stops would also change the stamps of replayed commands, on which a real bug may depend.
   if (isDefined && !logsWrites && !hasReadDate) return fault;
   const punctual = await runAs(subject, 'stopsAtTimers', run);

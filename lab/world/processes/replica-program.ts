@@ -103,16 +103,12 @@ class ReplicaProgram {
       id,
       ...flags,
       ...nodeSettings(scenario.cluster),
-      // Pass `serveClients` only when it is needed, because the replica may run an older version of Kontiki
-      // that does not support it.
-      ...(usesClientProtocol(scenario.workload) ? { serveClients: true } : {}),
-      // Pass the clock and randomness as `doors`, the deprecated name of the `platform` option. The replica
-      // may run an earlier release, which knows only that name and refuses unknown options.
-      doors: { clock, random: random.stream('node') },
+      serveClients: usesClientProtocol(scenario.workload),
+      platform: { clock, random: random.stream('node') },
       storage: storage.fileStorage({
         directory: paths.storage,
         ...storageSettings(scenario.cluster),
-        doors: {
+        platform: {
           clock,
           random: random.stream('storage'),
           disk,
@@ -124,7 +120,7 @@ class ReplicaProgram {
         transport.tcpTransport({
           listen: address,
           ...FAST_TCP_TIMINGS,
-          doors: { clock, random: random.stream('transport') },
+          platform: { clock, random: random.stream('transport') },
         }),
       ),
       stateMachine,

@@ -1,6 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Violation } from '../../checkers/checker.ts';
-import type { ReportedViolation } from '../../checkers/public-types.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { Latencies } from '../../workload/latencies.ts';
 
@@ -56,7 +55,7 @@ export interface RunResult {
   readonly latencies: Latencies;
   /**
    * The longest time in which the cluster could not commit. Unlike `longestUnavailableMs`, it does not depend on the
-   * clients' timeout. Absent in results from older versions.
+   * clients' timeout. Absent if the run has not measured it.
    */
   readonly longestCommitStallMs?: number;
   /** The longest time in which clients waited and no operation was acknowledged. */
@@ -82,7 +81,7 @@ export interface RunResult {
   }[];
   /** The names of the checkers that had nothing to examine, or that could not finish because the run ended early. */
   readonly notChecked?: readonly string[];
-  readonly violation: ReportedViolation | null;
+  readonly violation: Violation | null;
   /** Periodic samples of each replica process's resource use. Absent for a simulated run. */
   readonly resources?: readonly ResourceSample[];
   /**
@@ -117,10 +116,10 @@ export interface Injection {
   readonly atMs: number;
   /**
    * The time (`at`) that the scenario specifies for this fault, measured from the election of the first
-   * leader. Absent in results from older versions.
+   * leader. Absent if the fault is not a step of a scenario.
    */
   readonly writtenAtMs?: number;
-  /** The line of the fault's step in the scenario file. Absent in results from older versions. */
+  /** The line of the fault's step in the scenario file. Absent if the fault is not such a step. */
   readonly line?: number;
   /** When the fault was healed. Null if it ended by itself, or was still active at the end of the run. */
   readonly healedAtMs: number | null;

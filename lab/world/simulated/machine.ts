@@ -4,7 +4,6 @@ import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-optio
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import type { RaftNode } from '../../../src/node/raft-node.ts';
-import { activationsDropTime } from '../../../src/node/state/time/timed-state.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../src/raft/identity.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
@@ -474,11 +473,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     const transport = wiring().transport(process, clock, this.name, this.address);
     const options = {
       id,
-      platform: {
-        clock,
-        random: simulation.random.stream(process.name).stream('node'),
-        ...(simulation.activationsDropTime && { [activationsDropTime]: true }),
-      },
+      platform: { clock, random: simulation.random.stream(process.name).stream('node') },
       storage: cluster.deletesLogs === false ? withoutDeleteLog(storage) : storage,
       transport,
     };

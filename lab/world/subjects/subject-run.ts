@@ -220,7 +220,7 @@ export class SubjectRun {
         .filter(([name]) => hasVerdict(name))
         .map(([name, property]) => ({ name, property, passed: name !== violation?.checker })),
       notChecked: [...this.#properties.keys()].filter((name) => !hasVerdict(name)),
-      violation: violation && { ...violation, sentence: violation.message },
+      violation,
       shown: null,
       notes: [...notes, ...notesOnMildFaults(scenario, timeline.begun)],
     };

@@ -28,9 +28,9 @@ export function adminSettings(given: AdminOptions | readonly string[] | string):
   const own = { clusterId, allowUnrelatedHosts };
   const problems = validateOptions(own, { clusterId: aClusterId, allowUnrelatedHosts: aBoolean });
   // `connect` needs only one valid address. Here the malformed one may name the server that was meant.
-  const { platform, doors } = shared as ConnectOptions<unknown, unknown, unknown, unknown>;
+  const { platform } = shared as ConnectOptions<unknown, unknown, unknown, unknown>;
   for (const [at, { address }] of settings.members.entries()) {
-    const mistake = (platform ?? doors)?.dial ? null : tcpAddressMistake(address);
+    const mistake = platform?.dial ? null : tcpAddressMistake(address);
     if (mistake !== null) problems.push(`members[${at}].address: ${mistake}`);
   }
   if (problems.length > 0) throw new InvalidOptions(problems);

@@ -69,10 +69,7 @@ export interface StorageWriteMessage extends NodeMessage {
   error?: unknown;
 }
 
-/**
- * The message on `kontiki:event`: a node event with the same payload that listeners receive. The event
- * `storage-quarantined` is published under its old name, `storage-put-aside`.
- */
+/** The message on `kontiki:event`: a node event with the same payload that listeners receive. */
 export type EventMessage = {
   [Name in EventName]: NodeMessage & {
     readonly name: Name;

@@ -34,8 +34,6 @@ export interface DefinedHooks {
    */
   readonly checkTimer: (name: string) => void;
   attach(waits: Waits): void;
-  /** The lab sets this to false for a run that must send the same messages as in 0.9.0. See `CommitAnnouncer`. */
-  readonly announcesCommits?: boolean;
   /** Describes slips in this code, and where it disagrees with the applied state. A text stays the same while its cause lasts. */
   warnings(): string[];
   /** Estimates the memory of the rows and the idempotency records. */

@@ -160,8 +160,6 @@ export interface RaftNodeEvents {
    * to join as a new server. Emitted at every start until it is admitted.
    */
   'storage-quarantined': [Quarantine];
-  /** @deprecated Use `storage-quarantined`, which is the same event. */
-  'storage-put-aside': [Quarantine];
   /** The log lacks entries that may have been acknowledged, because the disk lost or corrupted them. */
   'damage-found': [LogDamage];
   /**
@@ -215,12 +213,7 @@ export interface LogRepaired {
   readonly peers: readonly NodeId[];
 }
 
-/**
- * The names under which events are raised, logged and published on the diagnostics channel.
- * `storage-quarantined` is excluded: that event is raised only under its old name, `storage-put-aside`, and
- * reaches the listeners of both names.
- */
-export type EventName = Exclude<keyof RaftNodeEvents, 'storage-quarantined'>;
+export type EventName = keyof RaftNodeEvents;
 
 /** Raises an event of the node. */
 export type Emit = <Name extends EventName>(name: Name, event: RaftNodeEvents[Name][0]) => void;

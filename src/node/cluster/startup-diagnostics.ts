@@ -107,7 +107,7 @@ export class StartupDiagnostics {
     const { state } = this.#boot.core;
     const { putAside } = this.#boot.instance.identity;
     if (!this.#isLossReported && logIsEmpty(state)) {
-      if (putAside !== undefined) this.#parts.emit('storage-put-aside', putAside);
+      if (putAside !== undefined) this.#parts.emit('storage-quarantined', putAside);
       else if (this.#boot.orphan) this.#parts.emit('state-orphaned', this.#boot.orphan);
     }
     this.#isLossReported = true;

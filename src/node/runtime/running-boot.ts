@@ -139,8 +139,7 @@ export class RunningBoot {
     const forwardingParts = { negotiation, gate: this.gate, stages: this.stages, heapCheck: this.heapCheck };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
-    const announces = defined !== undefined && defined.announcesCommits !== false;
-    this.announcer = announces ? new CommitAnnouncer(state, clock, actions.input) : null;
+    this.announcer = defined === undefined ? null : new CommitAnnouncer(state, clock, actions.input);
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
     // Negotiation must precede the repair, because it also uses its kinds of message.
     const services = [

@@ -54,7 +54,6 @@ export class EventReporter {
   report(name: EventName, event: object): void {
     const { subject, logger, hasCustomPlatform, sharesTransport, isStopHandled } = this.#settings;
     const listeners = this.#emitter.rawListeners(name);
-    if (name === 'storage-put-aside') listeners.push(...this.#emitter.rawListeners('storage-quarantined'));
     if (name !== 'transport' || !sharesTransport) {
       const isHandled = listeners.length > 0 || (name === 'stopped' && isStopHandled);
       if (!hasCustomPlatform && !isHandled)

@@ -146,7 +146,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, is
   node.on('disk-has-space', (event) =>
     logger.info(event, `${event.directory} has enough space again: ${event.freeBytes} bytes are free`),
   );
-  node.on('storage-put-aside', (event) =>
+  node.on('storage-quarantined', (event) =>
     logger.error(
       event,
       `this replica cannot use its durable state (${event.why}); the replica will ask to rejoin as a new server. ` +

@@ -10,7 +10,6 @@ import {
   isOptions,
   isText,
   type OptionTable,
-  platformKey,
   required,
 } from '../../raft/option-validation.ts';
 import { type CodecName, codecs } from './format/block-header.ts';
@@ -67,8 +66,6 @@ export interface FileStorageOptions {
    * own.
    */
   readonly platform?: StoragePlatform | undefined;
-  /** @deprecated Use `platform`, which takes precedence. */
-  readonly doors?: StoragePlatform | undefined;
 }
 
 export const storageOptions: OptionTable<FileStorageOptions> = {
@@ -84,7 +81,6 @@ export const storageOptions: OptionTable<FileStorageOptions> = {
   scrubIntervalMs: anInteger(0, SCRUB_INTERVAL_MS_MAX),
   scrubBytesPerSecond: anInteger(1024),
   platform: expecting('an object', isOptions),
-  doors: expecting('an object', isOptions),
 };
 
 /** Like the shared `expecting`, but the messages of a storage name the value first. */
@@ -99,13 +95,12 @@ function anInteger(min: number, max?: number): Check {
 }
 
 function validateDirectoryName(name: string, path: unknown, options: FileStorageOptions): string[] {
-  const problem =
-    options[platformKey(options)] === undefined ? fileNameProblem(basename(String(path))) : null;
+  const problem = options.platform === undefined ? fileNameProblem(basename(String(path))) : null;
   return problem === null ? [] : [`${name}: found ${formatValue(path)}, but ${problem}`];
 }
 
 function validateCodecSupport(name: string, codec: unknown, options: FileStorageOptions): string[] {
-  const platform = options[platformKey(options)];
+  const { platform } = options;
   if (codec !== 'zstd' || (isOptions(platform) ? platform.work : nodeWork()).zstd !== null) return [];
   return [`${name}: "zstd" needs ${nodeVersionsWithZstd}; this Node does not have it`];
 }

@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
 import { type Link, pinDirectory, pinnedPath } from '../../platform/files/pinned-directories.ts';
 import { labHooks, registered } from '../../platform/lab-hooks.ts';
-import { platformKey, validateOptions } from '../../raft/option-validation.ts';
+import { validateOptions } from '../../raft/option-validation.ts';
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
@@ -42,7 +42,7 @@ const SCRUB_BYTES_PER_SECOND = 4 * 1024 * 1024;
 export function fileStorage(options: FileStorageOptions): Storage {
   const settings = fileStorageSettings(options);
   const storage: Storage =
-    options[platformKey(options)] === undefined
+    options.platform === undefined
       ? onLocalDisk(settings)
       : { open: (request) => openDirectory(settings, request) };
   return registered(storage, { directory: settings.directory });
@@ -76,7 +76,7 @@ export function fileStorageSettings(options: FileStorageOptions): FileStorageSet
   return {
     // Resolve the path now, because the working directory may change later. A custom platform's paths are not
     // local, so they are left unchanged.
-    directory: options[platformKey(options)] === undefined ? resolve(options.directory) : options.directory,
+    directory: options.platform === undefined ? resolve(options.directory) : options.directory,
     backend: options.backend ?? 'files',
     codec: options.codec ?? 'none',
     shards: options.shards ?? 1,
@@ -86,7 +86,7 @@ export function fileStorageSettings(options: FileStorageOptions): FileStorageSet
       bytesPerSecond: options.scrubBytesPerSecond ?? SCRUB_BYTES_PER_SECOND,
     },
     reserveBytes: options.reserveBytes ?? null,
-    platform: options[platformKey(options)] ?? nodeStoragePlatform(),
+    platform: options.platform ?? nodeStoragePlatform(),
   };
 }
 

@@ -3,7 +3,6 @@ import type { DirectoryLock } from '../../platform/disk.ts';
 import { labHooks } from '../../platform/lab-hooks.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { ClusterId } from '../../raft/identity.ts';
-import { platformKey } from '../../raft/option-validation.ts';
 import type { FoundIdentity, IdentityRecord } from '../disk/metadata/identity-file.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
@@ -61,8 +60,6 @@ export interface RecoverOptions {
    * own.
    */
   readonly platform?: StoragePlatform | undefined;
-  /** @deprecated Use `platform`, which takes precedence. */
-  readonly doors?: StoragePlatform | undefined;
 }
 
 export interface Recovery {
@@ -94,7 +91,7 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
 
 export async function recoverPrepared(options: RecoverOptions, prepare: PrepareState): Promise<Recovery> {
   const { survivors, members, group, quarantined, omit = [], confirm, signal } = options;
-  const platform = options[platformKey(options)] ?? nodeStoragePlatform();
+  const platform = options.platform ?? nodeStoragePlatform();
   return buildFromSurvivors<Recovery>(options, platform, async ({ result: folder, scratch }) => {
     const { account, withState } = await planRecovery(
       { survivors, members, omit },

@@ -1,4 +1,3 @@
-import { platformKey } from '../../raft/option-validation.ts';
 import type { BackupHeader } from '../backup-format.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
@@ -28,8 +27,6 @@ export interface RestoreOptions {
    * own.
    */
   readonly platform?: StoragePlatform | undefined;
-  /** @deprecated Use `platform`, which takes precedence. */
-  readonly doors?: StoragePlatform | undefined;
 }
 
 export interface RestoredCluster extends NewCluster {
@@ -58,7 +55,7 @@ export async function restorePrepared(
   prepare: PrepareState,
 ): Promise<RestoredCluster> {
   const { backup: path, out, members, backend = 'files', shards = 1, signal } = options;
-  const platform = options[platformKey(options)] ?? nodeStoragePlatform();
+  const platform = options.platform ?? nodeStoragePlatform();
   refuseBadMembers(members);
   refuseBadShards(shards);
   return withBackup(platform.disk, path, signal, (backup) =>

@@ -8,8 +8,8 @@ import {
   fileStorage,
   recoverCluster,
   restoreBackup,
-  type StorageDoors,
   type StorageInstance,
+  type StoragePlatform,
 } from '../../../src/storage/index.ts';
 import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import { Machine } from '../../storage/disk/machine.ts';
@@ -195,7 +195,7 @@ it('a crash during adoptGroup leaves either the old or the new group, and the ca
       },
       { power: false },
     );
-    const adopt = (platform: StorageDoors) =>
+    const adopt = (platform: StoragePlatform) =>
       adoptGroup({ made: '/made/n1/', into: '/data/', replace: true, platform });
     isOver = await machine.runProcess(async (_storage, _disk, platform) => void (await adopt(platform)), {
       events,

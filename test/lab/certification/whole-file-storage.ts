@@ -6,8 +6,8 @@ import {
   memoryStorage,
   type SnapshotStorage,
   type Storage,
-  type StorageDoors,
   type StorageInstance,
+  type StoragePlatform,
   StorageRefused,
   type WriteRequest,
 } from '../../../src/storage/index.ts';
@@ -34,7 +34,7 @@ interface State {
  * A simple, slow, durable wrapper around the memory storage, used as an example of a third-party storage. It
  * keeps its entire event history in one file, and rewrites that file for each event.
  */
-export function wholeFileStorage({ disk, random }: Pick<StorageDoors, 'disk' | 'random'>): Storage {
+export function wholeFileStorage({ disk, random }: Pick<StoragePlatform, 'disk' | 'random'>): Storage {
   return {
     open: async (request) => {
       await disk.makeDirectory('/data');

@@ -47,7 +47,6 @@ export function violatedRun(changes: Partial<RunResult> = {}): RunResult {
     violation: {
       checker: 'election-safety',
       message: 'Two leaders in term 2: n1 since 11.301 s and n3 since 11.305 s.',
-      sentence: 'Two leaders in term 2: n1 since 11.301 s and n3 since 11.305 s.',
       atMs: 11_305,
     },
     trace: [
@@ -70,7 +69,6 @@ export function undecidedRun(changes: Partial<RunResult> = {}): RunResult {
     violation: {
       checker: 'linearizability',
       message: 'The 6,000 operations on k1 could not be decided.',
-      sentence: 'The 6,000 operations on k1 could not be decided.',
       atMs: 65_432,
       undecided: true,
     },

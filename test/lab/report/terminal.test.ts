@@ -25,7 +25,6 @@ describe('the printed result of one run', () => {
       violation: {
         checker: 'unavailability',
         message: 'No leader was ever elected.',
-        sentence: '',
         atMs: 30_000,
       },
     });

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { acceptedFaultKeys } from '../../../lab/parser/fault-settings.ts';
+import { faultKeys } from '../../../lab/parser/fault-settings.ts';
 import { scenarioJsonSchema } from '../../../lab/parser/json-schema.ts';
 
 const file = new URL('../../../schema/scenario.schema.json', import.meta.url);
@@ -30,17 +30,11 @@ describe('the JSON Schema of scenario files', () => {
       if (node.items) walk(node.items, `${path}[].`);
     };
     walk(JSON.parse(scenarioJsonSchema()), '');
-    const selectors = acceptedFaultKeys
+    const selectors = faultKeys
       .filter((kind) => kind !== 'membership')
       .map((fault) => `timeline.[].${fault}.on`);
     const weights = ['read', 'write', 'cas'].map((kind) => `workload.mix.${kind}`);
     expect(undescribed.filter((path) => !selectors.includes(path) && !weights.includes(path))).toEqual([]);
-  });
-
-  it('marks `hand-over`, and no other key of a timeline step, as deprecated', () => {
-    const step: Record<string, { deprecated?: true }> = JSON.parse(scenarioJsonSchema()).properties.timeline
-      .items.properties;
-    expect(Object.keys(step).filter((key) => step[key]?.deprecated)).toEqual(['hand-over']);
   });
 
   it('accepts valid scenarios and rejects invalid ones on its own, without the scenario parser', () => {
@@ -48,7 +42,7 @@ describe('the JSON Schema of scenario files', () => {
     // zod ignores a subschema that has only `required`, unlike other validators, so check those separately.
     const { oneOf, ...item } = text.properties.timeline.items;
     expect(oneOf).toEqual(
-      acceptedFaultKeys.map((fault) => ({
+      faultKeys.map((fault) => ({
         required: [fault],
       })),
     );
@@ -81,7 +75,6 @@ describe('the JSON Schema of scenario files', () => {
       timeline({ at: '5s', for: '1s', wipe: 'leader' }),
       timeline({ at: '5s', for: '1s', burst: 20, 'state-machine': { on: 'leader', hang: true } }),
       timeline({ at: '5s', 'transfer-leadership': 'one follower' }),
-      timeline({ at: '5s', 'hand-over': 'one follower' }),
       timeline({ at: '5s', membership: { any: 2 } }),
       timeline({ at: '5s', membership: { add: ['n4'], remove: 'leader', replace: { n1: 'n5' } } }),
       { duration: '1m', cluster: { snapshots: { chunk: '512B' } }, expect: { 'disk-at-most': '1MiB' } },

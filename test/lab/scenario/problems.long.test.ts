@@ -794,7 +794,7 @@ expect: {recovery-within: soon}
         name: 'ScenarioError',
         code: 'KONTIKI_SCENARIO_INVALID',
         file: 'cases/x.yaml',
-        mistakes: [
+        problems: [
           { line: 1, column: 11, where: 'duration', found: '5' },
           { line: 2, column: 1, where: '', found: 'the unknown key "clusters"' },
         ],

@@ -132,6 +132,6 @@ timeline:
   it('violates probes-truthful if it fails them while a follower serves', async () => {
     const build = await mutatedBuild('service-client-needs-the-sql-leader');
     const { violation } = await build.runScenario(build.parseScenario(textOf(service, cutOff)), { seed: 1 });
-    expect(violation?.sentence).toMatch(/client-1 is ready, but has failed every call to group sql/);
+    expect(violation?.message).toMatch(/client-1 is ready, but has failed every call to group sql/);
   });
 });

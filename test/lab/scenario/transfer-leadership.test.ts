@@ -4,11 +4,11 @@ import { parseScenario } from '../../../lab/parser/parse.ts';
 const parseStep = (settings: string) =>
   parseScenario({ file: 'a.yaml', text: `duration: 9s\ntimeline:\n  - {at: 1s, ${settings}}` }).timeline[0];
 
-describe.each(['transfer-leadership', 'hand-over'])('the scenario key %s', (key) => {
+describe('the scenario key `transfer-leadership`', () => {
   it.each(['n2', '{on: n2}'])(
     'parses the value %s as a leadership transfer (fault kind `hand-over`)',
     (value) => {
-      expect(parseStep(`${key}: ${value}`)?.fault).toEqual({
+      expect(parseStep(`transfer-leadership: ${value}`)?.fault).toEqual({
         kind: 'hand-over',
         on: { kind: 'ids', ids: ['n2'] },
       });
@@ -21,22 +21,24 @@ describe.each(['transfer-leadership', 'hand-over'])('the scenario key %s', (key)
     ['it', '', 'found "it", expected a `when` in this step'],
     ['{on: n9}', '.on', 'found "n9", expected ids from n1 to n3'],
   ])('appears in the path of the validation error for the invalid value %s', (value, below, message) => {
-    expect(() => parseStep(`${key}: ${value}`)).toThrow(`timeline[0].${key}${below}: ${message}`);
+    expect(() => parseStep(`transfer-leadership: ${value}`)).toThrow(
+      `timeline[0].transfer-leadership${below}: ${message}`,
+    );
   });
 
   it('counts as a fault, so a scenario with no other fault may expect `settles-within`', () => {
-    const text = `duration: 9s\ntimeline: [{at: 1s, ${key}: n2}]\nexpect: {settles-within: 3s}`;
+    const text = `duration: 9s\ntimeline: [{at: 1s, transfer-leadership: n2}]\nexpect: {settles-within: 3s}`;
     expect(parseScenario({ file: 'a.yaml', text }).expect.settlesWithinMs).toBe(3_000);
   });
 });
 
-it('a timeline step with both `transfer-leadership` and its deprecated alias `hand-over` is rejected as having two faults', () => {
-  expect(() => parseStep('transfer-leadership: n2, hand-over: n2')).toThrow(
-    /expected exactly one fault: .*, state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory, hang, surge$/,
+it('a timeline step with two faults is rejected', () => {
+  expect(() => parseStep('transfer-leadership: n2, crash: n2')).toThrow(
+    'expected exactly one fault: partition,',
   );
 });
 
-it('the error for an unknown key in a timeline step lists `transfer-leadership`, but not its deprecated alias `hand-over`', () => {
+it('the error for an unknown key in a timeline step lists `transfer-leadership`', () => {
   expect(() => parseStep('transfer-leadershp: n2')).toThrow(
     /state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory, hang, surge; did you mean transfer-leadership\?/,
   );

@@ -94,18 +94,3 @@ it('an application that lets every error of fetch through is restarted, and is n
   const { coverage } = await serviceUnderFaults({ ...chargesAgain(() => false), check() {} });
   expect(coverage).toBe(1);
 });
-
-// Release 0.5.0 has printed these strings and sentences.
-it.each([
-  { replay: '1:r1000006:0', sentence: 'n1 lost its connection after', code: 'ECONNRESET' },
-  { replay: '2:r1000000:0', sentence: 'n1 lost the answer to', code: 'ETIMEDOUT' },
-])(
-  'the replay string $replay of release 0.5.0 injects the same fault',
-  async ({ replay, sentence, code }) => {
-    const { seed: _, rounds: __, ...options } = chargesAgain((error) => error.endsWith(code));
-    await expect(serviceUnderFaults({ ...options, replay })).rejects.toMatchObject({
-      replay,
-      faults: [expect.stringContaining(sentence)],
-    });
-  },
-);

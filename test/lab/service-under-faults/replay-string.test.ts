@@ -1,20 +1,19 @@
 import { expect, it } from 'vitest';
 import { formatReplay, parseReplay } from '../../../lab/service-under-faults/replay-string.ts';
+import { RELEASE } from '../../../src/platform/release.ts';
 
-it.each([
-  ['42:s7:3', {}, '0.9.0'],
-  ['42:s7:3', { previous: {} }, '0.9.0'],
-  ['42:r7:3', { previous: {} }, '0.9.0'],
-  ['42:s7:3', { scenario: {} }, '0.9.0'],
-  ['42:t7:3', { scenario: {}, previous: {} }, '0.10.0'],
-  ['42:s7:3v', { previous: {} }, 'current'],
-  ['42:t7:3v', { scenario: {}, previous: {} }, 'current'],
-])('%s of a test with %o is simulated as %s, and printed again', (text, test, expected) => {
-  const { seed, number, ids, plannedAs, simulatedAs } = parseReplay(text);
-  expect([seed, number, ids, simulatedAs]).toEqual([42, 7, [3], expected]);
-  expect(formatReplay(seed, { number, plannedAs, faults: [{ id: 3 }] }, simulatedAs, test)).toBe(text);
+it('a string has the seed, the run, the ids of its faults and the release', () => {
+  const text = formatReplay({ seed: -42, number: 7, ids: [0, 3] });
+  expect(text).toBe(`-42:7:0:3@${RELEASE}`);
+  expect(parseReplay(text)).toEqual({ seed: -42, number: 7, ids: [0, 3] });
 });
 
-it('a new string of a test without `previous` has no mark of versions', () => {
-  expect(formatReplay(42, { number: 7, faults: [] }, 'current', {})).toBe('42:s7');
-});
+it.each(['42:7:3', '42:r7:3', '42:s7:3', '42:t7:3', '42:s7:3v', '42:7:3@1.0.0-rc.1'])(
+  '%s names the same run, whatever its letters and its release',
+  (text) => expect(parseReplay(text)).toEqual({ seed: 42, number: 7, ids: [3] }),
+);
+
+it.each(['', '42', '42:7:', '42:x7', '42:7@', '42:7@latest', '42:7@1.0.0@1.0.0', '42:7@1.0.0\n'])(
+  '%j is malformed',
+  (text) => expect(parseReplay(text)).toBeNull(),
+);

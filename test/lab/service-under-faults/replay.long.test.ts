@@ -1,5 +1,6 @@
 import { parseScenario, type ServiceUnderFaultsOptions, serviceUnderFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { SHORT_LEASES, SMALL } from './small-runs.ts';
 
 const paysTwice: ServiceUnderFaultsOptions<{ payments: number }> = {
@@ -16,23 +17,11 @@ const paysTwice: ServiceUnderFaultsOptions<{ payments: number }> = {
   check: (_cluster, { payments }) => payments === 1,
 };
 
-// Release 0.4.0 has printed these strings and sentences.
-it.each([
-  ['1:1:1', "n1 lost power and stayed down for 1800 ms after outside('pay')"],
-  ['3:1:0', "n1 crashed and stayed down for 1710 ms after outside('pay')"],
-  ['4:1:2', "n1 crashed and stayed down for 399 ms after outside('pay')"],
-])('the replay string %s of release 0.4.0 injects the same fault', async (replay, sentence) => {
-  await expect(serviceUnderFaults({ ...paysTwice, replay })).rejects.toMatchObject({
-    replay,
-    faults: [expect.stringContaining(sentence)],
-  });
-});
-
 it('a replay that passes names its faults, or says that it had none', async () => {
   const warningOf = async (replay: string) =>
-    (await serviceUnderFaults({ ...paysTwice, check() {}, replay })).warnings?.join();
-  expect(await warningOf('1:1:1')).toContain('n1 lost power');
-  expect(await warningOf('1:r1:9')).toContain('no fault');
+    (await serviceUnderFaults({ ...paysTwice, check() {}, replay: withRelease(replay) })).warnings?.join();
+  expect(await warningOf('1:1:1')).toContain('answers to n1 were held back');
+  expect(await warningOf('1:1:9')).toContain('no fault');
 });
 
 it('a scenario runs once for each rare job, which is due during its first fault', async () => {
@@ -65,10 +54,6 @@ it("a failure in a scenario's later run is replayed", async () => {
     check: () => drawn.at(-1) !== drawn[2],
   };
   const { replay, message } = await serviceUnderFaults(options).catch((thrown) => thrown);
-  expect(replay).toBe('1:t0:1');
+  expect(replay).toBe(withRelease('1:0:1'));
   await expect(serviceUnderFaults({ ...options, replay })).rejects.toThrow(message);
-  // Release 0.9.0 has printed this string. The failure keeps it, because it selects the simulation.
-  await expect(serviceUnderFaults({ ...options, replay: '1:0:1' })).rejects.toMatchObject({
-    replay: '1:0:1',
-  });
 });

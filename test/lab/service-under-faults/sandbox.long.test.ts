@@ -14,6 +14,7 @@ import zlib, { gzipSync } from 'node:zlib';
 import { serviceUnderFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { SMALL } from './small-runs.ts';
 
@@ -110,7 +111,7 @@ it.each(['a key', 'a hidden value'])(
       },
       check: () => false,
     });
-    await expect(test).rejects.toMatchObject({ replay: '1:0' });
+    await expect(test).rejects.toMatchObject({ replay: withRelease('1:0') });
   },
 );
 

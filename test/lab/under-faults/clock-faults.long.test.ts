@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { cell, defineStateMachine } from 'kontiki';
 import { fc, parseScenario, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { faultFamilies } from '../../../lab/under-faults/options.ts';
 import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
 
@@ -109,7 +110,7 @@ describe('underFaults', () => {
   });
 
   it('keeps the date from going back under the same faults, if they are the default ones', async () => {
-    const replay = 'cluster:4#00000000';
+    const replay = withRelease('cluster:4');
     await expect(underFaults({ ...ordered, faults: faultFamilies, replay, timeMs: 1 })).rejects.toThrow(NOTE);
     expect(await underFaults({ ...ordered, replay })).toMatchObject({ clusters: 1 });
   });

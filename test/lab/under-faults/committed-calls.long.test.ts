@@ -65,14 +65,14 @@ it.each([
   ['replayed ids from the stamp', 'commands', ({ stamp }) => stamp.seed.slice(0, 8)],
   ['replayed ids from the index', 'commands', ({ index }) => `m${index}`],
 ])("a cluster's failure with %s shrinks to eight commands without it", async (_name, replicate, newId) => {
-  const failure = await teams(replicate, newId)('cluster:1#00000000v');
+  const failure = await teams(replicate, newId)('cluster:1');
   expect(failure.message).toContain('These commands reproduce the failure without a cluster');
   expect(stepsOf(failure)).toHaveLength(8);
 });
 
 it('the string of such a failure repeats it, and passes after the fix', async () => {
   const [replicate, newId] = ['writes', () => randomUUID()];
-  const failure = await teams(replicate, newId)('cluster:1#00000000v');
+  const failure = await teams(replicate, newId)('cluster:1');
   const replay = replayIn(failure);
   expect(replay).toMatch(/^cluster:1\/c\.t[\da-f]+#/);
   expect(stepsOf(await teams(replicate, newId)(replay))).toEqual(stepsOf(failure));
@@ -80,7 +80,7 @@ it('the string of such a failure repeats it, and passes after the fix', async ()
 });
 
 it('with ids from the clock, the functions of the inputs choose their rows again', async () => {
-  const failure = await teams('writes', () => `${Date.now()} ${performance.now()}`)('cluster:1#00000000v');
+  const failure = await teams('writes', () => `${Date.now()} ${performance.now()}`)('cluster:1');
   expect(failure.message).toContain('These commands reproduce the failure without a cluster');
 });
 
@@ -104,7 +104,7 @@ it('a timer fires between replayed commands that are refused, as it did in the c
     stateMachine,
     commands: { knock: fc.constant(0) },
     invariant: (db) => db.door.get() !== 'entered',
-    replay: 'cluster:2#00000000v',
+    replay: 'cluster:2',
     timeMs: 120_000,
   });
   await expect(run).rejects.toThrow(
@@ -130,7 +130,7 @@ it('a failure that depends on a fault still needs the cluster', async () => {
     commands: { touch: fc.constant(undefined) },
     invariant: (db) => !db.wentBack.get(),
     scenario: parseScenario({ text, file: 'clock.yaml' }),
-    replay: 'cluster:1#00000000',
+    replay: 'cluster:1',
   });
   await expect(run).rejects.toThrow('Reproducing the failure needs a cluster, with these faults');
 });

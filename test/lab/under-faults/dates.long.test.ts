@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { defineStateMachine, table } from 'kontiki';
 import { fc, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 
 const HOUR_MS = 3_600_000;
-const PHASES = ['long:1', 'large:1:400', 'cluster:1'];
+const PHASES = ['long:1', 'large:1:400', 'cluster:1'].map(withRelease);
 const DATE = String.raw`, at the date 2026-\d\d-\d\dT[\d:.]+Z`;
 
 const library = (replicate, commands, timers = {}) =>

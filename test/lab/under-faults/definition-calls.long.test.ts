@@ -6,13 +6,15 @@ import { CommandRefused, defineStateMachine, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { DIST } from '../../service/support.ts';
 import { runCli } from '../../support/cli.ts';
 import { temporaryFolder } from '../../support/folders.ts';
+import { isInCluster } from './in-cluster.ts';
 
 const LINE = String.raw`at .*definition-calls\.long\.test\.ts:\d+`;
 /** One sequence of 120 commands, and one cluster, each cost far less than a whole test. */
-const PHASES = ['long:1', 'cluster:1'];
+const PHASES = ['long:1', 'cluster:1'].map(withRelease);
 const id = fc.nat(3);
 const put = (db, id) => db.tasks.put({ id });
 const test = (stateMachine, options = {}) =>
@@ -108,7 +110,7 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
           2: { migrate: (db) => db.tasks.list().map(({ id }) => db.tasks.put({ id, tags: [] })) },
         },
       });
-    const options = { previous: board(), queries: { tags: id }, replay: 'long:1' };
+    const options = { previous: board(), queries: { tags: id }, replay: withRelease('long:1') };
     await test(
       tagged(({ tags }) => tags?.length),
       options,
@@ -128,19 +130,19 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
       versions: { 2: { migrate: (db) => db.tasks.clear() } },
     });
     const add = fc.constant((db) => notes.push(0) && (db.tasks.get(0)?.tags.length ?? 0));
-    await test(stateMachine, { previous: board(), commands: { add }, replay: 'long:1' });
+    await test(stateMachine, { previous: board(), commands: { add }, replay: withRelease('long:1') });
   });
 
   it('a handler may read the stack of an error', () =>
     test(board({ commands: { add: () => void new Error('a note').stack.length } }), {
-      replay: 'alone:1:0',
+      replay: withRelease('alone:1:0'),
       timeMs: 1000,
     }));
 
   it('a large state passes although calls are skipped', () =>
     test(board({ commands: { add: (db, id, { index }) => db.tasks.put({ id, index }) } }), {
       commands: { add: id.map((value) => () => value || undefined) },
-      replay: 'large:1:200',
+      replay: withRelease('large:1:200'),
     }));
 
   it('a handler that throws on a row that the migration has left is found, with the activation', () => {
@@ -201,8 +203,7 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
     expect(test(ringing(complain))).rejects.toThrow(new RegExp(String.raw`${LINE}[\s\S]*the timer ring\('`)));
 
   it('a failure that needs a cluster lists the timers and the activation', async () => {
-    // Without a cluster, the log's time is a multiple of 10 ms.
-    const ring = (_db, _id, { time, version }) => version === 2 && time % 10 !== 0 && complain();
+    const ring = (_db, _id, meta) => meta.version === 2 && isInCluster(meta) && complain();
     const options = {
       commands: { add: (_db, id, { timers }) => timers.set('ring', String(id), 30) },
       timers: { ring },
@@ -211,12 +212,12 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
     const { message } = await test(next, {
       previous: board(options),
       faults: [],
-      replay: 'cluster:1',
+      replay: withRelease('cluster:1'),
       timeMs: 1,
     }).catch((error) => error);
     expect(message).toMatch(new RegExp(LINE));
     expect(message).toMatch(
-      /needs a cluster[\s\S]*the activation of version 2[\s\S]*the timer ring\('\d'\)\n\n/,
+      /needs a cluster[\s\S]*the activation of version 2[\s\S]*the timer ring\('\d'\), at the date \S+\n\n/,
     );
   });
 
@@ -299,7 +300,7 @@ describe('timers with a date', () => {
     }
     return test(
       reminders(() => Date.UTC(2026, 0, 2), ring),
-      { replay: 'long:1' },
+      { replay: withRelease('long:1') },
     );
   });
 });
@@ -316,7 +317,12 @@ it('in a cluster, a cached answer is blamed on its variable, although commands r
     commands: { add },
     queries: { size: (db) => (cached ??= db.tasks.size) },
   });
-  const options = { queries: { size: id }, commands: { add: fc.nat() }, replay: 'cluster:1', timeMs: 1 };
+  const options = {
+    queries: { size: id },
+    commands: { add: fc.nat() },
+    replay: withRelease('cluster:1'),
+    timeMs: 1,
+  };
   return expect(test(stateMachine, options)).rejects.toThrow(/no state outside the tables[\s\S]*`cached`/);
 });
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { CommandRefused, cell, defineStateMachine, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { hotel } from '../../definition/hotel.ts';
 import { DIST } from '../../service/support.ts';
 import { runCli } from '../../support/cli.ts';
@@ -129,6 +130,9 @@ it('a migration that iterates over a table is not blamed for the pauses of its n
     for await (const row of db.rows) db.rows.put({ ...row, isOld: true });
   }
   const next = counter({ commands, versions: { 2: { migrate } } });
-  const report = await test(next, { previous: counter({ commands }), replay: 'cluster:1320046538' });
+  const report = await test(next, {
+    previous: counter({ commands }),
+    replay: withRelease('cluster:1320046538'),
+  });
   expect(report).toMatchObject({ clusters: 1 });
 });

@@ -2,7 +2,9 @@ import { text } from 'node:stream/consumers';
 import { cell, defineStateMachine } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { TimeShares } from '../../../lab/under-faults/time-shares.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
+import { STANDALONE_UNTIL, TimeShares } from '../../../lab/under-faults/time-shares.ts';
+import { isInCluster } from './in-cluster.ts';
 
 const UNLIMITED_MS = 600_000;
 
@@ -10,7 +12,6 @@ interface Bug {
   readonly limit: number;
   /** Whether the invariant finds a total above the limit. Otherwise the handler throws. */
   readonly isInInvariant?: boolean;
-  /** Without a cluster, the log's time is a multiple of 10 ms. */
   readonly needsCluster?: boolean;
 }
 
@@ -19,8 +20,9 @@ function test({ limit, isInInvariant = false, needsCluster = false }: Bug, optio
     replicate: 'writes',
     tables: { total: cell(0) },
     commands: {
-      add(db, amount: number, { time }) {
-        const isBroken = db.total.set(db.total.get() + amount) > limit && (!needsCluster || time % 10 > 0);
+      add(db, amount: number, meta) {
+        const isBroken =
+          db.total.set(db.total.get() + amount) > limit && (!needsCluster || isInCluster(meta));
         if (isBroken && !isInInvariant) throw new Error(crypto.randomUUID());
       },
     },
@@ -51,7 +53,7 @@ async function cutShort(asks: number, bug: Bug, options: object): Promise<string
 it.each([
   ['a random sequence', { limit: 150 }, { seed: 1 }, 0, /^alone:1:\d+(:\d+)*\/t/],
   ['a long sequence', { limit: 900 }, { replay: 'long:1' }, 0, /^long:1\/p[\d:]+\.t[^0]/],
-  ['a large state', { limit: 9000, isInInvariant: true }, { replay: 'large:1:400' }, 0, /^large:1:\d+\/t0$/],
+  ['a large state', { limit: 9000, isInInvariant: true }, { replay: 'large:1:400' }, 0, /^large:1:\d+\/t0#/],
   [
     "a cluster's commands",
     { limit: 900, isInInvariant: true },
@@ -84,6 +86,18 @@ it('the replay of a drawn sequence runs it even if no time is left', async () =>
   expect(await cutShort(0, { limit: 1 }, { replay: 'alone:1:0' })).toContain('threw');
 });
 
+it('the sequences that continue after the clusters are those for which the time was too short', async () => {
+  const run = () => test({ limit: 250 }, { seed: 3, timeMs: UNLIMITED_MS });
+  const uninterrupted = await run();
+  expect(replayOf(uninterrupted)).toMatch(/^alone:3:[1-9]/);
+  const remainingMs = vi
+    .spyOn(TimeShares.prototype, 'remainingMs')
+    .mockImplementation((share) => (share === STANDALONE_UNTIL ? 0 : UNLIMITED_MS));
+  onTestFinished(() => remainingMs.mockRestore());
+  expect(await run()).toBe(uninterrupted);
+  expect(remainingMs).toHaveReturnedWith(0);
+});
+
 it('a replay whose shrunk case no longer exists runs the drawn one', async () => {
   expect(await test({ limit: 900 }, { replay: 'long:1/p0:99999:1.t0', timeMs: 1 })).toContain('threw');
 });
@@ -104,6 +118,11 @@ it("a cluster's replay ignores a field that only counts a replica's snapshots, a
       this.total = Number(await text(chunks));
     }
   }
-  const options = { stateMachine: () => new Counter(), commands: fc.nat(5), replay: 'cluster:1', timeMs: 1 };
+  const options = {
+    stateMachine: () => new Counter(),
+    commands: fc.nat(5),
+    replay: withRelease('cluster:1'),
+    timeMs: 1,
+  };
   expect(await underFaults(options)).toMatchObject({ clusters: 1 });
 });

@@ -1,7 +1,7 @@
 import { CommandRefused, cell, defineStateMachine } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { parseReplay } from '../../../lab/under-faults/replay.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 
 const WARNING = [expect.stringContaining('no longer gives the values that failed')];
 const amounts = (max: number) => fc.integer({ min: 1, max });
@@ -35,8 +35,7 @@ const replayOf = (failing: Promise<unknown>): Promise<string> =>
     ({ message }) => /replay: '(.*)'/.exec(message)?.[1] ?? message,
   );
 
-/** A failure gets a fingerprint of its own, whatever the replayed string had. */
-const failureOf = (drawn: string, add) => replayOf(test(add, { replay: `${drawn}#00000000`, timeMs: 200 }));
+const failureOf = (drawn: string, add) => replayOf(test(add, { replay: drawn, timeMs: 200 }));
 
 async function warningsAfterFix(replay: string, add, options = {}) {
   return (await test(add, { stateMachine: counter({ isFixed: true }), replay, timeMs: 50, ...options }))
@@ -49,11 +48,11 @@ describe.each(['alone:1:0', 'long:1', 'large:1:40', 'cluster:1:600'])('the repla
     ['functions of the tables', (max) => amounts(max).map((amount) => (db) => amount + (db.total.get() % 2))],
   ])('warns about other %s, and not about a fixed handler', async (_, inputs) => {
     const replay = await failureOf(drawn, inputs(50));
-    expect(replay).toMatch(/\/.*#[\da-f]{8}$/);
+    expect(replay).toMatch(/\/.*#[\da-f]{8}@/);
     expect(await warningsAfterFix(replay, inputs(50))).toBeUndefined();
     expect(await warningsAfterFix(replay.replace(/\/[^#]*/, ''), inputs(50))).toBeUndefined();
     expect(await warningsAfterFix(replay, inputs(5))).toEqual(WARNING);
-    expect(await warningsAfterFix(replay.replace(/#.*/, ''), inputs(50))).toBeUndefined();
+    expect(await warningsAfterFix(replay.replace(/#[^@]*/, ''), inputs(50))).toBeUndefined();
   });
 });
 
@@ -83,7 +82,7 @@ it.each([
 });
 
 it('a string whose path the arbitraries no longer have causes the warning', async () => {
-  expect(await warningsAfterFix('alone:1:1:9999:1/t0#00000000', amounts(5))).toEqual(WARNING);
+  expect(await warningsAfterFix(withRelease('alone:1:1:9999:1/t0#00000000'), amounts(5))).toEqual(WARNING);
 });
 
 it("a cluster's fingerprint covers its faults and replicas, but not the activation of a new version", async () => {
@@ -114,7 +113,7 @@ it('the fingerprint is of the input, and not of what a schema makes of it', asyn
   expect(await test(amounts(50), options)).not.toHaveProperty('warnings');
 });
 
-it("a hand-written state machine's replay warns too, and its fingerprint is the same in every release", async () => {
+it("a hand-written state machine's replay warns too", async () => {
   const run = (limit: number, max: number, options: object) =>
     underFaults({
       stateMachine: () => ({
@@ -129,13 +128,7 @@ it("a hand-written state machine's replay warns too, and its fingerprint is the 
       timeMs: 50,
       ...options,
     });
-  const replay = await replayOf(run(900, 50, { replay: 'long:1#00000000' }));
-  expect(parseReplay(replay)).toMatchObject({ simulatedAs: '0.10.0', fingerprint: 'eaba4e53' });
+  const replay = await replayOf(run(900, 50, { replay: 'long:1' }));
   expect(await run(Infinity, 50, { replay })).not.toHaveProperty('warnings');
   expect(await run(900, 5, { replay })).toHaveProperty('warnings', WARNING);
-});
-
-it('a failure under a string of 0.9.0 gets such a string again', async () => {
-  const replay = await replayOf(test(amounts(50), { replay: 'cluster:1:600', timeMs: 200 }));
-  expect(parseReplay(replay)).toMatchObject({ kind: 'cluster', simulatedAs: '0.9.0', fingerprint: null });
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { Level } from 'level';
 import { expect, it } from 'vitest';
 import { parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { levelStateMachine } from '../../../src/level/index.ts';
 
 it('a value that an adapter refuses is not reported as an error of apply', async () => {
@@ -20,7 +21,7 @@ it('a value that an adapter refuses is not reported as an error of apply', async
     stateMachine,
     commands: fc.constantFrom('a', null),
     scenario,
-    replay: 'cluster:1',
+    replay: withRelease('cluster:1'),
     timeMs: 1,
   });
   expect(refused).toBeGreaterThan(0);

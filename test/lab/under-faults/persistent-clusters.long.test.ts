@@ -6,6 +6,7 @@ import { Level } from 'level';
 import { describe, expect, it } from 'vitest';
 import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
 import { type AnyStateMachine, parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { CommandRefused, type StateCommit, type StoredState } from '../../../src/index.ts';
 import { levelStateMachine } from '../../../src/level/index.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
@@ -28,7 +29,7 @@ const inCluster = (stateMachine: () => AnyStateMachine, more: object) =>
     stateMachine,
     commands: names,
     queries: names,
-    replay: 'cluster:1',
+    replay: withRelease('cluster:1'),
     timeMs: 1,
     ...more,
   } as never);
@@ -89,7 +90,7 @@ describe('underFaults with a persistent state machine in a cluster', () => {
     const report = await inCluster(create, {
       commands: name,
       queries: name,
-      replay: 'cluster:1222772740:515',
+      replay: withRelease('cluster:1222772740:515'),
     });
     expect(report).toMatchObject({ clusters: 1, faults: 1 });
   });
@@ -117,7 +118,7 @@ describe('underFaults with a persistent state machine in a cluster', () => {
     const scenario = scenarioOf('  - {at: 700ms, for: 100ms, crash: n1}');
     // Only the comparison of the final states can see it, because every query is answered before the crash.
     await expect(
-      inCluster(() => new LosesLate(), { scenario, replay: 'cluster:1:701' }),
+      inCluster(() => new LosesLate(), { scenario, replay: withRelease('cluster:1:701') }),
     ).rejects.toMatchObject({
       message: expect.stringMatching(
         /query\(.*\) on n1 differs from that of a state machine that was never restarted/,

@@ -1,11 +1,11 @@
 import { CommandRefused, cell, defineStateMachine, table } from 'kontiki';
 import { fc, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { stepsBetweenTimers } from '../../../lab/under-faults/timers/timer-stops.ts';
 
 const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
-/** A string with the mark of this release. Its fingerprint only causes a warning. */
-const current = (drawn: string) => ({ replay: `${drawn}#00000000v` });
+const replaying = (drawn: string) => ({ replay: withRelease(drawn) });
 
 /** Each hold is released after `links` timers of 15 minutes in a row. */
 function holds({ replicate = 'writes', links = 1, repeaters = 0, isDated = false, losesSeat = '' } = {}) {
@@ -53,32 +53,28 @@ describe.each(['writes', 'commands'])("with replicate: '%s'", (replicate) => {
   ])('an invariant with a margin of a minute holds for %s', async (_name, shape) => {
     const stateMachine = holds({ replicate, ...shape });
     const ageMaxMs = (15 * (shape.links ?? 1) + 1) * MINUTE_MS;
-    for (const drawn of ['long:1', 'large:1:100']) await test(stateMachine, current(drawn), ageMaxMs);
+    for (const drawn of ['long:1', 'large:1:100']) await test(stateMachine, replaying(drawn), ageMaxMs);
   });
 
   it('a lost timer still fails beside a repeating one', async () => {
     const run = test(holds({ replicate, repeaters: 1, losesSeat: 'a2' }), {
-      ...current('long:1'),
+      ...replaying('long:1'),
       timeMs: 1,
     });
-    await expect(run).rejects.toThrow(/hold\('a2'\).*tick\('0'\).*\(after \d+ more times\).*#[\da-f]{8}v'/s);
+    await expect(run).rejects.toThrow(/hold\('a2'\).*tick\('0'\).*\(after \d+ more times\)/s);
   });
 
   it('a chain beyond the limit of stops fails with the timer that was late', async () => {
-    await expect(test(holds({ replicate, links: 12 }), { ...current('long:1'), timeMs: 1 })).rejects.toThrow(
+    await expect(
+      test(holds({ replicate, links: 12 }), { ...replaying('long:1'), timeMs: 1 }),
+    ).rejects.toThrow(
       /the timer release\('a\d'\) was 3\d days late, because the test stops the time for only so many timers/,
-    );
-  });
-
-  it('a string of 0.10.0 keeps the jump, and gets no mark', async () => {
-    await expect(test(holds({ replicate }), { replay: 'long:1#00000000', timeMs: 1 })).rejects.toThrow(
-      /invariant is broken.*#[\da-f]{8}'/s,
     );
   });
 });
 
 it('timers with dates are punctual too', async () => {
-  await test(holds({ isDated: true, links: 3, repeaters: 2 }), current('long:1'), 46 * MINUTE_MS);
+  await test(holds({ isDated: true, links: 3, repeaters: 2 }), replaying('long:1'), 46 * MINUTE_MS);
 });
 
 it('a timer that breaks an invariant with a date is blamed, although another is due too', async () => {
@@ -120,21 +116,6 @@ it('an invariant with a date must also hold between two timers that are due toge
   ).rejects.toThrow("after the timer debit('')");
 });
 
-describe.each(['writes', 'commands'])("with replicate: '%s', a test whose invariant holds", (replicate) => {
-  it('has the dates and the firings of 0.10.0', async () => {
-    const runWith = async (replay: string) => {
-      const stateMachine = holds({ replicate, repeaters: 2 });
-      const dates: number[] = [];
-      const invariant = () => void dates.push(Date.now());
-      await test(stateMachine, { replay, invariant });
-      return dates;
-    };
-    const dates = await runWith('long:1#00000000');
-    expect(dates.length).toBeGreaterThan(100);
-    expect(await runWith('long:1#00000000v')).toEqual(dates);
-  });
-});
-
 it('a timer that uses its index, and refuses in the end, passes beside an invariant with a date', async () => {
   const stateMachine = defineStateMachine({
     replicate: 'commands',
@@ -161,7 +142,7 @@ it('a timer that uses its index, and refuses in the end, passes beside an invari
   });
   const invariant = (db) =>
     db.holds.list().every(({ since }) => Date.now() - since < DAY_MS) && db.bills.size === db.billed.get();
-  await test(stateMachine, { ...current('long:1'), invariant });
+  await test(stateMachine, { ...replaying('long:1'), invariant });
 });
 
 it('timers that repeat under new names get at most 500 stops', () => {

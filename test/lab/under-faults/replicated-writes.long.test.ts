@@ -5,6 +5,7 @@ import { CommandRefused, cell, defineStateMachine, stream, table } from 'kontiki
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { DIST } from '../../service/support.ts';
 import { runCli } from '../../support/cli.ts';
 import { temporaryFolder } from '../../support/folders.ts';
@@ -34,7 +35,7 @@ const test = (stateMachine, options = {}) =>
     ...options,
   });
 /** One sequence of 120 commands, and one cluster, each cost far less than a whole test. */
-const [ALONE, CLUSTER] = [{ replay: 'long:1' }, { replay: 'cluster:1' }];
+const [ALONE, CLUSTER] = [{ replay: withRelease('long:1') }, { replay: withRelease('cluster:1') }];
 
 function refuse() {
   throw new CommandRefused('no');
@@ -243,8 +244,8 @@ it('a pool of random bytes that outlives a run gives no id twice', async () => {
 
 it('a handler that fails only on a large state is found', async () => {
   const limited = store((db) => add(db, 1) > 130 && db.missing.clear());
-  await test(limited, { replay: 'large:1:130' });
-  await expect(test(limited, { replay: 'large:1:140' })).rejects.toThrow('large:1:131');
+  await test(limited, { replay: withRelease('large:1:130') });
+  await expect(test(limited, { replay: withRelease('large:1:140') })).rejects.toThrow('large:1:131');
 });
 
 it('a change of mode that cannot be activated is refused', async () => {

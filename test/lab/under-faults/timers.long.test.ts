@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { underFaults } from '../../../lab/index.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import { CommandRefused, hooks, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
 import { textOf } from '../../support/chunks.ts';
 
@@ -82,7 +83,7 @@ describe('underFaults with timers and events', () => {
       }
     }
     await underFaults({ ...base, stateMachine: () => new Refuses(), runs: 0 });
-    await underFaults({ ...base, stateMachine: () => new Refuses(), replay: 'cluster:3:1000' });
+    await underFaults({ ...base, stateMachine: () => new Refuses(), replay: withRelease('cluster:3:1000') });
   });
 
   it.each([

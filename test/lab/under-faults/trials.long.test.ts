@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { Level } from 'level';
 import { expect, it } from 'vitest';
 import { parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import {
   hooks,
   type Migration,
@@ -58,7 +59,11 @@ it('the leaders of the clusters try the migration', async () => {
   const count: Step = (_, { isTrial }) => {
     if (isTrial) trials += 1;
   };
-  await underFaults({ ...base, stateMachine: () => new Counter(scale, count), replay: 'cluster:3:500' });
+  await underFaults({
+    ...base,
+    stateMachine: () => new Counter(scale, count),
+    replay: withRelease('cluster:3:500'),
+  });
   expect(trials).toBeGreaterThan(0);
 });
 
@@ -84,12 +89,13 @@ it("an adapter's migration that fails its trial in a cluster is reported with it
       versions: { min: 1, max: 2 },
       apply: (db, key: string) => db.put(key, ''),
       query: (db) => db.get('add'),
-      migrate(_db, { isTrial }) {
-        if (isTrial) throw new Error('duplicate email');
+      migrate(_db, { isTrial, term }) {
+        // Without a cluster, the term is 1.
+        if (isTrial && term > 1) throw new Error('duplicate email');
       },
     });
   await expect(
-    underFaults({ ...base, stateMachine, scenario, replay: 'cluster:1', timeMs: 1 }),
+    underFaults({ ...base, stateMachine, scenario, replay: withRelease('cluster:1'), timeMs: 1 }),
   ).rejects.toMatchObject({
     kind: 'migration',
     message: expect.stringContaining('from version 1 to 2 threw Error: duplicate email'),
@@ -117,6 +123,6 @@ it('a replica quarantines a damaged state through the hook of the state machine'
     };
     return machine;
   };
-  await underFaults({ ...base, stateMachine, scenario, replay: 'cluster:1', timeMs: 1 });
+  await underFaults({ ...base, stateMachine, scenario, replay: withRelease('cluster:1'), timeMs: 1 });
   expect(quarantines).toBe(1);
 });

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { parseScenario, StateMachineAtFault, underFaults } from '../../../lab/index.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import type { ApplyMeta } from '../../../src/index.ts';
 import { CommandRefused, InvalidOptions } from '../../../src/index.ts';
 import { textOf } from '../../support/chunks.ts';
@@ -430,7 +431,7 @@ it('clients send commands throughout a long scenario', async () => {
     commands: numbers,
     scenario,
     // A replayed cluster ignores the time budget, so it runs to its end however slow the machine is.
-    replay: 'cluster:7',
+    replay: withRelease('cluster:7'),
     state: ({ total }) => total,
   });
   expect(seen.to - seen.from).toBeGreaterThan(17_000);

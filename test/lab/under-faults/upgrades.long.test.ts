@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { underFaults } from '../../../lab/index.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import {
   type ApplyMeta,
   CommandRefused,
@@ -89,7 +90,7 @@ describe('underFaults with the previous state machine', () => {
       stateMachine: () => record('new', new Watched()),
       invariant: ({ total }) => total % 100 === 0,
       faults: [],
-      replay: 'cluster:3',
+      replay: withRelease('cluster:3'),
     });
     // Four instances are inspected first, and the last one replays the log.
     expect(created.slice(4, -1).join(' ')).toBe('previous previous previous new previous new new new');
@@ -104,7 +105,7 @@ describe('underFaults with the previous state machine', () => {
         return super.apply(command, meta);
       }
     }
-    await underFaults({ ...base, stateMachine: () => new Watched(), replay: 'cluster:3:500' });
+    await underFaults({ ...base, stateMachine: () => new Watched(), replay: withRelease('cluster:3:500') });
     expect([...versions]).toEqual([1, 2]);
   });
 
@@ -236,7 +237,7 @@ describe('underFaults with the previous state machine', () => {
     const test = underFaults({
       ...base,
       stateMachine: () => new LaterTerm(),
-      replay: 'cluster:3',
+      replay: withRelease('cluster:3'),
       timeMs: 1,
     });
     await expect(test).rejects.toMatchObject({

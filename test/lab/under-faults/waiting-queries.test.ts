@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AnyStateMachine, underFaults } from '../../../lab/index.ts';
+import { withRelease } from '../../../lab/support/replay-release.ts';
 import {
   CommandRefused,
   hooks,
@@ -41,7 +42,11 @@ describe('underFaults with queries that wait', () => {
   });
 
   it('keeps sending commands while queries wait in a cluster', async () => {
-    const { commands } = await run(() => new Revisions(), { queries, replay: 'cluster:1:1000', faults: [] });
+    const { commands } = await run(() => new Revisions(), {
+      queries,
+      replay: withRelease('cluster:1:1000'),
+      faults: [],
+    });
     expect(commands).toBeGreaterThan(40);
   });
 
@@ -68,7 +73,7 @@ describe('underFaults with queries that wait', () => {
     const { warnings } = await run(create, { queries });
     expect(warnings).toContainEqual(expect.stringMatching(/no command answered one/));
     expect(new Set(signals.splice(0).map(({ aborted }) => aborted))).toEqual(new Set([true]));
-    await run(create, { queries, replay: 'cluster:1:200', faults: [] });
+    await run(create, { queries, replay: withRelease('cluster:1:200'), faults: [] });
     // The signals of the replicas are those that underFaults has not aborted itself.
     expect(signals.some(({ reason }) => reason?.name !== 'AbortError')).toBe(true);
   });
@@ -85,7 +90,7 @@ describe('underFaults with queries that wait', () => {
         return new Promise<void>((wake) => this.#waiters.push(wake)).then(() => super.query());
       }
     }
-    const { commands } = await run(() => new Watched(), { replay: 'cluster:1:300', faults: [] });
+    const { commands } = await run(() => new Watched(), { replay: withRelease('cluster:1:300'), faults: [] });
     expect(commands).toBeGreaterThan(5);
   });
 });

@@ -1,6 +1,7 @@
 import { cell, defineStateMachine, table } from 'kontiki';
 import { fc, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
+import { isInCluster } from './in-cluster.ts';
 
 /** `fill` replaces the row `old` with `count` others. The invariant allows no row with the id 0. */
 function shelf(mode: object, { fillsLater = false, breaks = (_meta) => true } = {}) {
@@ -81,8 +82,7 @@ describe.each([{ replicate: 'writes' }, {}])('with %o, a broken invariant shows'
 });
 
 it('a failure that needs a cluster shows the rows too', async () => {
-  // Without a cluster, the log's time is a multiple of 10 ms.
-  const stateMachine = shelf({ replicate: 'writes' }, { breaks: ({ time }) => time % 10 > 0 });
+  const stateMachine = shelf({ replicate: 'writes' }, { breaks: isInCluster });
   const message = await test(stateMachine, { replay: 'cluster:1', timeMs: 1 });
   expect(message).toContain('needs a cluster');
   expect(message).toContain(paragraph('fill(1)'));

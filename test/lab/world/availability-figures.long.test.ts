@@ -149,7 +149,7 @@ expect: {new-leader-within: 200ms, settles-within: 5s, unavailable-at-most: 3s}
 
   it('leaves out what one run did exercise', async () => {
     const text =
-      '{duration: 3s, timeline: [{at: 0s, hand-over: 1 random}, {at: 1s, crash: 1 random}], expect: {new-leader-within: 1500ms}}';
+      '{duration: 3s, timeline: [{at: 0s, transfer-leadership: 1 random}, {at: 1s, crash: 1 random}], expect: {new-leader-within: 1500ms}}';
     const results = [];
     for (let seed = 1; seed <= 8; seed += 1) results.push(await run(text, seed));
     expect(results.some(({ notChecked }) => notChecked.includes('new-leader-within'))).toBe(true);

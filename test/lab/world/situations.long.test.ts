@@ -76,7 +76,7 @@ it('when a scenario precedes a fault with a burst of writes, the writes are stil
 
 it('each leadership transfer to a follower results in a new leader', async () => {
   const { violation, leaders } = await runScenario(
-    scenario('duration: 8s\ntimeline: [{at: 1s, every: 1s, times: 6, hand-over: one follower}]'),
+    scenario('duration: 8s\ntimeline: [{at: 1s, every: 1s, times: 6, transfer-leadership: one follower}]'),
     { seed: 4 },
   );
   expect(violation).toBeNull();

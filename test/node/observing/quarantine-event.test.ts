@@ -2,13 +2,13 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { EventMessage } from '../../../src/index.ts';
-import { fileStorage, type PutAside, type Quarantine } from '../../../src/storage/index.ts';
+import { fileStorage } from '../../../src/storage/index.ts';
 import { firstWrite } from '../../support/entries.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { until } from '../../support/waiting.ts';
-import { type Node, Nodes, type Options } from '../nodes.ts';
+import { Nodes, type Options } from '../nodes.ts';
 
 const nodes = new Nodes();
 const published: string[] = [];
@@ -35,7 +35,7 @@ afterEach(async () => {
 });
 
 /** Opens a node on the damaged storage, and closes it once it has reported the quarantine. */
-async function run(listen: (node: Node) => void, options: Partial<Options> = {}): Promise<void> {
+async function run(listeners: (() => void)[], options: Partial<Options> = {}): Promise<void> {
   const seeds = [{ id: 'n2', address: 'n2' }];
   const node = await nodes.open({
     id: 'n1',
@@ -43,54 +43,26 @@ async function run(listen: (node: Node) => void, options: Partial<Options> = {})
     join: { seeds },
     ...options,
   });
-  listen(node);
-  await until(() => published.includes('storage-put-aside'));
+  for (const listener of listeners) node.on('storage-quarantined', listener);
+  await until(() => published.includes('storage-quarantined'));
   await node.close();
 }
 
-describe.each([
-  [[]],
-  [['storage-quarantined']],
-  [['storage-put-aside']],
-  [['storage-put-aside', 'storage-quarantined']],
-] as const)(
-  'the event for a damaged storage that was moved aside (quarantined), with listeners for %j,',
-  (names) => {
-    it('reaches each listener once, and causes no process warning', async () => {
-      const emitWarning = vi.spyOn(process, 'emitWarning');
-      const received: unknown[] = [];
-      await run((node) => {
-        for (const name of names) node.on(name, (event) => received.push([name, event]));
-      });
-      expect(received).toEqual(names.map((name) => [name, quarantine]));
-      expect(emitWarning).not.toHaveBeenCalled();
-    });
+describe.each([0, 1])('the event `storage-quarantined`, with %i listeners,', (count) => {
+  const listeners = () => Array.from({ length: count }, () => vi.fn());
 
-    it('is logged once, and published once on the diagnostics channel under its old name, storage-put-aside', async () => {
-      const lines: string[] = [];
-      const logger = pino({ level: 'info' }, { write: (line) => lines.push(line) });
-      await run(
-        (node) => {
-          for (const name of names) node.on(name, () => {});
-        },
-        { logger },
-      );
-      expect(lines.filter((line) => line.includes('are quarantined in'))).toHaveLength(1);
-      expect(published.filter((name) => name.startsWith('storage-'))).toEqual(['storage-put-aside']);
-    });
-  },
-);
-
-it('a `once` listener of storage-quarantined is removed after the event', async () => {
-  const listener = vi.fn();
-  let opened: Node | undefined;
-  await run((node) => {
-    opened = node.once('storage-quarantined', listener);
+  it('reaches each listener once, and causes no process warning', async () => {
+    const emitWarning = vi.spyOn(process, 'emitWarning');
+    const added = listeners();
+    await run(added);
+    for (const listener of added) expect(listener.mock.calls).toEqual([[quarantine]]);
+    expect(emitWarning).not.toHaveBeenCalled();
   });
-  expect(listener.mock.calls).toEqual([[quarantine]]);
-  expect(opened?.listenerCount('storage-quarantined')).toBe(0);
-});
 
-it('`PutAside` is the same type as `Quarantine`', () => {
-  expectTypeOf<PutAside>().toEqualTypeOf<Quarantine>();
+  it('is logged once, and published once on the diagnostics channel', async () => {
+    const lines: string[] = [];
+    await run(listeners(), { logger: pino({ level: 'info' }, { write: (line) => lines.push(line) }) });
+    expect(lines.filter((line) => line.includes('are quarantined in'))).toHaveLength(1);
+    expect(published.filter((name) => name.startsWith('storage-'))).toEqual(['storage-quarantined']);
+  });
 });

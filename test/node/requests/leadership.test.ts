@@ -43,7 +43,7 @@ describe('reads in a cluster', () => {
     const { leader } = await nodes.bootstrap(['a', 'b', 'c']);
     expect(await outcome(leader.read('total', { consistency: 'lease' }))).toBeInstanceOf(InvalidOptions);
     expect(await outcome(nodes.open({ id: 'd', readConsistency: 'lease' }))).toMatchObject({
-      mistakes: [expect.stringContaining('needs raft.clockDriftMaxRatio')],
+      problems: [expect.stringContaining('needs raft.clockDriftMaxRatio')],
     });
   });
 

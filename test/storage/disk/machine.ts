@@ -7,7 +7,7 @@ import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import { simulatedWork } from '../../../lab/world/simulated/engine/work.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { blockMagic } from '../../../src/storage/disk/format/block-header.ts';
-import { fileStorage, type Storage, type StorageDoors } from '../../../src/storage/index.ts';
+import { fileStorage, type Storage, type StoragePlatform } from '../../../src/storage/index.ts';
 
 export type BackendName = 'files' | 'level';
 
@@ -92,14 +92,14 @@ export class Machine {
    * @throws any error that `body` threw.
    */
   async runProcess(
-    body: (storage: Storage, disk: Disk, platform: StorageDoors) => Promise<void>,
+    body: (storage: Storage, disk: Disk, platform: StoragePlatform) => Promise<void>,
     { events = Number.POSITIVE_INFINITY, power }: { readonly events?: number; readonly power: boolean },
   ): Promise<boolean> {
     this.#processCount += 1;
     const process = new SimulatedProcess(this.simulation, `life ${this.#processCount}`);
     const random = this.simulation.random.stream(`life ${this.#processCount}`);
     const disk = this.#disk.forProcess(process);
-    const platform: StorageDoors = {
+    const platform: StoragePlatform = {
       clock: this.#clock.forProcess(process),
       random: random.stream('storage'),
       disk,

@@ -15,8 +15,6 @@ export interface SimulationOptions {
   readonly seed: number;
   /** How many of the most recently recorded lines the simulation keeps for `trace()`. Default: 200. */
   readonly traceLines?: number;
-  /** Whether an activation makes delays late, as a `replay` string of 0.10.0 or earlier expects. Default: false. */
-  readonly activationsDropTime?: boolean | undefined;
 }
 
 /**
@@ -53,8 +51,6 @@ export class Simulation {
    * using it directly, so that one consumer's draws do not affect another's.
    */
   readonly random: SimulatedRandom;
-  /** See `SimulationOptions`. */
-  readonly activationsDropTime: boolean;
   /** The library's sizes. They are installed before each event, because the events of several simulations can alternate. */
   sizes: Sizes = productionSizes;
   /** The `Disk.zerosAheadBytes` of the simulated disks. */
@@ -74,7 +70,6 @@ export class Simulation {
   /** @throws RangeError if the seed is not a safe integer, or if `traceLines` is less than 1. */
   constructor(options: SimulationOptions) {
     this.seed = options.seed;
-    this.activationsDropTime = options.activationsDropTime === true;
     this.random = SimulatedRandom.fromSeed(options.seed);
     this.#trace = new Trace(options.traceLines ?? 200);
   }

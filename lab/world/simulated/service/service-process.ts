@@ -2,7 +2,6 @@ import { OutcomeUnknown } from '../../../../src/common/errors.ts';
 import type { RaftHost } from '../../../../src/host/raft-host.ts';
 import { channels, type EventMessage } from '../../../../src/node/base/channels.ts';
 import type { Observation } from '../../../../src/node/base/observation.ts';
-import { activationsDropTime } from '../../../../src/node/state/time/timed-state.ts';
 import { simulatedHeap } from '../../../../src/platform/heap.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { Member } from '../../../../src/service/member.ts';
@@ -188,7 +187,6 @@ export class ServiceProcess {
         clock: worker.clock,
         random: worker.random.stream('host'),
         ...(heapBytes !== undefined && { [simulatedHeap]: heapWithLimit(heapBytes) }),
-        ...(this.process.simulation.activationsDropTime && { [activationsDropTime]: true }),
       },
       // The directory in the options has the form of this operating system's paths.
       fileStorage: (options) =>

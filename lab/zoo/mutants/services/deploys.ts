@@ -1,6 +1,6 @@
 import type { Mutant } from '../../mutant.ts';
 
-/** Bugs of release 0.10.0 that showed only during a deploy. */
+/** Bugs that show only during a deploy. */
 export const deployMutants: readonly Mutant[] = [
   {
     name: 'activation-drops-time',

@@ -159,7 +159,6 @@ export class TimeKeeper implements BootService {
   /** If no delay can be pending, an activation restarts the count, so that a new cluster's time does not include its start. */
   #continuesThrough(entry: Entry | undefined): boolean {
     if (entry === undefined || !isOfActivation(entry)) return isUntimed(entry);
-    if (this.#timed.activationsDropTime) return false;
     return this.#timed.timers.size > 0 || this.#state.appliedIndex < this.#commandIndex;
   }
 

@@ -18,9 +18,6 @@ import { EventTable } from '../events/event-table.ts';
 import { hasTimedHooks } from './hook-validation.ts';
 import { TimerTable } from './timer-table.ts';
 
-/** The lab sets this key of the `platform` option to true for a run whose timers must fire as they did in 0.10.0. */
-export const activationsDropTime: unique symbol = Symbol.for('kontiki.activationsDropTime');
-
 /** A change that the state machine has requested. It takes effect only if the call succeeds. */
 type Change =
   | { readonly kind: 'set'; readonly name: string; readonly delayMs: number }
@@ -51,8 +48,6 @@ const NO_KEYS: readonly string[] = [];
 export class TimedState {
   /** Whether the state machine has any of the `TimedHooks`. If not, the tables stay empty. */
   readonly isDeclared: boolean;
-  /** See the symbol of this name. */
-  activationsDropTime = false;
   readonly timers: TimerTable;
   readonly events: EventTable;
   /** Counts what this replica has applied since it was opened. */

@@ -1,6 +1,5 @@
 import type { Incarnation } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
-import { platformKey } from '../../../raft/option-validation.ts';
 import type { SnapshotStorage } from '../../contract.ts';
 import type { StorageFailed } from '../../errors.ts';
 import { seedOf } from '../metadata/identity-file.ts';
@@ -19,8 +18,6 @@ export interface FileSnapshotsOptions {
   readonly failure: () => StorageFailed | null;
   /** The disk interface to use. Defaults to the real file system. */
   readonly platform?: Pick<StoragePlatform, 'disk'> | undefined;
-  /** @deprecated Use `platform`, which takes precedence. */
-  readonly doors?: Pick<StoragePlatform, 'disk'> | undefined;
 }
 
 /** The snapshots of one group, stored as files. */
@@ -42,6 +39,6 @@ export interface FileSnapshots extends SnapshotStorage {
  */
 export function fileSnapshots(options: FileSnapshotsOptions): FileSnapshots {
   const { directory, incarnation, failure } = options;
-  const { disk } = options[platformKey(options)] ?? nodeStoragePlatform();
+  const { disk } = options.platform ?? nodeStoragePlatform();
   return new SnapshotFiles(disk, { directory, seed: seedOf(incarnation), failure });
 }

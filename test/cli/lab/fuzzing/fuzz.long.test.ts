@@ -57,18 +57,6 @@ it('`kontiki fuzz --focus` lists the situations of the feature, and recording th
   expect(probed?.digest).toBe((await runCandidate({ scenario, seed: 1 })).digest);
 });
 
-it('`--no-guided` is accepted by `kontiki fuzz` and `kontiki zoo`, and only causes a warning', async () => {
-  const fuzz = ['fuzz', '--runs', '1', '--seed', '5', '--jobs', '1', '--out', temporaryFolder()];
-  for (const args of [fuzz, ['zoo', 'no-such-mutant']]) {
-    const { code, out, err } = await kontiki(...args);
-    expect(await kontiki(...args, '--no-guided')).toMatchObject({
-      code,
-      out,
-      err: `Warning: --no-guided has no effect on this command.\n${err}`,
-    });
-  }
-});
-
 it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuses a module path that does not exist', async () => {
   const folder = temporaryFolder();
   const file = join(folder, 'counter.mjs');

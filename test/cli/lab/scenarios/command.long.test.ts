@@ -63,10 +63,6 @@ expect: {recovery-within: 60s}`,
         "await (await import('kontiki/storage')).fileStorage({ directory }).open({ id: 'n1' })",
         'opens a storage',
       ],
-      [
-        "new (await import('node:worker_threads')).Worker('', { eval: true, workerData: { port: 0, settings: { directory, members: null, certs: null } } })",
-        'uses an earlier release',
-      ],
       ...[
         "(await import('kontiki/sqlite')).sqlDatabase({ directory })",
         "(await import('kontiki/sqlite')).sqliteStateMachine({ directory, connect() {}, apply() {}, query() {} })",

@@ -54,7 +54,7 @@ expect: {unavailable-at-most: 1ms}`),
 it('serviceUnderFaults enforces the `expect` of its scenario', async () => {
   const scenario = parseScenario('duration: 1s\ncluster: {replicas: 1}\nexpect: {unavailable-at-most: 1ms}');
   const test = serviceUnderFaults({ app: ({ kv }) => kv.put('only', 1), scenario, seed: 7, html: false });
-  await expect(test).rejects.toThrow(/`unavailable-at-most` was violated[\s\S]*replay: '7:t0'/);
+  await expect(test).rejects.toThrow(/`unavailable-at-most` was violated[\s\S]*replay: '7:0@/);
 });
 
 it('an application refuses a scenario that relies on TCP, which its simulated links lack', () => {

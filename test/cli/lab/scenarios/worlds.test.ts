@@ -92,7 +92,6 @@ it('the exit code is 4 if a run was inconclusive because the machine was overloa
   const violation = {
     checker: 'recovery-within',
     message: 'late',
-    sentence: 'late',
     atMs: 1,
     undecided: true,
   } as const;

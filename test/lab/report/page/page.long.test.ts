@@ -119,7 +119,7 @@ timeline:
       scenario: hostile,
       file: hostile,
       injections: [{ atMs: 1, healedAtMs: null, what: hostile, on: [hostile] }],
-      violation: { checker: hostile, message: hostile, sentence: hostile, atMs: 5 },
+      violation: { checker: hostile, message: hostile, atMs: 5 },
       trace: [hostile],
     });
     const page = formatPage([result, result], { result, recording: new RunRecording() });

@@ -3,17 +3,17 @@ import { nodeWork } from '../../../../src/platform/system/node-work.ts';
 import type { Work } from '../../../../src/platform/work.ts';
 import { refuseMissingCodec } from '../../../../src/storage/disk/refusals.ts';
 import { StorageRefused } from '../../../../src/storage/errors.ts';
-import { fileStorage, type Storage, type StorageDoors } from '../../../../src/storage/index.ts';
+import { fileStorage, type Storage, type StoragePlatform } from '../../../../src/storage/index.ts';
 import { type BackendName, Machine } from '../machine.ts';
 
 const ENTRIES = 6;
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 
-function storageWith(platform: StorageDoors, backend: BackendName, codec: 'none' | 'zstd'): Storage {
+function storageWith(platform: StoragePlatform, backend: BackendName, codec: 'none' | 'zstd'): Storage {
   return fileStorage({ directory: '/data', backend, codec, segmentBytes: 4096, platform });
 }
 
-const withoutZstd = (platform: StorageDoors): StorageDoors => {
+const withoutZstd = (platform: StoragePlatform): StoragePlatform => {
   const work: Work = { gzip: platform.work.gzip, zstd: null };
   return { ...platform, work };
 };

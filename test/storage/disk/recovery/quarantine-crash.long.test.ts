@@ -3,7 +3,7 @@ import type { OpenDatabase } from '../../../../src/platform/database.ts';
 import type { Disk } from '../../../../src/platform/disk.ts';
 import type { StorageIdentity, StorageInstance } from '../../../../src/storage/contract.ts';
 import { StorageRefused } from '../../../../src/storage/errors.ts';
-import { fileStorage, type Storage, type StorageDoors } from '../../../../src/storage/index.ts';
+import { fileStorage, type Storage, type StoragePlatform } from '../../../../src/storage/index.ts';
 import { type BackendName, crashAtEveryEvent, Machine } from '../machine.ts';
 import { areEmpty, fill } from './filled-storage.ts';
 
@@ -87,7 +87,7 @@ describe.each(['files', 'level'] as const)(
 );
 
 /** Returns a database factory whose databases fail to open until the shard has been quarantined. */
-function broken({ openDatabase, disk }: StorageDoors): OpenDatabase {
+function broken({ openDatabase, disk }: StoragePlatform): OpenDatabase {
   return (directory) => {
     const database = openDatabase(directory);
     const open = async (): Promise<void> => {
@@ -120,7 +120,7 @@ describe('a crash while an unopenable LevelDB is being quarantined', () => {
         },
         { power: true },
       );
-      const open = (platform: StorageDoors): Promise<StorageInstance> =>
+      const open = (platform: StoragePlatform): Promise<StorageInstance> =>
         fileStorage({
           directory: '/data',
           backend: 'level',

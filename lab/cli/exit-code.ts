@@ -1,1 +1,0 @@
-export * from '../../cli/exit-code.ts';
