@@ -11,6 +11,12 @@ const fixtures = `${import.meta.dirname}/../fixtures/migrations`;
 const { openReplica, workloads } = await import(`${fixtures}/workloads.mjs`);
 const { replicas } = JSON.parse(readFileSync(join(fixtures, 'directories/recorded.json'), 'utf8'));
 
+/** One of the recorded files is in UTF-16. Its user has to save it as UTF-8, which must change nothing else. */
+function converted(files: Record<string, string | Buffer>): Record<string, unknown> {
+  const convert = (file) => (file[0] === 0xff ? file.toString('utf16le') : file);
+  return Object.fromEntries(Object.entries(files).map(([name, file]) => [name, convert(file)]));
+}
+
 async function open(
   name: string,
   from: string,
@@ -19,7 +25,7 @@ async function open(
   const [folder, workload] = [temporaryFolder(), name.replace('-log', '')];
   cpSync(join(fixtures, 'directories', name), folder, { recursive: true });
   if (from === 'snapshot') rmSync(join(folder, 'state'), { recursive: true });
-  const files = changeFiles(workloads[workload].deploys.at(-1));
+  const files = changeFiles(converted(workloads[workload].deploys.at(-1)));
   const replica = await openReplica(current, workload, folder, { connect, driver, files });
   closedLater(replica.node);
   return replica;
@@ -48,6 +54,19 @@ it.each([
     migrations: { pending: [], obstacle: null, warnings: [] },
   });
 });
+
+it.each(['journal', 'positional'])(
+  'a member of %s that has yet to run a file in UTF-16 does not open, and loses nothing',
+  async (name) => {
+    const [folder, files] = [temporaryFolder(), workloads[name].deploys.at(-1)];
+    cpSync(join(fixtures, 'directories', name), folder, { recursive: true });
+    const openWith = (given) => openReplica(current, name, folder, { connect, driver, files: given });
+    await expect(openWith(files)).rejects.toThrow(/^migration 3\w*\.sql .*save it as UTF-8/);
+    const replica = await openWith(converted(files));
+    closedLater(replica.node);
+    expect(await replica.contents()).toMatchObject(replicas[name].contents);
+  },
+);
 
 it('a member without the later files replays their text from the log', async () => {
   const replica = await open('journal-log', 'beginning', (files) => ({ '1.sql': files['1.sql'] }));
