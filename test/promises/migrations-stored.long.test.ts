@@ -13,7 +13,7 @@ const { replicas } = JSON.parse(readFileSync(join(fixtures, 'directories/recorde
 
 /** One of the recorded files is in UTF-16. Its user has to save it as UTF-8, which must change nothing else. */
 function converted(files: Record<string, string | Buffer>): Record<string, unknown> {
-  const convert = (file) => (file[0] === 0xff ? file.toString('utf16le') : file);
+  const convert = (file: string | Buffer) => (file[0] === 0xff ? file.toString('utf16le') : file);
   return Object.fromEntries(Object.entries(files).map(([name, file]) => [name, convert(file)]));
 }
 
@@ -60,7 +60,7 @@ it.each(['journal', 'positional'])(
   async (name) => {
     const [folder, files] = [temporaryFolder(), workloads[name].deploys.at(-1)];
     cpSync(join(fixtures, 'directories', name), folder, { recursive: true });
-    const openWith = (given) => openReplica(current, name, folder, { connect, driver, files: given });
+    const openWith = (given: object) => openReplica(current, name, folder, { connect, driver, files: given });
     await expect(openWith(files)).rejects.toThrow(/^migration 3\w*\.sql .*save it as UTF-8/);
     const replica = await openWith(converted(files));
     closedLater(replica.node);
