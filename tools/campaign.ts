@@ -56,7 +56,7 @@ const campaigns = new Map<string, Campaign>(
       steps: [[...allFiles, `--exclude=test/campaigns/{${Object.values(prefixes).flat().join()}}*`]],
     },
     comparison: {
-      description: 'ordinary workloads on this build and on the last two releases',
+      description: 'ordinary workloads on this build and on the previous release',
       steps: [['dist/tools/compare-releases/main.js']],
     },
     sqlite: { description: 'SQLite replicas that are killed under load', steps: [filesOf('sqlite')] },

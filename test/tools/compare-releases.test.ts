@@ -37,9 +37,9 @@ it('a much higher median is printed, and is no difference', () => {
     ...outcome([]),
     groups: [{ ...outcome([3]).groups[0], latency: latencyOf([medianMs, 9000, 1]) }],
   });
-  const outcomes = { '0.6.0': taking(400), '0.7.0': taking(401) };
-  expect(describeSlowerGroups({ ours: taking(1401), outcomes })).toEqual([
-    'median of group 1: 1401 ms, against 400 ms in 0.6.0',
+  expect(describeSlowerGroups({ ours: taking(1401), theirs: taking(401) })).toEqual([]);
+  expect(describeSlowerGroups({ ours: taking(1401), theirs: taking(400) })).toEqual([
+    'median of group 1: 1401 ms, against 400 ms in the previous release',
   ]);
   expect(differencesOf(taking(1401), taking(400))).toEqual([]);
 });
@@ -53,8 +53,6 @@ it.each([
   (ours, theirs, is) => {
     const workload = { groups: [{ call: { kind: 'write' } }, { call: { kind: 'read' } }] };
     const answering = (completed) => ({ appliedCommands: 100, groups: [{ completed }, { completed: 500 }] });
-    expect(
-      isNewCollapse(workload, { ours: answering(ours), outcomes: { a: answering(0), b: answering(theirs) } }),
-    ).toBe(is);
+    expect(isNewCollapse(workload, { ours: answering(ours), theirs: answering(theirs) })).toBe(is);
   },
 );

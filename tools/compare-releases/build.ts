@@ -5,7 +5,7 @@ import type * as Library from '../../src/index.ts';
 import type * as Storage from '../../src/storage/index.ts';
 import type * as Transport from '../../src/transport/index.ts';
 
-/** The part of the public API that workloads use. Every compared release has it. */
+/** The part of the public API that workloads use. */
 export interface Build
   extends Pick<typeof Library, 'RaftNode' | 'hooks'>,
     Pick<typeof Client, 'connect'>,

@@ -1,7 +1,7 @@
 import type { Build } from './build.ts';
 import { type Difference, describeDifference, differencesOf } from './differences.ts';
 import type { Runs } from './figures.ts';
-import { type Outcome, runWorkload } from './run.ts';
+import { runWorkload } from './run.ts';
 import type { Workload } from './workload.ts';
 
 export interface Comparison {
@@ -11,53 +11,25 @@ export interface Comparison {
   readonly runs: Runs;
 }
 
-/** A difference from one release. */
-interface Case {
-  readonly difference: Difference;
-  readonly release: string;
-}
-
 /** An election or an estimate can be unlucky in any build, so a difference counts only if each repetition shows it. */
 const REPETITIONS = 3;
 
-/** Runs a workload on a build and on the releases, which are keyed by their names. */
-export async function compare(
-  workload: Workload,
-  build: Build,
-  releases: ReadonlyMap<string, Build>,
-): Promise<Comparison> {
-  const runs = await runOnAll(workload, build, releases, 0);
-  let suspects = casesOf(runs);
+/** Runs a workload on this build and on the previous release. */
+export async function compare(workload: Workload, build: Build, previous: Build): Promise<Comparison> {
+  const runOnBoth = async (repetition: number): Promise<Runs> => ({
+    ours: await runWorkload(workload, [build], repetition),
+    theirs: await runWorkload(workload, [previous], repetition),
+  });
+  const runs = await runOnBoth(0);
+  let suspects = differencesOf(runs.ours, runs.theirs);
   for (let repetition = 1; repetition < REPETITIONS && suspects.length > 0; repetition += 1) {
-    const repeated = casesOf(await runOnAll(workload, build, releases, repetition));
+    const { ours, theirs } = await runOnBoth(repetition);
+    const repeated = differencesOf(ours, theirs);
     suspects = suspects.filter((suspect) => repeated.some((one) => isSameRespect(one, suspect)));
   }
-  const regressions = suspects.map(({ difference, release }) => describeDifference(difference, release));
-  return { regressions, runs };
+  return { regressions: suspects.map(describeDifference), runs };
 }
 
-async function runOnAll(
-  workload: Workload,
-  build: Build,
-  releases: ReadonlyMap<string, Build>,
-  repetition: number,
-): Promise<Runs> {
-  const ours = await runWorkload(workload, [build], repetition);
-  const outcomes: Record<string, Outcome> = {};
-  for (const [name, release] of releases) outcomes[name] = await runWorkload(workload, [release], repetition);
-  return { ours, outcomes };
-}
-
-function casesOf({ ours, outcomes }: Runs): Case[] {
-  return Object.entries(outcomes).flatMap(([release, theirs]) =>
-    differencesOf(ours, theirs).map((difference) => ({ difference, release })),
-  );
-}
-
-function isSameRespect({ release, difference }: Case, other: Case): boolean {
-  return (
-    release === other.release &&
-    difference.measure === other.difference.measure &&
-    difference.group === other.difference.group
-  );
+function isSameRespect(one: Difference, other: Difference): boolean {
+  return one.measure === other.measure && one.group === other.group;
 }

@@ -51,8 +51,8 @@ function tallyOf({ groups }: Outcome, group: number | null): Tally {
   return sum;
 }
 
-export function describeDifference({ measure, group, ours, theirs }: Difference, release: string): string {
-  const figures = `${ours}, against ${theirs} in ${release}`;
+export function describeDifference({ measure, group, ours, theirs }: Difference): string {
+  const figures = `${ours}, against ${theirs} in the previous release`;
   if (measure === 'failover') return `milliseconds until a new leader: ${figures}`;
   if (measure === 'leader changes') return `changes of the leader: ${figures}`;
   return `completed calls of ${group === null ? 'all groups' : `group ${group + 1}`}: ${figures}`;

@@ -3,15 +3,15 @@ import { isClearlySlower } from './latency.ts';
 import type { GroupOutcome, Outcome } from './run.ts';
 import type { Workload } from './workload.ts';
 
-/** The outcomes of one workload on the judged build, and on each release. */
+/** The outcomes of one workload on this build, and on the previous release. */
 export interface Runs {
   readonly ours: Outcome;
-  readonly outcomes: Readonly<Record<string, Outcome>>;
+  readonly theirs: Outcome;
 }
 
 /** Returns, for each build, how much of its work has reached a caller, and the calls and latency of each group. */
-export function describeFigures(workload: Workload, { ours, outcomes }: Runs): string[] {
-  return Object.entries({ 'judged build': ours, ...outcomes }).flatMap(([name, outcome]) => {
+export function describeFigures(workload: Workload, { ours, theirs }: Runs): string[] {
+  return Object.entries({ 'this build': ours, 'previous release': theirs }).flatMap(([name, outcome]) => {
     const { groups, appliedCommands } = outcome;
     const answered = answeredIn(workload, outcome);
     return [
@@ -21,22 +21,20 @@ export function describeFigures(workload: Workload, { ours, outcomes }: Runs): s
   });
 }
 
-/** Returns a line for each group whose median latency is clearly higher than under a release. */
-export function describeSlowerGroups({ ours, outcomes }: Runs): string[] {
-  return Object.entries(outcomes).flatMap(([release, theirs]) =>
-    ours.groups.flatMap(({ latency }, at) => {
-      const other = theirs.groups[at]?.latency;
-      if (!latency || !other || !isClearlySlower(latency, other)) return [];
-      return `median of group ${at + 1}: ${latency.medianMs} ms, against ${other.medianMs} ms in ${release}`;
-    }),
-  );
+/** Returns a line for each group whose median latency is clearly higher than under the previous release. */
+export function describeSlowerGroups({ ours, theirs }: Runs): string[] {
+  return ours.groups.flatMap(({ latency }, at) => {
+    const other = theirs.groups[at]?.latency;
+    if (!latency || !other || !isClearlySlower(latency, other)) return [];
+    return `median of group ${at + 1}: ${latency.medianMs} ms, against ${other.medianMs} ms in the previous release`;
+  });
 }
 
-/** Whether most applied commands have reached no caller, although most did under a release. */
-export function isNewCollapse(workload: Workload, { ours, outcomes }: Runs): boolean {
+/** Whether most applied commands have reached no caller, although most did under the previous release. */
+export function isNewCollapse(workload: Workload, { ours, theirs }: Runs): boolean {
   const collapses = (outcome: Outcome): boolean =>
     2 * answeredIn(workload, outcome) < outcome.appliedCommands;
-  return collapses(ours) && !Object.values(outcomes).every(collapses);
+  return collapses(ours) && !collapses(theirs);
 }
 
 function answeredIn(workload: Workload, { groups }: Outcome): number {

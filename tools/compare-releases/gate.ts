@@ -23,7 +23,7 @@ const equalMembers = {
   outages: [],
 };
 
-/** Workloads for faults that few seeds draw. Release 0.7.0 fails both. */
+/** Workloads for faults that few seeds draw. */
 export const fixedWorkloads = {
   /** The import has minutes to spare, so it must make way before the signals of the requests abort. */
   'import beside web requests': {

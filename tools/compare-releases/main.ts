@@ -2,10 +2,10 @@
 import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
 import type { CliEnvironment } from '../../cli/environment.ts';
 import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
-import { integerOption, invalidOption } from '../../cli/option-values.ts';
+import { integerOption } from '../../cli/option-values.ts';
 import { tuneV8ForShortRuns } from '../../lab/support/short-runs.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
-import { builtRelease, noHistory, type ReleaseName, releaseNames } from '../releases.ts';
+import { builtRelease, noHistory, previousRelease } from '../releases.ts';
 import { refuseInput, runTool } from '../tool.ts';
 import { type Build, loadBuild } from './build.ts';
 import { type Comparison, compare } from './compare.ts';
@@ -17,7 +17,7 @@ import { describeWorkload, type Workload } from './workload.ts';
 const definition = {
   name: 'campaign comparison',
   description:
-    'Run ordinary workloads in virtual time on this build and on the last two releases, and report where it does worse.',
+    'Run ordinary workloads in virtual time on this build and on the previous release, and report where it does worse.',
   parameters: {
     '--seed <n>': {
       help: 'the seed of the first workload; the others follow it',
@@ -25,13 +25,12 @@ const definition = {
     },
     '--runs <n>': { help: 'the number of workloads, at a few seconds each', default: '1000' },
     '--gate': "run the gate's fixed workloads and seeds, instead of those of --seed and --runs",
-    '--release <version>': 'judge this release by the two before it, instead of this build',
   },
   help: `
 Exit codes:
   0  no difference blocks a release
-  1  a workload collapses, and does not under a release; with --gate, it does worse in any way
-  2  invalid input, or the repository lacks the releases
+  1  a workload collapses, and does not under the previous release; with --gate, it does worse in any way
+  2  invalid input, or the repository lacks that release
   3  the lab itself failed`,
 } as const satisfies CommandDefinition;
 
@@ -44,8 +43,6 @@ interface Trial {
 }
 
 const RUNS_PER_PROGRESS_LINE = 50;
-/** Earlier releases lack parts of the API that the workloads use. */
-const comparable = releaseNames.slice(releaseNames.indexOf('0.4.0'));
 
 await runTool(definition, main);
 
@@ -53,25 +50,17 @@ async function main(args: ArgumentsOf<typeof definition>, env: CliEnvironment): 
   const problems: string[] = [];
   const firstSeed = integerOption('--seed', args.seed, 0, 2 ** 40, problems);
   const runs = integerOption('--runs', args.runs, 1, 1_000_000, problems);
-  const position =
-    args.release === undefined ? comparable.length : comparable.indexOf(args.release as ReleaseName);
-  if (position < 2) problems.push(invalidOption('--release', args.release, comparable.slice(2).join(' or ')));
   if (problems.length > 0) return refuseInput(env, definition, problems);
-  const releases = new Map<string, Build>();
-  for (const name of comparable.slice(position - 2, position + 1)) {
-    const folder = await builtRelease(name);
-    if (folder === null) return refuseInput(env, definition, [noHistory]);
-    releases.set(name, await loadBuild(folder));
-  }
-  const build = releases.get(args.release ?? '') ?? (await loadBuild(packageFolder));
-  releases.delete(args.release ?? '');
+  const folder = await builtRelease(previousRelease);
+  if (folder === null) return refuseInput(env, definition, [noHistory]);
+  const [build, previous] = [await loadBuild(packageFolder), await loadBuild(folder)];
   tuneV8ForShortRuns();
   // Most of a surge's cost would be the stacks of its errors.
   Error.stackTraceLimit = 0;
   const trials = args.gate
     ? gateTrials()
     : Array.from({ length: runs }, (_, at) => drawnTrial(firstSeed + at, runs === 1));
-  const { worse, collapsed } = await compareAll(trials, build, releases, env);
+  const { worse, collapsed } = await compareAll(trials, build, previous, env);
   return (args.gate ? worse : collapsed) === 0 ? exitCode.ok : exitCode.violation;
 }
 
@@ -91,14 +80,14 @@ function drawnTrial(seed: number, showsFigures: boolean): Trial {
 async function compareAll(
   trials: readonly Trial[],
   build: Build,
-  releases: ReadonlyMap<string, Build>,
+  previous: Build,
   env: CliEnvironment,
 ): Promise<{ readonly worse: number; readonly collapsed: number }> {
   let [worse, collapsed] = [0, 0];
   const runs = trials.length;
   for (const [at, trial] of trials.entries()) {
     const workload = trial.workload();
-    const comparison = await compare(workload, build, releases);
+    const comparison = await compare(workload, build, previous);
     worse += Number(comparison.regressions.length > 0);
     collapsed += Number(hasCollapsed(workload, comparison));
     const lines = reportOf(workload, comparison, trial.showsFigures);
@@ -107,7 +96,7 @@ async function compareAll(
     if (done % RUNS_PER_PROGRESS_LINE === 0 && done < runs) env.printError(`${done} of ${runs} workloads\n`);
   }
   env.print(
-    `${worse} of ${runs} workloads did worse than under ${[...releases.keys()].join(' or ')}, and ${collapsed} collapsed\n`,
+    `${worse} of ${runs} workloads did worse than under ${previousRelease}, and ${collapsed} collapsed\n`,
   );
   return { worse, collapsed };
 }
