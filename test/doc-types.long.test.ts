@@ -1,61 +1,8 @@
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { blocksOf, copiedBy, isScript } from './support/doc-programs.ts';
-import { temporaryFolder } from './support/folders.ts';
+import { scriptsOf, typeErrors, typeErrorsOfGuide } from './support/doc-types.ts';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
-const pages = ['README.md', ...readdirSync(join(root, 'docs/guide')).map((file) => `docs/guide/${file}`)];
-
-/** Returns the compiler's errors in these files, which import the built package. */
-function typeErrors(files: Record<string, string>, options: object = {}): string {
-  const cwd = temporaryFolder(join(root, 'dist'));
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(cwd, name)), { recursive: true });
-    writeFileSync(join(cwd, name), text);
-  }
-  const compilerOptions = {
-    strict: true,
-    checkJs: true,
-    noEmit: true,
-    allowImportingTsExtensions: true,
-    skipLibCheck: true,
-    module: 'nodenext',
-    lib: ['esnext'],
-    types: ['node'],
-    ...options,
-  };
-  writeFileSync(join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
-  const { stdout, stderr } = spawnSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc')], {
-    cwd,
-  });
-  return `${stdout}${stderr}`;
-}
-
-/** Returns the scripts of a page as files, in which each line has the number that it has in the page. */
-function scriptsOf(page: string): [string, string][] {
-  return blocksOf(readFileSync(join(root, page), 'utf8'))
-    .flatMap((block) => (block.code.includes('examples/guide/') ? copiedBy(block) : block))
-    .filter(isScript)
-    .map(({ name, line, language, code }) => [
-      `${page}/${name ?? `line-${line}.${language === 'ts' ? 'mts' : 'mjs'}`}`,
-      '\n'.repeat(line) + code,
-    ]);
-}
-
-// The programs are JavaScript, so their own parameters and caught errors have no annotations.
 it('the programs of the README and the guide compile under `strict`', () => {
-  const files = {
-    ...Object.fromEntries(pages.flatMap(scriptsOf)),
-    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs the frameworks.
-    'others.d.ts':
-      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '$app/*'; declare module 'next/server'; declare module 'react';",
-  };
-  expect(
-    typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false, jsx: 'preserve' }),
-  ).toBe('');
+  expect(typeErrorsOfGuide()).toBe('');
 });
 
 it("the README's service is strict TypeScript as it stands", () => {

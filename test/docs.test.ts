@@ -122,14 +122,11 @@ it('decision 4 gives a reason for every dependency', () => {
 
 it('every page that an error message, an alert, a comment or a script names exists, with its anchor', () => {
   const decisions = pages.flatMap((page) => /^docs\/internals\/decisions\/\d{4}/.exec(page) ?? []);
-  // The compatibility tests are frozen, so their comments keep the paths of their time.
-  const mentions = files
-    .filter((file) => !file.startsWith('test/promises/'))
-    .flatMap((file) =>
-      [...read(file).matchAll(/(?<![\w-]\/)\b(docs\/[\w/-]+?(?:\.md|\/\d{4}(?!-)))(?:#([\w-]+))?/g)].map(
-        ([, path = '', anchor]) => ({ file, path, anchor }),
-      ),
-    );
+  const mentions = files.flatMap((file) =>
+    [...read(file).matchAll(/(?<![\w-]\/)\b(docs\/[\w/-]+?(?:\.md|\/\d{4}(?!-)))(?:#([\w-]+))?/g)].map(
+      ([, path = '', anchor]) => ({ file, path, anchor }),
+    ),
+  );
   expect(mentions.length).toBeGreaterThan(100);
   expect(mentions.filter(({ path, anchor }) => !decisions.includes(path) && !resolves(path, anchor))).toEqual(
     [],

@@ -80,6 +80,7 @@ storage:
 transport:
   owns: [src/transport, test/transport]
   tests:
+    - test/promises/upgrade/frames.test.ts
     - test/transport/address.test.ts
     - test/transport/client-multiplexer.test.ts
     - test/transport/frame.test.ts

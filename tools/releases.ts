@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { packageFolder as root } from '../src/tooling/package.ts';
 
-/** The commits of the releases with which the current code stays compatible. Two builds carry the number 0.1.0. */
+/** The commit of each release, in order. The data of all of them must open. Two builds carry the number 0.1.0. */
 const releases = {
   '0.1.0-1': 'fe5a80743b67b0ce26755e26cffa323abc7d3a3e',
   '0.1.0-2': '0c3e1e1d03ffde7c6e6a0600477957044f091116',
@@ -60,7 +60,7 @@ export async function builtRelease(name: ReleaseName): Promise<string | null> {
     const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
     const settings = ['--noCheck', '--sourceMap', 'false'];
     await run(process.execPath, [compiler, '-p', join(building, 'tsconfig.build.json'), ...settings]);
-    // Since 0.9.0, a program that imports `kontiki` loads bundles, which the compiler does not write.
+    // A program that imports `kontiki` loads bundles, which the compiler does not write. The oldest releases have none.
     const bundler = join(building, 'dist', 'tools', 'bundle', 'main.js');
     if (existsSync(bundler)) await run(process.execPath, [bundler], { cwd: building });
     await rename(building, folder).catch((error: unknown) => {

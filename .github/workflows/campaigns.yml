@@ -17,7 +17,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The rolling upgrades build the earlier releases from the history.
+          # The rolling upgrades build the previous release from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v7

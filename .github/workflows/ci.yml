@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The compatibility tests build the earlier releases from the history.
+          # The compatibility tests build releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v7
@@ -61,5 +61,5 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
-      - run: npm run test:long conformance promises/0.3.0-stored
+      - run: npm run test:long conformance promises/stored
       - run: npm run lab

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { builtRelease, noHistory, previousRelease } from '../../tools/releases.ts';
 import { eventually, KvCluster } from '../examples/kv-cluster.ts';
 import { KvWriter } from '../examples/kv-writer.ts';
-import { builtRelease, noHistory, releaseNames } from '../promises/releases.ts';
 import { seeded } from '../raft/seeded.ts';
 import { SEED as seed } from '../seed.mjs';
 import { temporaryFolder } from '../support/folders.ts';
@@ -10,14 +10,10 @@ import { temporaryFolder } from '../support/folders.ts';
 const ROUNDS = Number(process.env.KONTIKI_UPGRADES ?? 5);
 const CLIENTS = 8;
 
-const cases = releaseNames.flatMap((name) =>
-  (['files', 'level'] as const).map((backend) => [name, backend] as const),
-);
-
-it.each(cases)(
-  `${ROUNDS} rolling downgrades to %s and upgrades back, under load, lose no acknowledged write: %s`,
-  async (name, backend) => {
-    const release = await builtRelease(name);
+it.each(['files', 'level'] as const)(
+  `${ROUNDS} rolling downgrades to ${previousRelease} and upgrades back, under load, lose no acknowledged write: %s`,
+  async (backend) => {
+    const release = await builtRelease(previousRelease);
     if (release === null) throw new Error(noHistory);
     const released = join(release, 'dist', 'examples', 'kv', 'server.js');
     const { integer } = seeded(seed);
@@ -37,7 +33,7 @@ it.each(cases)(
       await waitForWrites('at the start');
       for (let round = 0; round < ROUNDS; round += 1) {
         for (const server of [released, undefined]) {
-          const release = server === undefined ? 'this release' : `the ${name} release`;
+          const release = server === undefined ? 'this build' : previousRelease;
           for (const { id } of cluster.members) {
             // Stop the replica gracefully or kill it, at random.
             await cluster.kill(id, integer(0, 2) === 0 ? 'SIGTERM' : 'SIGKILL');
@@ -60,7 +56,7 @@ it.each(cases)(
       expect(refused, 'connections or frames that one release refused from the other').toEqual([]);
       const gap = Math.max(...writers.map((writer) => writer.longestGapMs));
       console.log(
-        `${name} release, ${backend}, seed ${seed}: ${acknowledged()} writes acknowledged through ${6 * ROUNDS} release changes, ` +
+        `${backend}, seed ${seed}: ${acknowledged()} writes acknowledged through ${6 * ROUNDS} release changes, ` +
           `longest gap ${Math.round(gap)} ms`,
       );
     } finally {

@@ -8,9 +8,6 @@ import { electedAmong, membersOf } from '../support/replicas.ts';
 import { until } from '../support/waiting.ts';
 import { wrapInstance } from './wrap-instance.ts';
 
-// The compatibility tests in test/promises import it from this file.
-export { eventually } from '../support/waiting.ts';
-
 export type Node = RaftNode<number, number, string, number>;
 export type Options = RaftNodeOptions<number, number, string, number>;
 

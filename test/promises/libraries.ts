@@ -1,26 +1,63 @@
+import { existsSync } from 'node:fs';
 import * as main from 'kontiki';
-import { connect } from 'kontiki/client';
+import * as client from 'kontiki/client';
+import * as coordination from 'kontiki/coordination';
+import * as level from 'kontiki/level';
+import { RaftCore } from 'kontiki/raft';
+import { start } from 'kontiki/service';
+import * as sqlite from 'kontiki/sqlite';
 import * as storage from 'kontiki/storage';
 import * as transport from 'kontiki/transport';
-import type { TestContext } from 'vitest';
-import { builtRelease, noHistory, type ReleaseName } from './releases.ts';
+import { onTestFinished, type TestContext } from 'vitest';
+import { builtRelease, noHistory, previousRelease, type ReleaseName } from '../../tools/releases.ts';
 
-/** The exports of one version of Kontiki. 0.1.0-2 has the types of the current code, except for later additions. */
-export type Library = typeof main &
-  typeof storage &
-  typeof transport & { readonly connect: typeof connect; readonly name: ReleaseName | 'current' };
+export const current = {
+  ...client,
+  ...coordination,
+  ...level,
+  ...sqlite,
+  ...main,
+  ...storage,
+  ...transport,
+  RaftCore,
+  start,
+  name: 'this build',
+};
 
-export const current: Library = { ...main, ...storage, ...transport, connect, name: 'current' };
+/** The exports of one build. A release gets the types of the current code, although it lacks later additions. */
+export type Library = typeof current;
+
+const FOLDERS = 'client coordination level sqlite . storage transport raft-api service'.split(' ');
 
 /** Returns the folder of a built release, or skips the test if the repository does not have its commit. */
 export async function releaseFolder(name: ReleaseName, context: TestContext): Promise<string> {
   return (await builtRelease(name)) ?? context.skip(noHistory);
 }
 
-export const folder0_1_0_2 = (context: TestContext): Promise<string> => releaseFolder('0.1.0-2', context);
+export async function loadRelease(name: ReleaseName, context: TestContext): Promise<Library> {
+  const folder = await releaseFolder(name, context);
+  const files = FOLDERS.map((one) => `${folder}/dist/src/${one}/index.js`).filter((file) => existsSync(file));
+  return Object.assign({}, ...(await Promise.all(files.map((file) => import(file)))), { name });
+}
 
-export async function release0_1_0_2(context: TestContext): Promise<Library> {
-  const folder = await folder0_1_0_2(context);
-  const paths = ['client/', '', 'storage/', 'transport/'].map((path) => `${folder}/dist/src/${path}index.js`);
-  return Object.assign({ name: '0.1.0-2' }, ...(await Promise.all(paths.map((path) => import(path)))));
+export const loadPrevious = (context: TestContext): Promise<Library> => loadRelease(previousRelease, context);
+
+/** The cases of a test in which something passes from one build to the other. */
+export const directions = [
+  { from: 'the previous release', to: 'this build' },
+  { from: 'this build', to: 'the previous release' },
+] as const;
+
+/** Returns the two builds of a direction, in its order. */
+export async function loadBoth(
+  { from }: (typeof directions)[number],
+  context: TestContext,
+): Promise<[Library, Library]> {
+  const previous = await loadPrevious(context);
+  return from === 'this build' ? [current, previous] : [previous, current];
+}
+
+export function closedLater<Closable extends { close(): unknown }>(closable: Closable): Closable {
+  onTestFinished(async () => void (await closable.close()));
+  return closable;
 }

@@ -76,7 +76,7 @@ else if (text !== readFileSync(checkedIn, 'utf8')) {
     stdio: ['pipe', 1, 2],
   });
   console.error(
-    'The public types have changed. Check that existing programs still compile (docs/reference/compatibility.md), ' +
+    'The public types have changed. Check that documented programs still compile (docs/reference/compatibility.md), ' +
       'then run `npm run public-types` and commit the report.',
   );
   process.exitCode = 1;

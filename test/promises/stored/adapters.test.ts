@@ -1,23 +1,15 @@
-import { cp, readFile, rename, rm } from 'node:fs/promises';
+import { readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SessionToken } from 'kontiki';
 import { expect, it, type TestContext } from 'vitest';
-import { connectSqlite, sqliteDriverName } from '../../bench/support/sqlite-driver.ts';
-import { runProgram } from '../../cli/program.ts';
-import { testMachine } from '../lab/cli/test-machine.ts';
-import {
-  contentsOf,
-  current,
-  type FullLibrary,
-  fixtures,
-  type Outcomes,
-  openReplica,
-  release0_2_0,
-  type WorkloadName,
-} from './0.2.0-workloads.ts';
-import { temporaryFolder } from './check-directories.ts';
+import { connectSqlite, sqliteDriverName } from '../../../bench/support/sqlite-driver.ts';
+import { kontiki as runCommand } from '../../support/cli.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { current, type Library, loadRelease } from '../libraries.ts';
+import { outcomesAfter, Recording } from '../recordings.ts';
+import { adapters, type Outcomes, type WorkloadName } from '../workloads.ts';
 
-// Data that 0.2.0 stored opens completely, and its log replays as it first did (docs/promises.md).
+// 0.2.0 recorded the first formats of the SQLite and Level adapters, of coordination and of audit reports.
 
 interface Replay {
   readonly outcomes: Outcomes;
@@ -29,27 +21,25 @@ interface RecordedReplica extends Replay {
   readonly snapshotIndex: number;
   /** The last entry that the state directory reflects. */
   readonly stateIndex: number | null;
-  readonly tokens: readonly SessionToken[];
+  readonly tokens: SessionToken[];
 }
 
-const directories = join(fixtures, 'directories');
-const recorded: { sqliteDriverName: string; replicas: Record<WorkloadName, RecordedReplica> } = JSON.parse(
-  await readFile(join(directories, 'recorded.json'), 'utf8'),
-);
+const recording = new Recording('0.2.0', 'directories');
+const recorded: { sqliteDriverName: string; replicas: Record<WorkloadName, RecordedReplica> } =
+  recording.recorded;
 
-async function replayIn(kontiki: FullLibrary, name: WorkloadName, folder: string): Promise<Replay> {
-  const replica = await openReplica(kontiki, name, folder, connectSqlite);
+async function replayIn(kontiki: Library, name: WorkloadName, folder: string): Promise<Replay> {
+  const replica = await adapters.openReplica(kontiki, name, folder, connectSqlite);
   try {
-    const contents = await contentsOf(kontiki, name, replica, recorded.replicas[name].tokens);
+    const contents = await adapters.contentsOf(kontiki, name, replica, recorded.replicas[name].tokens);
     return { contents, outcomes: replica.outcomes };
   } finally {
     await replica.node.close();
   }
 }
 
-async function replay(kontiki: FullLibrary, name: WorkloadName, from: 'snapshot' | 'state'): Promise<Replay> {
-  const folder = await temporaryFolder();
-  await cp(join(directories, name), folder, { recursive: true });
+async function replay(kontiki: Library, name: WorkloadName, from: 'snapshot' | 'state'): Promise<Replay> {
+  const folder = recording.copyOf(name);
   if (from === 'snapshot') await rm(join(folder, 'state'), { recursive: true, force: true });
   return replayIn(kontiki, name, folder);
 }
@@ -61,11 +51,10 @@ async function expected(
   from: 'snapshot' | 'state',
 ): Promise<Replay> {
   if (name === 'sqlite' && sqliteDriverName !== recorded.sqliteDriverName)
-    return replay(await release0_2_0(context), name, from);
+    return replay(await loadRelease('0.2.0', context), name, from);
   const { contents, outcomes, snapshotIndex, stateIndex } = recorded.replicas[name];
   const start = (from === 'state' ? stateIndex : null) ?? snapshotIndex;
-  const later = Object.entries(outcomes).filter(([index]) => Number(index) > start);
-  return { contents, outcomes: Object.fromEntries(later) };
+  return { contents, outcomes: outcomesAfter(outcomes, start) };
 }
 
 it.for([
@@ -86,28 +75,23 @@ it.for([
 );
 
 it('a backup of 0.2.0 becomes a cluster with its version, timers, events and sessions', async () => {
-  const folder = await temporaryFolder();
-  const out = join(folder, 'restored');
-  const members = [{ id: 'n1', address: 'n1:1' }];
-  await current.restoreBackup({ backup: join(directories, 'level.backup'), out, members });
-  await rename(join(out, 'n1'), join(folder, 'raft'));
+  const folder = temporaryFolder();
+  await rename(await recording.restore('level.backup'), join(folder, 'raft'));
   const { contents } = await replayIn(current, 'level', folder);
   expect(contents).toMatchObject(recorded.replicas.level.contents);
 });
 
 async function kontiki(...words: string[]): Promise<string> {
-  const machine = testMachine();
-  const code = await runProgram(words, machine, () => Promise.reject(new Error('nothing is run')));
-  expect(code, machine.errors.join('')).toBe(0);
-  return machine.printed.join('');
+  const { code, out, err } = await runCommand(...words);
+  expect(code, err).toBe(0);
+  return out;
 }
 
 it('an audit report of 0.2.0 is valid, and `verify --json` still prints its findings', async () => {
-  const file = join(directories, 'audit-report.json');
-  await kontiki('check-report', file, '--public-key', join(directories, 'audit.pub'));
+  const file = join(recording.folder, 'audit-report.json');
+  await kontiki('check-report', file, '--public-key', join(recording.folder, 'audit.pub'));
 
-  const folder = await temporaryFolder();
-  await cp(directories, folder, { recursive: true });
+  const folder = recording.copyOf('.');
   const [backup, directory] = [join(folder, 'level.backup'), join(folder, 'sqlite', 'raft')];
   const report = JSON.parse(await readFile(file, 'utf8'));
   const { files: _, ...findings } = report.directories[0];

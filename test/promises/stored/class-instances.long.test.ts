@@ -6,14 +6,14 @@ import { connect } from 'kontiki/client';
 import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { describe, expect, it, onTestFinished, type TestContext, vi } from 'vitest';
-import { builtRelease, noHistory } from './releases.ts';
+import { releaseFolder } from '../libraries.ts';
 
-// Class instances arrive as they did in 0.1.0-1, unless they would visibly lose data (decision 14).
+// The log stores a class instance with the bytes that 0.1.0-1 wrote, unless those would visibly lose data (decision 14).
 
 const codec = msgpackCodec<unknown>();
 
 async function codec0_1_0_1(context: TestContext): Promise<CommandCodec<unknown>> {
-  const folder = (await builtRelease('0.1.0-1')) ?? context.skip(noHistory);
+  const folder = await releaseFolder('0.1.0-1', context);
   return (await import(`${folder}/dist/src/node/command-codec.js`)).msgpackCodec();
 }
 
@@ -223,7 +223,7 @@ it('commands, results, refusals, queries and answers can be instances, on a node
   expect((await node.propose(new Deposit(5))).amount).toStrictEqual({ amount: 5 });
   const session = await node.session();
   const { token } = session;
-  // As in 0.1.0-2, the first attempt returns the state machine's own instance.
+  // The first attempt returns the state machine's own instance.
   expect(await session.propose(new Deposit(6))).toStrictEqual(new Deposit({ amount: 6 }));
   const resumed = await node.session({ resume: token });
   expect(await resumed.propose(new Deposit(6))).toStrictEqual({ amount: { amount: 6 } });

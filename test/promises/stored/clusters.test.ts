@@ -1,33 +1,20 @@
-import { cp, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { RaftNode, type RaftNodeOptions } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
-import { runProgram } from '../../cli/program.ts';
-import recorded from '../fixtures/0.1.0-1/clusters/recorded.json' with { type: 'json' };
-import { testMachine } from '../lab/cli/test-machine.ts';
-import { eventually } from '../node/nodes.ts';
-import { type Add, type Counted, Counters } from './stored/counters.ts';
+import recorded from '../../fixtures/0.1.0-1/clusters/recorded.json' with { type: 'json' };
+import { kontiki } from '../../support/cli.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { eventually } from '../../support/waiting.ts';
+import { Recording } from '../recordings.ts';
+import { type Add, type Counted, Counters } from './counters.ts';
 
-// What 0.1.0-1 stored opens whole (docs/promises.md).
+// The first build of 0.1.0 recorded whole clusters, with damage and an unfinished membership change.
 
-const clusters = fileURLToPath(new URL('../fixtures/0.1.0-1/clusters', import.meta.url));
+const recording = new Recording('0.1.0-1', 'clusters');
+const clusters = recording.folder;
 const ids = ['n1', 'n2', 'n3', 'n4'];
-
-async function temporaryFolder(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'kontiki-stored-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  return folder;
-}
-
-async function kontiki(...words: readonly string[]): Promise<{ code: number; printed: string }> {
-  const machine = testMachine();
-  const code = await runProgram(words, machine, () => Promise.reject(new Error('nothing is run')));
-  return { code, printed: machine.printed.join('') };
-}
 
 interface Member {
   readonly node: RaftNode<Add, Counted, string, number | null>;
@@ -65,11 +52,11 @@ const stateOf = async ({ node, counters }: Member): Promise<unknown> => {
 };
 
 it.each(['files', 'level'] as const)(
-  'every byte, term, vote, floor and entry is found in %s',
+  '`verify` reports the recorded terms, votes and entries of the %s backend',
   async (name) => {
     const { directories } = recorded[name];
-    const { code, printed } = await kontiki('verify', '--json', ...ids.map((id) => join(clusters, name, id)));
-    expect(JSON.parse(printed).directories).toMatchObject(directories);
+    const { code, out } = await kontiki('verify', '--json', ...ids.map((id) => join(clusters, name, id)));
+    expect(JSON.parse(out).directories).toMatchObject(directories);
     expect(code).toBe(directories.some(({ verdict }) => verdict === 'damaged') ? 1 : 0);
     const inspected = await kontiki(
       'inspect',
@@ -79,13 +66,12 @@ it.each(['files', 'level'] as const)(
       '1..99',
       join(clusters, name, 'n1'),
     );
-    expect(inspected).toMatchObject({ code: 0, printed: expect.stringContaining('configuration') });
+    expect(inspected).toMatchObject({ code: 0, out: expect.stringContaining('configuration') });
   },
 );
 
-it('a cluster with sessions, snapshots, a learner, a retired member and a damaged log goes on', async () => {
-  const directory = join(await temporaryFolder(), 'files');
-  await cp(join(clusters, 'files'), directory, { recursive: true });
+it('a cluster with sessions, snapshots, a learner, a retired member and a damaged log continues', async () => {
+  const directory = recording.copyOf('files');
   const members = await open(directory, ids, { shards: 2 });
   const { state, configuration, sessions } = recorded.files;
   for (const member of members) expect(await stateOf(member)).toEqual(state);
@@ -105,9 +91,8 @@ it('a cluster with sessions, snapshots, a learner, a retired member and a damage
   expect(await stateOf(leader), 'nothing was applied again').toEqual(state);
 });
 
-it('a change of the membership goes on from the joint configuration in which it was stopped', async () => {
-  const directory = join(await temporaryFolder(), 'level');
-  await cp(join(clusters, 'level'), directory, { recursive: true });
+it('a membership change continues from its stored joint configuration', async () => {
+  const directory = recording.copyOf('level');
   const members = await open(directory, ids, { backend: 'level' });
   const [{ node }] = members as [Member];
   const { configuration, state } = recorded.level;
@@ -121,8 +106,8 @@ it('a change of the membership goes on from the joint configuration in which it 
   }
 });
 
-it('a backup becomes a cluster, which knows the sessions of before', async () => {
-  const out = join(await temporaryFolder(), 'restored');
+it('a backup becomes a cluster, which has its sessions', async () => {
+  const out = join(temporaryFolder(), 'restored');
   const backup = join(clusters, 'files.backup');
   const { code } = await kontiki('restore', backup, '--out', out, '--member', 'n1=at-n1:1');
   expect(code).toBe(0);

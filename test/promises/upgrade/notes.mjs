@@ -1,12 +1,11 @@
-// A definition as a user of 0.7.0 wrote it. It imports the release that its process runs.
+// The definition of instance.mjs. It imports the build that its process runs.
 import { pathToFileURL } from 'node:url';
 
 const { UPGRADE_BUILD } = process.env;
-const { defineStateMachine, table } = await import(
-  UPGRADE_BUILD ? pathToFileURL(`${UPGRADE_BUILD}/dist/src/index.js`) : '../../dist/src/index.js'
-);
+const { defineStateMachine, table } = await import(pathToFileURL(`${UPGRADE_BUILD}/dist/src/index.js`));
 
 export const machine = defineStateMachine({
+  replicate: 'writes',
   tables: { notes: table((note) => note.id, { text: (note) => note.text }) },
   commands: {
     note(db, text, { timers }) {

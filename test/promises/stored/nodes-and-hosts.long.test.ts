@@ -1,20 +1,15 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { RaftNode, SessionToken } from 'kontiki';
-import type { FileStorageOptions } from 'kontiki/storage';
-import { expect, onTestFinished } from 'vitest';
-import type { Library } from './libraries.ts';
-import { Bank, type Transfer } from './stored/bank.ts';
-
-/** What `test/fixtures/0.1.0-2/write-directories.mjs` wrote. */
-export interface Recorded {
-  readonly deployments: readonly Deployment[];
-  readonly backup: Contents;
-}
+import { RaftHost, RaftNode, type SessionToken } from 'kontiki';
+import { type FileStorageOptions, fileStorage } from 'kontiki/storage';
+import { memoryNetwork } from 'kontiki/transport';
+import { describe, expect, it } from 'vitest';
+import { kontiki } from '../../support/cli.ts';
+import { closedLater } from '../libraries.ts';
+import { Recording } from '../recordings.ts';
+import { Bank, type Transfer } from './bank.ts';
 
 /** The directories of one cluster of single nodes or hosts, in the folder `name`. */
-export interface Deployment {
+interface Deployment {
   readonly name: string;
   readonly isHost: boolean;
   readonly storage: Omit<FileStorageOptions, 'directory'>;
@@ -32,31 +27,41 @@ interface Contents {
 
 type Node = RaftNode<Transfer, number, string, number>;
 
-export async function temporaryFolder(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'kontiki-directories-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  return folder;
-}
+const recordings = [new Recording('0.1.0-2', 'directories'), ...Recording.since('0.11.0', 'deployments')];
 
-/**
- * Opens a deployment, checks its contents, adds to them and closes it.
- *
- * @param visit - 1 at the first call for these directories, 2 at the second, and so on.
- */
-export async function checkDeployment(
-  kontiki: Library,
-  folder: string,
-  deployment: Deployment,
-  visit: number,
-): Promise<void> {
+describe.for(recordings)('$release', (recording) => {
+  const { deployments, backup }: { deployments: Deployment[]; backup: Contents } = recording.recorded;
+
+  it.for(deployments)('$name verifies, and opens with its groups and sessions', async (deployment) => {
+    const folder = recording.copyOf(deployment.name);
+    const { code, out } = await kontiki('verify', ...deployment.ids.map((id) => join(folder, id)));
+    expect(code, out).toBe(0);
+    await checkDeployment(folder, deployment);
+  });
+
+  it('a backup of a hosted group becomes a cluster that has its sessions', async () => {
+    const node = await RaftNode.open({
+      id: 'n1',
+      group: 'orders',
+      storage: fileStorage({ directory: await recording.restore('orders.backup') }),
+      transport: memoryNetwork().transport('n1:1'),
+      ...nodeOptions(),
+    });
+    await closedLater(node).waitForLeader();
+    await checkContents([node], backup);
+  });
+});
+
+/** Opens a deployment, checks its contents, adds to them and closes it. */
+async function checkDeployment(folder: string, deployment: Deployment): Promise<void> {
   const { name, isHost, storage, ids, groups, removed } = deployment;
-  const network = kontiki.memoryNetwork();
+  const network = memoryNetwork();
   const places = ids.map((id) => ({
     id,
-    storage: kontiki.fileStorage({ directory: join(folder, name, id), ...storage }),
+    storage: fileStorage({ directory: join(folder, id), ...storage }),
     transport: network.transport(id),
   }));
-  const hosts = isHost ? await Promise.all(places.map((place) => kontiki.RaftHost.open(place))) : [];
+  const hosts = isHost ? await Promise.all(places.map((place) => RaftHost.open(place))) : [];
   const bootstrap = { members: ids.map((id) => ({ id, address: id })) };
   const opened: Node[] = [];
   const open = async (group: string): Promise<[Node, ...Node[]]> => {
@@ -64,7 +69,7 @@ export async function checkDeployment(
     const nodes = await Promise.all(
       isHost
         ? hosts.map((host) => host.open(group, options()))
-        : places.map((place) => kontiki.RaftNode.open({ ...place, ...options() })),
+        : places.map((place) => RaftNode.open({ ...place, ...options() })),
     );
     opened.push(...nodes);
     await Promise.all(nodes.map((node) => node.waitForLeader()));
@@ -77,7 +82,7 @@ export async function checkDeployment(
       contents.incarnations.map((incarnation) => ({ incarnation, damage: null })),
     );
     const session = await nodes[0].session();
-    expect(await session.propose({ account: 'visits', amount: 1 }), `${name} ${group}`).toBe(visit);
+    expect(await session.propose({ account: 'visits', amount: 1 }), `${name} ${group}`).toBe(1);
   };
   const checkRemoved = async ([group, incarnations]: [string, readonly string[]]): Promise<void> => {
     const nodes = await open(group);
@@ -95,26 +100,6 @@ export async function checkDeployment(
   } finally {
     await Promise.all((isHost ? hosts : opened).map((one) => one.close()));
   }
-}
-
-/** Restores the backup in `folder` as a cluster of one replica, and checks its contents. */
-export async function checkBackup(kontiki: Library, folder: string, contents: Contents): Promise<void> {
-  const out = join(await temporaryFolder(), 'restored');
-  await kontiki.restoreBackup({
-    backup: join(folder, 'orders.backup'),
-    out,
-    members: [{ id: 'n1', address: 'n1:1' }],
-  });
-  const node = await kontiki.RaftNode.open({
-    id: 'n1',
-    group: 'orders',
-    storage: kontiki.fileStorage({ directory: join(out, 'n1') }),
-    transport: kontiki.memoryNetwork().transport('n1:1'),
-    ...nodeOptions(),
-  });
-  onTestFinished(() => node.close());
-  await node.waitForLeader();
-  await checkContents([node], contents);
 }
 
 /** An election needs several syncs in a row, so the timeouts allow for a disk that other tests keep busy. */

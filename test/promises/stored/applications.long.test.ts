@@ -1,31 +1,25 @@
-import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JobProblem, JobRun } from 'kontiki/coordination';
 import { describe, expect, it } from 'vitest';
-import { connectSqlite as connect, sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
-import { nodeClock } from '../../src/platform/system/node-clock.ts';
-import { temporaryFolder } from '../support/folders.ts';
-import type { Outcomes } from './0.2.0-workloads.ts';
 import {
-  closedLater,
-  current,
+  connectSqlite as connect,
+  sqliteDriverName as driver,
+} from '../../../bench/support/sqlite-driver.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
+import { closedLater, current, type Library, loadRelease } from '../libraries.ts';
+import { outcomesAfter, Recording } from '../recordings.ts';
+import {
+  type Outcomes,
   openHosts,
   openReplica,
   readService,
-  release0_3_0,
-  release0_4_0,
-  release0_5_0,
-  release0_6_0,
-  release0_7_0,
-  release0_8_0,
-  release0_9_0,
-  release0_10_0,
-  type ServiceLibrary,
   startService,
+  withUtf8,
   writeService,
-} from './0.3.0-workloads.ts';
+} from '../workloads.ts';
 
-// Data that 0.3.0 and later stored opens completely, and its logs replay as they first did (docs/reference/compatibility.md).
+// Every release since 0.3.0 recorded the same applications: SQL, the SQLite adapter, coordination, a service and hosts.
 
 interface Replay {
   readonly outcomes: Outcomes;
@@ -35,47 +29,17 @@ interface Replay {
 type Name = 'database' | 'database-log' | 'sqlite' | 'coordination';
 type Start = 'state' | 'snapshot' | 'beginning';
 
-/** Makes the applications deploy their second migration in UTF-8, as in the recordings from 0.4.0 on. */
-function withUtf8(kontiki: ServiceLibrary): ServiceLibrary {
-  const resave = (folder: unknown): string => {
-    cpSync(`${import.meta.dirname}/../fixtures/0.4.0/2_cents.sql`, `${folder}/2_cents.sql`);
-    return String(folder);
-  };
-  return {
-    ...kontiki,
-    readMigrations: (folder) => kontiki.readMigrations(resave(folder)),
-    start(options) {
-      resave(Object(options?.sql).migrations);
-      return kontiki.start(options);
-    },
-  };
-}
-
-describe.for([
-  { version: '0.3.0', release: release0_3_0, asRecorded: (kontiki: ServiceLibrary) => kontiki },
-  { version: '0.4.0', release: release0_4_0, asRecorded: withUtf8 },
-  { version: '0.5.0', release: release0_5_0, asRecorded: withUtf8 },
-  { version: '0.6.0', release: release0_6_0, asRecorded: withUtf8 },
-  { version: '0.7.0', release: release0_7_0, asRecorded: withUtf8 },
-  { version: '0.8.0', release: release0_8_0, asRecorded: withUtf8 },
-  { version: '0.9.0', release: release0_9_0, asRecorded: withUtf8 },
-  { version: '0.10.0', release: release0_10_0, asRecorded: withUtf8 },
-])('$version', ({ version, release, asRecorded }) => {
-  const fixtures = `${import.meta.dirname}/../fixtures/${version}`;
+describe.for(Recording.since('0.3.0', 'directories'))('$release', (recording) => {
+  const asRecorded = (kontiki: Library): Library =>
+    recording.release === '0.3.0' ? kontiki : withUtf8(kontiki);
   const recorded: {
     driver: string;
     replicas: Record<Name, Replay & { snapshotIndex: number; stateIndex: number }>;
     service: { contents: object; lastRun: { scheduledFor: number; token: number } };
-  } = JSON.parse(readFileSync(join(fixtures, 'directories/recorded.json'), 'utf8'));
+  } = recording.recorded;
 
-  function copyOf(name: string): string {
-    const folder = temporaryFolder();
-    cpSync(join(fixtures, 'directories', name), folder, { recursive: true });
-    return folder;
-  }
-
-  async function replay(kontiki: ServiceLibrary, name: Name, from: Start): Promise<Replay> {
-    const folder = copyOf(name);
+  async function replay(kontiki: Library, name: Name, from: Start): Promise<Replay> {
+    const folder = recording.copyOf(name);
     if (from !== 'state') rmSync(join(folder, 'state'), { recursive: true, force: true });
     const replica = await openReplica(asRecorded(kontiki), name.replace('-log', ''), folder, {
       connect,
@@ -87,9 +51,7 @@ describe.for([
 
   function recordedReplay(name: Name, from: Start): Replay {
     const { contents, outcomes, snapshotIndex, stateIndex } = recorded.replicas[name];
-    const start = from === 'state' ? stateIndex : snapshotIndex;
-    const later = Object.entries(outcomes).filter(([index]) => Number(index) > start);
-    return { contents, outcomes: Object.fromEntries(later) };
+    return { contents, outcomes: outcomesAfter(outcomes, from === 'state' ? stateIndex : snapshotIndex) };
   }
 
   it.for([
@@ -106,7 +68,7 @@ describe.for([
       const before =
         driver === recorded.driver || name === 'coordination'
           ? recordedReplay(name, from)
-          : await replay(await release(context), name, from);
+          : await replay(await loadRelease(recording.release, context), name, from);
       const now = await replay(current, name, from);
       expect(Object.keys(before.outcomes).length).toBeGreaterThan(5);
       expect(now.outcomes).toEqual(before.outcomes);
@@ -117,7 +79,7 @@ describe.for([
   it.for(['kept', 'lost'])(
     'a service whose database is %s has its keys, rows and stamps',
     async (database) => {
-      const folder = copyOf('service');
+      const folder = recording.copyOf('service');
       if (database === 'lost') rmSync(join(folder, 'data/sql'), { recursive: true });
       const service = closedLater(await startService(asRecorded(current), folder, { driver, migrations: 3 }));
       expect(await readService(service)).toEqual(recorded.service.contents);
@@ -132,7 +94,11 @@ describe.for([
     const offsetMs = scheduledFor + 60_000 - Date.now();
     const coordinator = { platform: { clock: { ...nodeClock(), wall: () => Date.now() + offsetMs } } };
     const service = closedLater(
-      await startService(asRecorded(current), copyOf('service'), { driver, migrations: 3, coordinator }),
+      await startService(asRecorded(current), recording.copyOf('service'), {
+        driver,
+        migrations: 3,
+        coordinator,
+      }),
     );
     const problems: JobProblem[] = [];
     const run = await new Promise<JobRun>((resolve) => {
@@ -146,7 +112,7 @@ describe.for([
   });
 
   it('a host keeps its drain mark until it is released', async () => {
-    const [admin, ...hosts] = await openHosts(current, copyOf('hosts'));
+    const [admin, ...hosts] = await openHosts(current, recording.copyOf('hosts'));
     for (const one of [...hosts, admin]) closedLater(one);
     expect((await admin.hosts.list()).hosts).toMatchObject([
       { zone: 'zone-of-n1', drained: null },

@@ -4,17 +4,12 @@ import type { BootstrapMember, RaftHost } from 'kontiki';
 import type { Admin, Client, TlsOptions } from 'kontiki/client';
 import type { TransportEvent } from 'kontiki/transport';
 import { onTestFinished } from 'vitest';
-import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import {
-  type FullLibrary,
-  type Node,
-  type Outcomes,
-  observed,
-  type WorkloadName,
-  workloads,
-} from './0.2.0-workloads.ts';
-import { temporaryFolder } from './check-directories.ts';
+import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
+import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import type { Library } from '../libraries.ts';
+import { fixtures } from '../recordings.ts';
+import { type Node, type Outcomes, observed, type WorkloadName, workloads } from '../workloads.ts';
 
 export interface Shape {
   /** Each group runs the workload of its name. With one group the servers are single nodes, and otherwise hosts. */
@@ -27,7 +22,7 @@ interface Server {
   readonly nodes: Map<WorkloadName, Node>;
 }
 
-/** Three servers on directories and sockets, which run the workloads of 0.2.0 with any version. */
+/** Three servers on directories and sockets, which run the workloads with either build. */
 export class WorkloadCluster {
   readonly ids = ['n1', 'n2', 'n3'];
   /** Refused frames and connections, replicas that stopped by themselves, and stored states that were discarded. */
@@ -41,7 +36,7 @@ export class WorkloadCluster {
   readonly #clients: { close(): Promise<void> }[] = [];
 
   static async create(shape: Shape): Promise<WorkloadCluster> {
-    const cluster = new WorkloadCluster(shape, await temporaryFolder(), await freePorts(3));
+    const cluster = new WorkloadCluster(shape, temporaryFolder(), await freePorts(3));
     onTestFinished(async () => {
       await Promise.all(cluster.#clients.map((client) => client.close()));
       await Promise.all(cluster.ids.map((id) => cluster.stop(id)));
@@ -56,7 +51,7 @@ export class WorkloadCluster {
   }
 
   /** @param versionMax - The highest version of the SQLite schema that the server supports. */
-  async start(id: string, kontiki: FullLibrary, versionMax: number): Promise<void> {
+  async start(id: string, kontiki: Library, versionMax: number): Promise<void> {
     const listen = this.#members.find((member) => member.id === id)?.address ?? '';
     const tls = this.#tls(id);
     const place = {
@@ -76,10 +71,8 @@ export class WorkloadCluster {
     const report = (problem: string): void => void this.problems.push(`${by}: ${problem}`);
     const watch = (event: TransportEvent): void => {
       if (event.kind === 'bad-frame') report(event.reason);
-      if (event.kind !== 'refused') return;
-      // A client may arrive before its group is open, and a later client may offer a newer protocol version first.
-      if (event.reason !== 'not-served' && !/client uses protocol version/.test(event.message))
-        report(event.message);
+      // A client may arrive before its group is open.
+      if (event.kind === 'refused' && event.reason !== 'not-served') report(event.message);
     };
     host?.on('transport', watch);
     const open = async (group: WorkloadName): Promise<void> => {
@@ -120,11 +113,11 @@ export class WorkloadCluster {
     return node;
   }
 
-  connect(kontiki: FullLibrary, group: WorkloadName): Client<unknown, unknown, unknown, unknown> {
+  connect(kontiki: Library, group: WorkloadName): Client<unknown, unknown, unknown, unknown> {
     return this.#closedLater(kontiki.connect(this.#connection(group)));
   }
 
-  connectAdmin(kontiki: FullLibrary, group: WorkloadName): Admin {
+  connectAdmin(kontiki: Library, group: WorkloadName): Admin {
     return this.#closedLater(kontiki.connectAdmin(this.#connection(group)));
   }
 
@@ -140,7 +133,7 @@ export class WorkloadCluster {
 
   #tls(name: string): TlsOptions | undefined {
     if (!this.#shape.tls) return undefined;
-    const read = (file: string): Buffer => readFileSync(join(import.meta.dirname, '../fixtures/tls', file));
+    const read = (file: string): Buffer => readFileSync(join(fixtures, 'tls', file));
     return { ca: read('ca.pem'), cert: read(`${name}.pem`), key: read(`${name}.key`) };
   }
 }

@@ -1,17 +1,31 @@
 import type { Definition, RaftNode } from 'kontiki';
 import { expect } from 'vitest';
-import type { VirtualCluster } from '../support/virtual-cluster.ts';
-import type { ServiceLibrary } from './0.3.0-workloads.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import { current, type Library } from '../libraries.ts';
 
-// The steps of a virtual cluster whose members run a definition with different releases.
+// The steps of a virtual cluster whose members run a definition with different builds.
 
 export const members = ['a', 'b', 'c'].map((id) => ({ id, address: id }));
+
+/**
+ * Runs a script on a cluster for these builds. They share the in-memory network of the previous release, because that
+ * release reads a field of its client channels that this build no longer sets.
+ */
+export function play(
+  builds: readonly Library[],
+  script: (cluster: VirtualCluster) => Promise<void>,
+): Promise<void> {
+  const { memoryNetwork } = builds.find(({ name }) => name !== current.name) ?? current;
+  return VirtualCluster.play((cluster) =>
+    script(Object.assign(cluster, { network: memoryNetwork({ clock: cluster.clock, latencyMs: 1 }) })),
+  );
+}
 
 /** Starts or restarts a member with a definition of this library, on the storage that it had before. */
 export async function deploy(
   cluster: VirtualCluster,
   id: string,
-  kontiki: ServiceLibrary,
+  kontiki: Library,
   definition: Definition,
   options: Pick<Parameters<typeof RaftNode.open>[0], 'serveAdmin'> = {},
 ) {

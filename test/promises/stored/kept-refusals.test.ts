@@ -7,9 +7,9 @@ import { fileStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { expect, it } from 'vitest';
 
-const left = fileURLToPath(new URL('../fixtures/022e28d/refusals', import.meta.url));
+const left = fileURLToPath(new URL('../../fixtures/022e28d/refusals', import.meta.url));
 
-it('a refusal that was kept in a snapshot is what a retry gets, and a result beside it', async () => {
+it('a retry gets the result or the refusal that version 2 of the session table has cached', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'kontiki-refusals-'));
   await cp(left, folder, { recursive: true });
   let balance = 0;

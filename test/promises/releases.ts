@@ -1,1 +1,0 @@
-export { builtRelease, noHistory, type ReleaseName, releaseNames } from '../../tools/releases.ts';
