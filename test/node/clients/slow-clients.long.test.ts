@@ -4,7 +4,6 @@ import {
   type ClientRequest,
   encodeClientRequest,
 } from '../../../src/common/client-protocol/client-request.ts';
-import { NOTICE_ID } from '../../../src/common/client-protocol/notice.ts';
 import { msgpackCodec, RaftNode, type StateMachine } from '../../../src/index.ts';
 import { nodeRandom } from '../../../src/platform/system/node-random.ts';
 import type { AcceptClient, ChannelOwner, ClientChannel } from '../../../src/transport/client-channel.ts';
@@ -56,7 +55,7 @@ class ManualClient implements ClientChannel {
     return this.#queued
       .splice(0)
       .map(decodeClientAnswer)
-      .filter((answer) => answer.kind !== 'news' && !('id' in answer && answer.id === NOTICE_ID));
+      .filter((answer) => answer.kind !== 'news' && answer.kind !== 'notice');
   }
 }
 
