@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { fileStorage, type Storage, type StoragePlatform } from '../../../src/storage/index.ts';
+import type { Storage, StoragePlatform } from '../../../src/storage/index.ts';
 import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import { runs } from '../../runs.ts';
 import { type BackendName, Machine } from '../../storage/disk/machine.ts';
-import { pause, StoredGroups } from './stored-groups.ts';
+import { pause, StoredGroups, storageOn } from './stored-groups.ts';
 
 /** The removal takes about 400 events. `npm run campaign` interrupts it after every one of them. */
 const STRIDE = runs(1) > 1 ? 1 : 14;
@@ -134,7 +134,7 @@ async function interrupted(backend: BackendName, step: number, fault: Fault): Pr
           });
           expect(findings.filter(({ kind }) => kind === 'damage')).toEqual([]);
         }
-        const storage = fileStorage({ directory: '/data', segmentBytes: 4096, backend, platform });
+        const storage = storageOn(platform, backend);
         await check(storage, platform, acknowledged);
       },
       { power: true },

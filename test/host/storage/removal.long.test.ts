@@ -5,7 +5,7 @@ import { Total } from '../../node/nodes.ts';
 import { releaseFolder } from '../../promises/libraries.ts';
 import { Machine } from '../../storage/disk/machine.ts';
 import { type Node, SimulatedHosts } from '../../support/simulated-hosts.ts';
-import { pause, StoredGroups } from './stored-groups.ts';
+import { pause, StoredGroups, storageOn } from './stored-groups.ts';
 
 const power = { power: true };
 
@@ -159,7 +159,7 @@ it('a group whose open fails leaves no record, and one that existed keeps its da
     open: (path, options) =>
       path.includes('floor-failed') ? Promise.reject(new Error('EIO')) : platform.disk.open(path, options),
   };
-  const host = await world.host('n1', { storage: present.storage({ ...platform, disk }, 'files') });
+  const host = await world.host('n1', { storage: storageOn({ ...platform, disk }) });
   const [kept] = await world.bootstrap('kept', [host]);
   await world.settle(kept?.propose(5) ?? Promise.reject());
   await world.settle(kept?.snapshot() ?? Promise.reject());
@@ -174,6 +174,6 @@ it('a group whose open fails leaves no record, and one that existed keeps its da
   await world.settle(again.waitForLeader());
   expect(await world.settle(again.read('total'))).toBe(5);
   await world.settle(host.close());
-  const groups = StoredGroups.on(present.storage(platform, 'files'), platform);
+  const groups = StoredGroups.on(storageOn(platform), platform);
   expect((await world.settle(groups.shared.open())).registry.find('failed')).toBeNull();
 });

@@ -4,7 +4,7 @@ import { emptyConfiguration } from '../../../src/raft/membership/configuration.t
 import { StorageFailed } from '../../../src/storage/errors.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { Machine } from '../../storage/disk/machine.ts';
-import { pause, present, type StoredGroup, StoredGroups, writeId } from './stored-groups.ts';
+import { pause, type StoredGroup, StoredGroups, storageOn, writeId } from './stored-groups.ts';
 
 interface Bench {
   readonly machine: Machine;
@@ -37,7 +37,7 @@ async function besideHealthyGroup(
           return disk.remove(path);
         },
       };
-      const groups = StoredGroups.on(present.storage({ ...platform, disk: faulty }, 'files'), platform);
+      const groups = StoredGroups.on(storageOn({ ...platform, disk: faulty }), platform);
       const healthy = await groups.create('healthy');
       const instance = await groups.shared.open();
       await body({

@@ -3,7 +3,8 @@ import { SharedStorage } from '../../../src/host/shared-storage.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { LogStorage, Storage, StorageInstance } from '../../../src/storage/contract.ts';
-import type { StoragePlatform } from '../../../src/storage/index.ts';
+import { fileStorage, type StoragePlatform } from '../../../src/storage/index.ts';
+import type { BackendName } from '../../storage/disk/machine.ts';
 import { commandEntry } from '../../support/entries.ts';
 
 type Platform = Pick<StoragePlatform, 'clock' | 'random'>;
@@ -87,4 +88,9 @@ export const writeId = { boot: 1, sequence: 1 };
 
 export function pause({ clock }: Pick<Platform, 'clock'>, ms: number): Promise<void> {
   return new Promise((resolve) => clock.setTimer(ms, resolve));
+}
+
+/** Returns a storage with small segments in the directory of a simulated `Machine`. */
+export function storageOn(platform: StoragePlatform, backend: BackendName = 'files'): Storage {
+  return fileStorage({ directory: '/data', segmentBytes: 4096, backend, platform });
 }
