@@ -349,10 +349,12 @@ export class WitnessedCluster {
       this.#machines.pendingCalls.size > 0 ||
       this.#realCalls.work.isBusy ||
       (isExact && when());
-    while (this.nowMs < atMs && !when()) {
-      const sliceEndMs = Math.min(atMs, this.nowMs + (isExact ? EXACT_SLICE_MS : SLICE_MS));
+    // The simulation counts whole microseconds, and would never reach a sum of milliseconds that has a rounding error.
+    const endUs = Math.round(atMs * 1000);
+    while (this.simulation.nowUs < endUs && !when()) {
+      const atUs = Math.min(endUs, this.simulation.nowUs + (isExact ? EXACT_SLICE_MS : SLICE_MS) * 1000);
       try {
-        await this.simulation.run({ atUs: Math.round(sliceEndMs * 1000), when: isOver });
+        await this.simulation.run({ atUs, when: isOver });
       } catch (error) {
         if (!(error instanceof SimulationFailed)) throw error;
         this.#options.onSimulationFailed?.(error);
