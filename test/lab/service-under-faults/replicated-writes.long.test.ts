@@ -39,10 +39,9 @@ it.each([
 it('a deploy may add a command and a timer', async () => {
   const reasons = [];
   const work = async (calls) => {
-    await calls.draw().catch((error) => {
-      reasons.push(error.reason);
-      throw error;
-    });
+    // An application that let the refusal end it would never be ready, and would halt the deploy unless it became the leader.
+    const onRefused = (error) => void reasons.push(error.reason);
+    while ((await calls.draw().catch(onRefused)) === undefined) await sleep(200);
     await calls.later(['ring', '', 500]);
   };
   const previous = { module: { machine: shop() }, app: () => sleep(1) };

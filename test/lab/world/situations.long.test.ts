@@ -136,7 +136,7 @@ timeline:
   - {at: 1s, disk: {on: n1, rot: blocks}}
   - {at: 2s, for: 500ms, crash: n1}
 `),
-    { seed: 5 },
+    { seed: 6 },
   );
   expect(violation).toMatchObject({ checker: 'shows-something', undecided: true });
   expect(operations.acknowledged).toBeGreaterThan(100);
