@@ -117,7 +117,9 @@ export class CommandRefused extends KontikiError {
  * This attempt at a command of a definition with `replicate: 'writes'` did nothing. Unlike a refusal, it is not final: it
  * leaves no idempotency record, so a later attempt with the same key can succeed. Only the methods of `bind` throw it.
  */
-export class CommandFailed extends ErrorWithReason<'handler-failed' | 'unknown-command' | 'short-of-memory'> {
+export class CommandFailed extends ErrorWithReason<
+  'handler-failed' | 'unknown-command' | 'short-of-memory' | 'outdated-caller'
+> {
   readonly code = 'KONTIKI_COMMAND_FAILED';
   readonly outcomeKnown = true;
 }

@@ -1,26 +1,15 @@
 // The caller's side of a definition. It needs no replica, so it also runs in a client's process.
 
-import { isDeepStrictEqual } from 'node:util';
 import { CommandRefused, ReadFailed } from '../common/errors.ts';
 import { type GiveUp, giveUpProposal, type RequestOptions, refusalOf } from '../common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import { onAbort } from '../platform/on-abort.ts';
-import { isPromiseLike } from '../platform/promise-like.ts';
 import { isInstance } from '../platform/thrown-value.ts';
-import { asData, copyData } from './data.ts';
-import {
-  checkIdempotencyKey,
-  type DefinedCall,
-  type Envelope,
-  FORMAT,
-  type Outcome,
-  settle,
-} from './envelope.ts';
+import { type Call, CallSender } from './call-sender.ts';
+import { type DefinedCall, type Outcome, settle } from './envelope.ts';
 import type { Plan } from './plan.ts';
 import { inactiveCommand, invalidValue, unknownCommand, withDateAdvice } from './refusals.ts';
-import { outputOf, type Validation } from './standard-schema.ts';
-import { hashData } from './tables/row-writer.ts';
-import { QueryWatch, type WatchOptions } from './watches/watch.ts';
+import { QueryWatch, type WatchedCall, type WatchOptions } from './watches/watch.ts';
 import { failureIn } from './writes/entry.ts';
 
 /** A node, a client, or the `machine()` of a service. */
@@ -36,81 +25,6 @@ export interface IdempotencyOptions {
    * characters, and is remembered for `idempotencyMs`.
    */
   readonly idempotencyKey?: string | undefined;
-}
-
-/**
- * Returns a command or query as it travels. The schema runs here, and the log holds its output. In `apply`, a
- * stricter schema would change how old commands replay.
- *
- * @returns a promise only if the schema does, so that all other calls are sent in the order in which they were made.
- * @throws CommandRefused if the input or the key is invalid.
- */
-export function callOf(
-  plan: Plan,
-  name: string,
-  given: unknown,
-  key?: string,
-): DefinedCall | Promise<DefinedCall> {
-  const schema = plan.inputs.get(name);
-  if (schema === undefined) return envelopeOf(plan, name, given, key, null);
-  const result = schema['~standard'].validate(given);
-  const hash = key === undefined ? null : hashOfGiven(name, given);
-  if (!isPromiseLike(result)) return envelopeOf(plan, name, outputOf(result), key, hash);
-  const original = copyOfGiven(given);
-  const finish = (validation: Validation): DefinedCall =>
-    envelopeOf(plan, name, outputOf(validation), key, hash);
-  return Promise.resolve(result).then((later) => {
-    if (original === null || isDeepStrictEqual(original, copyOfGiven(given))) return finish(later);
-    // The caller has changed its input meanwhile. A schema's output can share objects with its input, as Yup's does.
-    return Promise.resolve(schema['~standard'].validate(original)).then(finish);
-  });
-}
-
-/** Returns null if the caller's input is not data. */
-function copyOfGiven(given: unknown): unknown {
-  try {
-    return copyData(given, 'input');
-  } catch {
-    return null;
-  }
-}
-
-/** @param hash - If it is null, the call is recognized by `output`. */
-function envelopeOf(
-  plan: Plan,
-  name: string,
-  output: unknown,
-  key: string | undefined,
-  hash: number | null,
-): DefinedCall {
-  const input = copyData(output, 'input');
-  if (key === undefined) return asCall([FORMAT, name, input]);
-  checkIdempotencyKey(key);
-  return asCall([
-    FORMAT,
-    name,
-    input,
-    copyData(key, 'idempotencyKey'),
-    hash ?? hashData([name, input]),
-    plan.idempotencyMs,
-  ]);
-}
-
-function asCall(envelope: Envelope): DefinedCall {
-  return envelope as unknown as DefinedCall;
-}
-
-/**
- * A retry is recognized by what the caller gave, because a schema can add a random default, or change in a
- * deploy. Returns null if that is not data.
- */
-function hashOfGiven(name: string, given: unknown): number | null {
-  try {
-    return hashData([name, asData(given, 'input')]);
-  } catch (error) {
-    if (error instanceof CommandRefused) return null;
-    throw error;
-  }
 }
 
 /** Waits for an asynchronous schema. The target has not seen the call yet, so it cannot watch the signal. */
@@ -167,37 +81,61 @@ function withAdvice(plan: Plan, name: string, refusal: CommandRefused): CommandR
 export function bind(plan: Plan, target: CallTarget): object {
   if (typeof target?.propose !== 'function' || typeof target.read !== 'function')
     throw new TypeError('bind: expected a node, a client, or the machine() of a service');
+  const sender = new CallSender(plan, target);
   // This function is not `async`, which would allocate two more promises for each command.
-  const proposer = (name: string) => {
-    const onRejected = (error: unknown): never => {
-      throw isInstance(error, CommandRefused) ? (failureIn(error) ?? withAdvice(plan, name, error)) : error;
+  const proposer = (name: string) => (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
+    const propose = (call: Call): Promise<unknown> => {
+      const { envelope } = call;
+      const result =
+        envelope instanceof Promise
+          ? unlessAborted(envelope, options ?? {}, giveUpProposal).then((valid) =>
+              target.propose(valid, options),
+            )
+          : target.propose(envelope, options);
+      return Promise.resolve(result).catch((error: unknown) => {
+        if (!isInstance(error, CommandRefused)) throw error;
+        const again = sender.after(call, error);
+        if (again !== null) return propose(again);
+        throw failureIn(error) ?? withAdvice(plan, name, error);
+      });
     };
-    return (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
-      try {
-        const call = callOf(plan, name, input, keyOf(input, options));
-        const result =
-          call instanceof Promise
-            ? unlessAborted(call, options ?? {}, giveUpProposal).then((valid) =>
-                target.propose(valid, options),
-              )
-            : target.propose(call, options);
-        return Promise.resolve(result).catch(onRejected);
-      } catch (error) {
-        return Promise.reject(error);
-      }
-    };
+    try {
+      return propose(sender.callOf(name, input, keyOf(input, options)));
+    } catch (error) {
+      return Promise.reject(error);
+    }
   };
-  const reader = (name: string) => async (input: unknown, options?: RequestOptions) => {
-    const call = callOf(plan, name, input);
-    const valid = call instanceof Promise ? await unlessAborted(call, options ?? {}, giveUpRead) : call;
-    return settle((await target.read(valid, options)) as Outcome);
+  const read = async (call: Call, options: RequestOptions | undefined): Promise<unknown> => {
+    const { envelope } = call;
+    const valid =
+      envelope instanceof Promise ? await unlessAborted(envelope, options ?? {}, giveUpRead) : envelope;
+    const outcome = (await target.read(valid, options)) as Outcome;
+    const again = outcome[0] === 1 ? null : sender.after(call, { message: outcome[1], details: outcome[2] });
+    return again === null ? settle(outcome) : read(again, options);
+  };
+  const reader = (name: string) => (input: unknown, options?: RequestOptions) => {
+    try {
+      return read(sender.callOf(name, input), options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   };
   const watcher = (name: string) => (input: unknown, options?: WatchOptions) => {
-    const prepare = (): DefinedCall | Promise<DefinedCall> => {
+    const watched = (call: Call): WatchedCall => ({
+      envelope:
+        call.envelope instanceof Promise
+          ? unlessAborted(call.envelope, options ?? {}, giveUpRead)
+          : call.envelope,
+      after(refusal) {
+        // A watch can move between members many times, so its changes of format are not counted.
+        const again = sender.after({ ...call, attempts: 0 }, refusal);
+        return again && watched(again);
+      },
+    });
+    const prepare = (): WatchedCall => {
       if (options === undefined && Object(input).signal instanceof AbortSignal)
         throw invalidValue('input', 'has the options of the watch. Pass undefined before them');
-      const call = callOf(plan, name, input);
-      return call instanceof Promise ? unlessAborted(call, options ?? {}, giveUpRead) : call;
+      return watched(sender.callOf(name, input));
     };
     return new QueryWatch(target, name, prepare, options);
   };

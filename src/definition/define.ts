@@ -161,7 +161,7 @@ export function defineStateMachine<
   /** The handlers that read the state. Their `version` shows which migrations it has had. */
   readonly queries: Queries;
   /**
-   * Schemas, by the name of a command or query. They run in the caller, and the handler gets their output.
+   * Schemas, by the name of a command or query. The handler gets their output. With `replicate: 'writes'`, the cluster runs them too, so no caller can skip one.
    */
   readonly inputs?: Inputs;
   /** The handlers that `timers.set` schedules. They follow the rules of commands. */

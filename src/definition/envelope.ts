@@ -5,24 +5,24 @@
 //     a command with an idempotency key   [1, name, input, key, hash of the name and input, lifetime in milliseconds]
 //     the answer to a query               [1, answer], or [0, message, details] for a refusal
 //
-// The first number of a call is its format. Replicas refuse any other, so a later format must wait for an
-// activation.
+// The first number of a call is its format. In format 1, the input is the output of the caller's schema. Format 3 has the same
+// fields, but the input as the caller gave it, so that the replica's own schema converts it. Replicas that replay commands
+// refuse every format but 1, and so do those of 0.11.0. Format 2 is that of writes/entry.ts.
 import { CommandRefused } from '../common/errors.ts';
 import { invalidValue, malformedCall } from './refusals.ts';
 
 declare const brand: unique symbol;
 
 /**
- * A command or query of a defined state machine. Only `bind` makes a value of this type, after the input has passed its schema. A
- * client can still send a call that has passed none (SECURITY.md).
+ * A command or query of a defined state machine. Only `bind` makes a value of this type.
  */
 export interface DefinedCall {
   readonly [brand]: 'call';
 }
 
 export type Envelope =
-  | readonly [format: typeof FORMAT, name: string, input: unknown]
-  | readonly [format: typeof FORMAT, name: string, input: unknown, key: string, hash: number, keepMs: number];
+  | readonly [format: CallFormat, name: string, input: unknown]
+  | readonly [format: CallFormat, name: string, input: unknown, key: string, hash: number, keepMs: number];
 
 /**
  * A refusal travels as data, because a client would get a thrown error as `ReadFailed`, without its details.
@@ -32,6 +32,9 @@ export type Outcome =
   | readonly [isAnswer: 0, message: string, details: unknown];
 
 export const FORMAT = 1;
+export const ORIGINAL_FORMAT = 3;
+export type CallFormat = typeof FORMAT | typeof ORIGINAL_FORMAT;
+
 export const NAME_PATTERN = /^[A-Za-z]\w{0,63}$/;
 export const IDEMPOTENCY_KEY_LENGTH_MAX = 255;
 /** Ten years. The sum with the log's time stays an exact integer. */
@@ -43,13 +46,20 @@ export const KEEP_MS_MAX = 3650 * 86_400_000;
  * @throws CommandRefused
  */
 export function openEnvelope(call: unknown): Envelope {
-  if (!Array.isArray(call) || call[0] !== FORMAT || typeof call[1] !== 'string') throw malformedCall();
-  if (call.length === 3) return call as unknown as Envelope;
+  if (!isEnvelope(call)) throw malformedCall();
+  if (call.length === 3) return call;
   const [, , , key, hash, keepMs] = call;
   const isValid = call.length === 6 && Number.isInteger(hash) && Number.isInteger(keepMs);
   if (!isValid || keepMs < 1 || keepMs > KEEP_MS_MAX) throw malformedCall();
   checkIdempotencyKey(key);
-  return call as unknown as Envelope;
+  return call;
+}
+
+/** Checks only the format and the name. */
+export function isEnvelope(call: unknown): call is Envelope {
+  return (
+    Array.isArray(call) && (call[0] === FORMAT || call[0] === ORIGINAL_FORMAT) && typeof call[1] === 'string'
+  );
 }
 
 /** @throws CommandRefused */

@@ -1,11 +1,19 @@
-import { CommandRefused } from '../common/errors.ts';
+import { CommandFailed, CommandRefused } from '../common/errors.ts';
 import type { TimedMeta } from '../node/base/state-machine.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { isInstance, messageOf } from '../platform/thrown-value.ts';
 import { copyData } from './data.ts';
-import { type Envelope, NAME_PATTERN, type Outcome, openEnvelope, refusalOutcome } from './envelope.ts';
+import {
+  type Envelope,
+  isEnvelope,
+  NAME_PATTERN,
+  type Outcome,
+  openEnvelope,
+  refusalOutcome,
+} from './envelope.ts';
 import { type AnyHandlerMeta, handlerMeta, parseTimerName } from './handler-meta.ts';
 import { EXPIRY_TIMER, IdempotentCalls } from './idempotency.ts';
+import { type CheckedInput, InputChecks } from './input-checks.ts';
 import { migrationMeta, type SetDate } from './migration-meta.ts';
 import type { Handler, Plan } from './plan.ts';
 import { malformedCall, unknownQuery } from './refusals.ts';
@@ -21,14 +29,17 @@ export class Handlers {
   readonly database: Database;
   readonly idempotent: IdempotentCalls;
   readonly slips: Slips;
+  readonly inputs: InputChecks;
   /** The node's `meta` while a handler runs. */
   #current: TimedMeta | null = null;
   readonly #meta: AnyHandlerMeta;
+  readonly #prepared = new WeakMap<Envelope, CheckedInput>();
 
   /** @param slips - A draft shares those of the applied tables. */
   constructor(plan: Plan, slips = new Slips()) {
     this.plan = plan;
     this.slips = slips;
+    this.inputs = new InputChecks(plan);
     this.database = new Database(plan.tables, plan.treeEntriesMax);
     this.database.onLateLoop = (table) => slips.onLateLoop(table);
     this.idempotent = new IdempotentCalls(this.database);
@@ -41,14 +52,21 @@ export class Handlers {
 
   /**
    * @param find - Returns the handler of a command, or throws. It is not called if the idempotency key has a record.
-   * @throws CommandRefused, HandlerThrew, or what `find` throws.
+   * @param checked - Neither is this. Without it, the handler gets the input of the call as it is.
+   * @throws CommandRefused, CommandFailed, HandlerThrew, or what `find` throws.
    */
-  command(call: Envelope, meta: TimedMeta, find: (name: string, meta: TimedMeta) => Handler): unknown {
+  command(
+    call: Envelope,
+    meta: TimedMeta,
+    find: (name: string, meta: TimedMeta) => Handler,
+    checked?: CheckedInput,
+  ): unknown {
     const [, name, input] = call;
     const run = (): unknown => {
       const handler = find(name, meta);
+      const given = checked === undefined ? input : inputOf(name, checked);
       try {
-        return copyData(this.#call(handler, input, meta), 'result');
+        return copyData(this.#call(handler, given, meta), 'result');
       } catch (error) {
         throw failureOf('command', name, error);
       }
@@ -76,12 +94,24 @@ export class Handlers {
     }
   }
 
+  /**
+   * Runs the schema of a query ahead of `query`. Returns a promise, which never rejects, if the query must wait for it.
+   */
+  prepareQuery(query: unknown): Promise<void> | undefined {
+    if (this.plan.inputs.size === 0 || !isEnvelope(query) || this.#prepared.has(query)) return undefined;
+    const checked = this.inputs.check(query);
+    if (checked instanceof Promise) return checked.then((input) => void this.#prepared.set(query, input));
+    this.#prepared.set(query, checked);
+    return undefined;
+  }
+
   query(query: unknown, version: number): Outcome {
     try {
-      const [, name, input] = openEnvelope(query);
+      const call = openEnvelope(query);
+      const [, name] = call;
       const handler = this.plan.queries.get(name);
       if (handler === undefined) throw NAME_PATTERN.test(name) ? unknownQuery(name) : malformedCall();
-      const answer = handler(this.database.tables, input, { version });
+      const answer = handler(this.database.tables, this.#inputOfQuery(call), { version });
       return [1, copyData(synchronous(answer), 'result')];
     } catch (error) {
       if (isInstance(error, CommandRefused)) return refusalOutcome(portable(error));
@@ -121,6 +151,21 @@ export class Handlers {
     }
   }
 
+  #inputOfQuery(call: Envelope): unknown {
+    const checked = this.#prepared.get(call) ?? this.inputs.check(call);
+    this.#prepared.delete(call);
+    if (checked instanceof Promise)
+      throw new TypeError('an asynchronous schema needs the very call that the node passed to query()');
+    try {
+      return checked();
+    } catch (error) {
+      // The answer to a query can only be a value or a refusal.
+      throw isInstance(error, CommandFailed)
+        ? new CommandRefused(error.message, { reason: error.reason })
+        : error;
+    }
+  }
+
   #call(handler: Handler, input: unknown, meta: TimedMeta): unknown {
     this.#current = meta;
     try {
@@ -129,6 +174,14 @@ export class Handlers {
       this.#current = null;
       this.database.throwIfWriteFailed();
     }
+  }
+}
+
+function inputOf(name: string, checked: CheckedInput): unknown {
+  try {
+    return checked();
+  } catch (error) {
+    throw isInstance(error, CommandFailed) ? error : failureOf('schema of', name, error);
   }
 }
 
@@ -152,7 +205,7 @@ function portable({ message, details }: CommandRefused): CommandRefused {
   }
 }
 
-function failureOf(kind: 'command' | 'timer', name: string, cause: unknown): Error {
+function failureOf(kind: 'command' | 'timer' | 'schema of', name: string, cause: unknown): Error {
   if (isInstance(cause, CommandRefused)) return portable(cause);
   return new HandlerThrew(`the ${kind} ${name} threw: ${messageOf(cause)}`, { cause });
 }

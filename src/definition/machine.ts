@@ -115,7 +115,12 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         track: (query, onStale) => database.track(query, onStale),
         attach(waits) {
           database.waits = waits;
+          handlers.inputs.waits = waits;
         },
+        watchReleases: (mayRunPrevious) => {
+          handlers.inputs.trustsOutputs = () => this.#replayed !== null || mayRunPrevious();
+        },
+        prepareQuery: (call) => handlers.prepareQuery(call),
       },
     };
   }

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { type ClientAnswer, decodeClientAnswer } from '../../src/common/client-protocol/client-answer.ts';
 import { encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
-import { NOTICE_ID } from '../../src/common/client-protocol/notice.ts';
 import { hooks, type TimedMeta } from '../../src/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import type { Node, Options } from '../node/nodes.ts';
@@ -205,7 +204,7 @@ it('a replica that is cut off from its leader ends its streams, and refuses new 
     const outcomes: ClientAnswer[] = [];
     const receive = (message: Uint8Array): void => {
       const answer = decodeClientAnswer(message);
-      if ('id' in answer && answer.id !== NOTICE_ID) outcomes.push(answer);
+      if ('id' in answer) outcomes.push(answer);
     };
     const to = { id: follower.id, address: follower.id };
     const channel = cluster.clientPlatform.dial(

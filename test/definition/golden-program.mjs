@@ -2,7 +2,7 @@
 // Never change the definition or the calls: add a new program for a new format.
 import { createHash } from 'node:crypto';
 import { msgpackCodec } from '../../dist/src/common/codec/command-codec.js';
-import { callOf } from '../../dist/src/definition/calls.js';
+import { callOf } from '../../dist/src/definition/call-sender.js';
 import { planOfDefinition } from '../../dist/src/definition/define.js';
 import {
   CommandRefused,
@@ -69,7 +69,7 @@ const machine = definition.create();
 const versions = new AppliedVersions(machine[hooks]);
 const timed = new TimedState(machine[hooks], versions);
 const hex = (bytes) => Buffer.from(bytes).toString('hex');
-const encode = (...call) => codec.encode(callOf(planOfDefinition(definition), ...call));
+const encode = (...call) => codec.encode(callOf(planOfDefinition(definition), ...call).envelope);
 const lines = [];
 let index = 0;
 const next = () => ({ index: ++index, term: 1 });

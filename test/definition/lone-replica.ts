@@ -1,5 +1,5 @@
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
-import { callOf } from '../../src/definition/calls.ts';
+import { callOf } from '../../src/definition/call-sender.ts';
 import { planOfDefinition } from '../../src/definition/define.ts';
 import { hooks } from '../../src/index.ts';
 import { definedHooksOf } from '../../src/node/base/defined-hooks.ts';
@@ -50,7 +50,7 @@ export class LoneReplica {
   }
 
   encode(name: string, input?: unknown, key?: string): Uint8Array {
-    return codec.encode(callOf(this.#plan, name, input, key));
+    return codec.encode(callOf(this.#plan, name, input, key, 1).envelope);
   }
 
   call(name: string, input?: unknown, key?: string) {

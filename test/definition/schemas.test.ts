@@ -25,10 +25,10 @@ it.each(['writes', 'commands'])(
   },
 );
 
-function recorded(inputs) {
+function recorded(inputs, replicate = 'writes') {
   const sent = [];
   const send = async (call) => [1, sent.push(call[1])];
-  return { sent, api: shop({ inputs }).bind({ propose: send, read: send }) };
+  return { sent, api: shop({ inputs, replicate }).bind({ propose: send, read: send }) };
 }
 
 it('a call with a synchronous schema is sent at once, also behind an asynchronous one', async () => {
@@ -63,8 +63,8 @@ it('a call keeps its input if the caller changes that while an asynchronous sche
   }
 });
 
-it('an asynchronous schema can turn an instance of a class into data', async () => {
-  const { api, sent } = recorded({ put: schemaOf(async (url) => ({ value: url.href })) });
+it('with replayed commands, an asynchronous schema can turn an instance of a class into data', async () => {
+  const { api, sent } = recorded({ put: schemaOf(async (url) => ({ value: url.href })) }, 'commands');
   await api.put(new URL('https://example.org'));
   expect(sent).toEqual(['put']);
 });

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
-import { type DefinedCall, type Envelope, settle } from '../../../src/definition/envelope.ts';
+import { type DefinedCall, type Envelope, FORMAT, settle } from '../../../src/definition/envelope.ts';
 import { EXPIRY_TIMER } from '../../../src/definition/idempotency.ts';
 import { DefinedMachine, type MachineInternals } from '../../../src/definition/machine.ts';
 import { type Options, planOf } from '../../../src/definition/plan.ts';
@@ -142,6 +142,7 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
 
   apply(command: DefinedCall, meta: ApplyMeta): unknown {
     const call = command as unknown as Envelope;
+    if (call[0] !== FORMAT) return this.applyMalformed(command, meta);
     const [expected, isRepeated] = this.model.apply(call, meta as TimedMeta);
     this.checker.onApplied((call[2] as Transfer).request, expected);
     const what = `${isRepeated ? 'the repeated ' : ''}${call[1]} at entry ${meta.index}`;
@@ -192,6 +193,12 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
 
   async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
     await this.load(JSON.parse((await bytesOf(chunks)).toString()), meta);
+  }
+
+  protected applyMalformed(command: DefinedCall, meta: ApplyMeta): unknown {
+    const expected = { refusal: 'malformed' };
+    this.checker.onApplied(((command as unknown as Envelope)[2] as Transfer).request, expected);
+    return this.compare(`the call at entry ${meta.index}`, expected, () => this.machine.apply(command, meta));
   }
 
   protected onMigrated(version: number): void {

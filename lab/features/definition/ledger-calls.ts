@@ -23,6 +23,8 @@ export class LedgerCalls {
   readonly #random: Random;
   /** The callers always have the latest code, so they also send commands that are not active yet. */
   readonly #ledger: ReturnType<typeof defineLedger>;
+  /** This caller first sends the output of its schema, as one of release 0.11.0 does. */
+  readonly #converting: ReturnType<typeof defineLedger>;
   readonly #names: readonly string[];
   readonly #recent: Request[] = [];
   #requests = 0;
@@ -31,15 +33,15 @@ export class LedgerCalls {
     this.#checker = checker;
     this.#random = random;
     const plain = ledgerOptions({ min: 1, max: 3 }, checker.idempotencyMs);
-    this.#ledger = defineLedger(
-      hasNewCommand ? erraticOptions(plain, true, { draw: null, bonusOf: () => 0 }) : plain,
-    );
+    const latest = hasNewCommand ? erraticOptions(plain, true, { draw: null, bonusOf: () => 0 }) : plain;
+    this.#ledger = defineLedger(latest);
+    this.#converting = defineLedger({ ...latest, replicate: 'commands', tables: plain.tables });
     this.#names = hasNewCommand ? [...NAMES, NEW_COMMAND] : NAMES;
   }
 
   /** Makes one call. It rejects only with an error that no fault explains. */
   async make(target: CallTarget, timeoutMs: number): Promise<void> {
-    const calls = this.#ledger.bind(target);
+    const calls = (this.#random.integer(0, 3) === 0 ? this.#converting : this.#ledger).bind(target);
     try {
       if (this.#random.integer(0, 6) === 0) await this.#read(calls.account, timeoutMs);
       else await this.#propose(calls, timeoutMs);

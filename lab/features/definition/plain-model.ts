@@ -77,7 +77,12 @@ export class PlainModel {
    * @param ofLeader - The leader's active commands, if the cluster replicates writes. Any other then fails, without a record.
    * @returns the outcome, and whether it is that of an earlier attempt.
    */
-  apply(envelope: Envelope, meta: TimedMeta, ofLeader?: readonly string[]): [Outcome, boolean] {
+  apply(
+    envelope: Envelope,
+    meta: TimedMeta,
+    ofLeader?: readonly string[],
+    isOutdated = false,
+  ): [Outcome, boolean] {
     const { name, input, key, keepMs } = fieldsOf(envelope);
     const { calls } = this.state;
     for (const [old, { until }] of Object.entries(calls)) if (until <= meta.time) delete calls[old];
@@ -89,6 +94,7 @@ export class PlainModel {
       ];
     const active: readonly string[] = ofLeader ?? commandsOf(meta.version as number);
     const isActive = active.includes(name);
+    if (isActive && isOutdated) return [{ refusal: 'outdated-caller' }, false];
     const outcome = isActive
       ? this.#run(this.#options.commands[name] as Handler, copy(input), meta)
       : { refusal: 'unknown-command' };

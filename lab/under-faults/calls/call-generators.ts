@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { CommandRefused, InvalidOptions } from '../../../src/common/errors.ts';
-import { callOf } from '../../../src/definition/calls.ts';
+import { callOf } from '../../../src/definition/call-sender.ts';
+import { type CallFormat, FORMAT, ORIGINAL_FORMAT } from '../../../src/definition/envelope.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
 import { print, printedAsCall } from '../instance/print.ts';
 import { SKIPPED_IN_ROW_MAX } from '../proposable-commands.ts';
@@ -60,20 +61,29 @@ export class CallGenerators {
         if (this.#skips.get(name) !== null) this.#skips.set(name, why);
       },
     };
-    const draw = (input: unknown): unknown =>
-      drawnCall(source, input, (given) => callOrRefusal(plan, name, given));
+    const plans = deployed?.[section].has(name) ? [plan, deployed] : [plan];
+    const leadersConvert = [plan, deployed ?? plan].every(({ options }) => options.replicate === 'writes');
+    const callFor = (given: unknown, isOldCaller: boolean): unknown => {
+      const [current, previous] = plans.map((one) => callOrRefusal(one, name, given, FORMAT));
+      const isAwaited = current instanceof Promise || previous instanceof Promise;
+      // The lab cannot simulate the waits of an asynchronous schema, so the call then carries that schema's output.
+      if (leadersConvert && !isAwaited)
+        return callOrRefusal(
+          current instanceof CommandRefused ? (plans[1] ?? plan) : plan,
+          name,
+          given,
+          ORIGINAL_FORMAT,
+        );
+      return previous === undefined ? current : eitherCall(current, previous, isOldCaller);
+    };
+    const draw = (input: unknown): unknown => drawnCall(source, input, (given) => callFor(given, false));
     const drawMixed = ([input, isOldCaller]: [unknown, boolean]): unknown =>
-      drawnCall(source, input, (given) =>
-        eitherCall(
-          callOrRefusal(plan, name, given),
-          callOrRefusal(deployed as Plan, name, given),
-          isOldCaller,
-        ),
-      );
+      drawnCall(source, input, (given) => callFor(given, isOldCaller));
     this.#generated.add(name);
-    const calls = deployed?.[section].has(name)
-      ? fc.tuple(inputs, fc.boolean()).map(drawMixed, (call) => [inputOf(call, name), true])
-      : inputs.map(draw, (call) => inputOf(call, name));
+    const calls =
+      plans.length > 1
+        ? fc.tuple(inputs, fc.boolean()).map(drawMixed, (call) => [inputOf(call, name), true])
+        : inputs.map(draw, (call) => inputOf(call, name));
     return withoutRefusals(calls, source);
   }
 }
@@ -127,9 +137,9 @@ function eitherCall(current: unknown, previous: unknown, isOldCaller: boolean): 
   return printedAsCall(previous, ' from a caller with the previous schema');
 }
 
-function callOrRefusal(plan: Plan, name: string, input: unknown): unknown {
+function callOrRefusal(plan: Plan, name: string, input: unknown, format: CallFormat): unknown {
   try {
-    const call: unknown = callOf(plan, name, input);
+    const call: unknown = callOf(plan, name, input, undefined, format).envelope;
     return call instanceof Promise ? call.then(printedAsCall, onlyRefusal) : printedAsCall(call);
   } catch (error) {
     return onlyRefusal(error);

@@ -246,13 +246,15 @@ export class ReplicaMachine {
 
 /**
  * Keeps the node from pausing a definition's migration between slices, which would look like a wait of the user's code. The node
- * also prints no warnings of the definition, because the test reports them once.
+ * also prints no warnings of the definition, because the test reports them once. A call that carries a schema's output passes as it is.
  */
 function withoutNodeServices(given: StateMachineHooks): StateMachineHooks {
   const defined = definedHooksOf(given);
   return {
     ...given,
-    ...(defined && { [definedKey]: { ...defined, attach: (): void => {}, warnings: () => [] } }),
+    ...(defined && {
+      [definedKey]: { ...defined, attach: (): void => {}, watchReleases: (): void => {}, warnings: () => [] },
+    }),
   };
 }
 

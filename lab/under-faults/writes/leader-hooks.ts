@@ -76,11 +76,15 @@ function wrapDraft(
     reset: () => draft.reset(),
     digest: () => draft.digest(),
     correct: (call, index) => forNode(draft.correct(call, index), TIMER_OPERATION),
-    run(sent, index, isInSession) {
-      const call = userBytes(sent);
+    // The test has awaited every asynchronous schema when it made the call (call-generators.ts).
+    mayAwaitSchemas: false,
+    prepare: () => null,
+    open: (sent, isInSession) => (index) => {
       const step = { operation: operationOf(sent) };
       onStep(step, index);
-      const evaluated = withEnvironment(environment, () => draft.run(call, index, isInSession));
+      const evaluated = withEnvironment(environment, () =>
+        runCall(draft, userBytes(sent), index, isInSession),
+      );
       const fault = handlerFault(evaluated, code);
       if (fault !== null) onFault(fault, step);
       return forNode(evaluated, step.operation);
@@ -93,6 +97,15 @@ function wrapDraft(
       return forNode(evaluated, TIMER_OPERATION);
     },
   };
+}
+
+export function runCall(draft: Draft, call: Uint8Array, index: Index, isInSession: boolean): Evaluated {
+  const opened = draft.open(call, isInSession);
+  if (opened === null)
+    throw new TypeError(
+      'a schema returned a promise for an input that it had validated synchronously before',
+    );
+  return opened(index);
 }
 
 function forNode(evaluated: Evaluated, operation: number): Evaluated {

@@ -11,6 +11,7 @@ import type { Instance } from '../instance/instance.ts';
 import { settled } from '../instance/settle.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 import { handlerFault, migrationFault, timerFault } from './faults.ts';
+import { runCall } from './leader-hooks.ts';
 
 export interface RepeatedChance {
   readonly environment: Environment;
@@ -79,7 +80,7 @@ export class StandaloneLeader {
   run(call: Uint8Array, index: Index, repeated?: RepeatedChance): Promise<Uint8Array> {
     const environment = repeated && this.#capturing(repeated.environment);
     this.#seed = repeated?.seed;
-    const evaluated = this.#evaluate(() => this.#draft.run(call, index, false), environment);
+    const evaluated = this.#evaluate(() => runCall(this.#draft, call, index, false), environment);
     this.#seed = undefined;
     return this.#entryOf(evaluated, handlerFault(evaluated, this.instance.code));
   }

@@ -1,7 +1,7 @@
 import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
 import { withRemedy } from '../../node/base/defined-hooks.ts';
 import type { Migration, TimedMeta } from '../../node/base/state-machine.ts';
-import { NAME_PATTERN, openEnvelope } from '../envelope.ts';
+import { FORMAT, NAME_PATTERN, openEnvelope } from '../envelope.ts';
 import { parseTimerName } from '../handler-meta.ts';
 import { type Handlers, HandlerThrew } from '../handlers.ts';
 import { needsWrites } from '../migration-meta.ts';
@@ -24,6 +24,8 @@ export class ReplayedCommands {
 
   apply(command: unknown, meta: TimedMeta): unknown {
     try {
+      // No schema runs in a replay, because a stricter one would change what old commands did.
+      if (Object(command)[0] !== FORMAT) throw malformedCall();
       const result = this.#handlers.command(openEnvelope(command), meta, this.#find);
       this.#handlers.idempotent.startTimer(meta);
       return result;

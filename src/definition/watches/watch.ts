@@ -1,11 +1,12 @@
 // The caller's side of `query.watch`. The node or client does the waiting and sharing (common/watches), and this file the encoding.
 import { msgpackCodec, untrustedMsgpackCodec } from '../../common/codec/command-codec.ts';
-import { InvalidOptions } from '../../common/errors.ts';
+import { CommandRefused, InvalidOptions } from '../../common/errors.ts';
 import type { SubscribeOptions, Subscription } from '../../common/subscriptions/subscription.ts';
 import type { WatchingOptions } from '../../common/watches/feeds.ts';
 import { type WatchedResult, watchedCall } from '../../common/watches/protocol.ts';
 import { ownCopy } from '../../platform/bytes/own-copy.ts';
 import { type OptionTable, unchecked, validateOptions } from '../../raft/option-validation.ts';
+import { ATTEMPTS_MAX } from '../call-sender.ts';
 import { type DefinedCall, type Outcome, settle } from '../envelope.ts';
 import { nextShared, share } from './shared-value.ts';
 
@@ -35,8 +36,12 @@ interface WatchTarget {
   subscribe(stream: string, options?: SubscribeOptions): Subscription<unknown>;
 }
 
-/** Returns the query as it travels, and a promise only if its schema does. */
-type Prepare = () => DefinedCall | Promise<DefinedCall>;
+/** One attempt at the watched query. See `CallSender`. */
+export interface WatchedCall {
+  readonly envelope: DefinedCall | Promise<DefinedCall>;
+  /** Returns the next attempt if the refusal concerns only the format of the call, and otherwise null. */
+  after(refusal: CommandRefused): WatchedCall | null;
+}
 
 const DONE = Object.freeze({ done: true, value: undefined });
 const watchOptions: OptionTable<WatchOptions> = { signal: unchecked, timeoutMs: unchecked };
@@ -51,19 +56,20 @@ export class QueryWatch implements Watch<unknown> {
   readonly #name: string;
   readonly #options: WatchOptions;
   /** The input is copied at once, but its refusal waits for the loop. */
-  readonly #call: Promise<DefinedCall>;
+  #call: Promise<WatchedCall>;
   #opening: Promise<void> | null = null;
   #results: Subscription<WatchedResult> | null = null;
   #isEnded = false;
 
-  constructor(target: WatchTarget, name: string, prepare: Prepare, options: WatchOptions = {}) {
+  constructor(target: WatchTarget, name: string, prepare: () => WatchedCall, options: WatchOptions = {}) {
     this.#target = target;
     this.#name = name;
     this.#options = options;
     this.#call = new Promise((resolve) => {
       const problems = validateOptions(options, watchOptions);
       if (problems.length > 0) throw new InvalidOptions(problems);
-      resolve(prepare());
+      const call = prepare();
+      resolve(Promise.resolve(call.envelope).then(() => call));
     });
     this.#call.catch(() => {});
   }
@@ -78,16 +84,41 @@ export class QueryWatch implements Watch<unknown> {
 
   async #next(take: (result: WatchedResult) => unknown): Promise<IteratorResult<unknown>> {
     try {
-      if (this.#results === null && !this.#isEnded) {
-        this.#opening ??= this.#open();
-        await this.#opening;
+      for (let attempts = 1; ; attempts += 1) {
+        const next = await this.#nextResult();
+        try {
+          return next === null ? DONE : { done: false, value: take(next) };
+        } catch (error) {
+          await this.#changeFormat(error, attempts);
+        }
       }
-      const next = await this.#results?.next();
-      return next === undefined || next.done === true ? DONE : { done: false, value: take(next.value.event) };
     } catch (error) {
       await this.return();
       throw error;
     }
+  }
+
+  async #nextResult(): Promise<WatchedResult | null> {
+    if (this.#results === null && !this.#isEnded) {
+      this.#opening ??= this.#open();
+      await this.#opening;
+    }
+    const results = this.#results;
+    const next = await results?.next();
+    if (next !== undefined && next.done !== true) return next.value.event;
+    // Another call of `next` has replaced the subscription.
+    return results === this.#results || this.#isEnded ? null : this.#nextResult();
+  }
+
+  /** @throws the error, unless it asks for the other format. */
+  async #changeFormat(error: unknown, attempts: number): Promise<void> {
+    const call = await this.#call;
+    const again = error instanceof CommandRefused && attempts < ATTEMPTS_MAX ? call.after(error) : null;
+    if (again === null) throw error;
+    this.#call = Promise.resolve(again);
+    this.#results?.close();
+    this.#results = null;
+    this.#opening = null;
   }
 
   async return(): Promise<IteratorResult<unknown>> {
@@ -106,7 +137,7 @@ export class QueryWatch implements Watch<unknown> {
   }
 
   async #open(): Promise<void> {
-    const call = await this.#call;
+    const call = await (await this.#call).envelope;
     if (this.#isEnded) return;
     const { signal, timeoutMs } = this.#options;
     const options: WatchingOptions = { signal, timeoutMs, [watchedCall]: ownCopy(calls.encode(call)) };

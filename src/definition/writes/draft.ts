@@ -1,6 +1,6 @@
 import { type CommandCodec, logCodec, untrustedMsgpackCodec } from '../../common/codec/command-codec.ts';
 import { CommandFailed, CommandRefused } from '../../common/errors.ts';
-import type { Draft, DraftContext, Evaluated, OperatorCall } from '../../node/base/evaluation.ts';
+import type { Draft, DraftContext, Evaluated, OpenedCall, OperatorCall } from '../../node/base/evaluation.ts';
 import { asError } from '../../platform/thrown-value.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { CORRECTION, correctRow, refusalOfCorrection } from '../admin/corrections.ts';
@@ -9,12 +9,14 @@ import { type Envelope, NAME_PATTERN, type Outcome, openEnvelope, refusalOutcome
 import { parseTimerName } from '../handler-meta.ts';
 import { Handlers } from '../handlers.ts';
 import { EXPIRY_TIMER } from '../idempotency.ts';
+import type { CheckedInput, InputChecks } from '../input-checks.ts';
 import type { Handler } from '../plan.ts';
 import { inactiveCommand, malformedCall } from '../refusals.ts';
 import type { Database } from '../tables/database.ts';
 import { hashData } from '../tables/row-writer.ts';
 import { digestOf } from '../tables/snapshot.ts';
 import type { Store, Write } from '../tables/store.ts';
+import { AwaitedInputs } from './awaited-inputs.ts';
 import { DatedTimers } from './dated-timers.ts';
 import { DraftMeta } from './draft-meta.ts';
 import { ENTRY_FORMAT, failureOutcome, isEvent, type WritesEntry } from './entry.ts';
@@ -28,6 +30,11 @@ interface Head {
   readonly handler: string;
   readonly hash: number;
   readonly codec: CommandCodec<unknown>;
+}
+
+interface Decoded {
+  readonly call: Envelope | CommandRefused;
+  readonly hash: number;
 }
 
 const EXPIRED_WHILE_SHORT = 100;
@@ -53,11 +60,14 @@ export class TableDraft implements Draft {
   readonly #meta: DraftMeta;
   readonly #shortages: ShortageRules;
   readonly #codec = logCodec();
+  readonly #inputs: InputChecks;
+  readonly #awaited = new AwaitedInputs((bytes) => this.#checkAhead(bytes));
   #writes: Write[] = [];
 
   constructor(applied: Handlers, context: DraftContext) {
     this.#applied = applied.database;
     this.#context = context;
+    this.#inputs = applied.inputs;
     this.#handlers = new Handlers(applied.plan, applied.slips);
     this.#database = this.#handlers.database;
     this.#retries = new TimerRetries(this.#database);
@@ -77,9 +87,32 @@ export class TableDraft implements Draft {
     return digestOf(this.#database);
   }
 
-  run(bytes: Uint8Array, index: Index, isInSession: boolean): Evaluated {
+  get mayAwaitSchemas(): boolean {
+    return this.#inputs.isAsynchronous;
+  }
+
+  prepare(member: string, calls: readonly Uint8Array[]): Promise<unknown> | null {
+    return this.#awaited.prepare(member, calls);
+  }
+
+  open(bytes: Uint8Array, isInSession: boolean): OpenedCall | null {
+    const { call, hash } = this.#decode(bytes, isInSession);
+    const input =
+      call instanceof CommandRefused ? undefined : (this.#awaited.take(bytes) ?? this.#inputs.check(call));
+    return input instanceof Promise ? null : (index) => this.#run({ call, hash, input }, index, isInSession);
+  }
+
+  #checkAhead(bytes: Uint8Array): ReturnType<InputChecks['check']> | null {
+    const { call } = this.#decode(bytes, false);
+    return call instanceof CommandRefused ? null : this.#inputs.check(call);
+  }
+
+  #run(
+    { call, hash, input }: Decoded & { readonly input: CheckedInput | undefined },
+    index: Index,
+    isInSession: boolean,
+  ): Evaluated {
     this.#begin(index);
-    const { call, hash } = this.#open(bytes, isInSession);
     const codec = isInSession ? sessionCodec : this.#codec;
     if (call instanceof CommandRefused) {
       const head = { handler: '', hash, codec };
@@ -92,7 +125,7 @@ export class TableDraft implements Draft {
     try {
       return this.#end(
         head,
-        this.#attempt(head, () => this.#command(call)),
+        this.#attempt(head, () => this.#command(call, input)),
       );
     } catch (thrown) {
       const error = asError(thrown);
@@ -156,10 +189,7 @@ export class TableDraft implements Draft {
   }
 
   /** Any process may have sent the bytes. */
-  #open(
-    bytes: Uint8Array,
-    isInSession: boolean,
-  ): { readonly call: Envelope | CommandRefused; readonly hash: number } {
+  #decode(bytes: Uint8Array, isInSession: boolean): Decoded {
     let hash = 0;
     try {
       const decoded = this.#codec.decode(bytes);
@@ -200,15 +230,15 @@ export class TableDraft implements Draft {
     }
   }
 
-  #command(call: Envelope): Outcome {
-    const outcome = this.#shortages.command(this.#context.shortage(), () => this.#outcomeOf(call));
+  #command(call: Envelope, input: CheckedInput | undefined): Outcome {
+    const outcome = this.#shortages.command(this.#context.shortage(), () => this.#outcomeOf(call, input));
     if (outcome[0] === 1) this.#handlers.idempotent.startTimer(this.#meta);
     return outcome;
   }
 
-  #outcomeOf(call: Envelope): Outcome {
+  #outcomeOf(call: Envelope, input: CheckedInput | undefined): Outcome {
     try {
-      return [1, this.#handlers.command(call, this.#meta, this.#find)];
+      return [1, this.#handlers.command(call, this.#meta, this.#find, input)];
     } catch (error) {
       if (!(error instanceof CommandRefused)) throw error;
       this.#meta.drop();

@@ -34,6 +34,10 @@ export interface DefinedHooks {
    */
   readonly checkTimer: (name: string) => void;
   attach(waits: Waits): void;
+  /** @param mayRunPrevious - Whether a member of the previous release may be running. Each boot replaces it. */
+  watchReleases(mayRunPrevious: () => boolean): void;
+  /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */
+  prepareQuery(call: unknown): Promise<void> | undefined;
   /** Describes slips in this code, and where it disagrees with the applied state. A text stays the same while its cause lasts. */
   warnings(): string[];
   /** Estimates the memory of the rows and the idempotency records. */

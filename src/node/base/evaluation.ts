@@ -17,8 +17,8 @@ export interface EvaluationHooks {
   draft(context: DraftContext): Draft;
   /** Whether a decoded entry of a session is the result of a decoded call. */
   isEntryOf(entry: unknown, call: unknown): boolean;
-  /** Returns null if the entry must be decoded as a whole. A definition from an earlier copy of Kontiki lacks this hook. */
-  readonly split?: (entry: Uint8Array) => SplitEntry | null;
+  /** Returns null if the entry must be decoded as a whole. */
+  readonly split: (entry: Uint8Array) => SplitEntry | null;
   /** Returns the records with the writes of the migration that was just tried. They precede its activation. */
   takeMigration(): readonly Uint8Array[];
   /** Applies one of those records. */
@@ -63,7 +63,12 @@ export interface Draft {
   readonly dates: PendingDates;
   /** Makes the copy equal to the applied state, in constant time. */
   reset(): void;
-  run(call: Uint8Array, index: Index, isInSession: boolean): Evaluated;
+  /** Decodes a call and runs its schema, without changing the copy. Returns null if the call must first pass `prepare`. */
+  open(call: Uint8Array, isInSession: boolean): OpenedCall | null;
+  /** Whether `open` can return null. It becomes true when that first happens, at the latest. */
+  readonly mayAwaitSchemas: boolean;
+  /** Starts the asynchronous schemas of a member's next calls. Returns a promise, which never rejects, unless all have finished. */
+  prepare(member: string, calls: readonly Uint8Array[]): Promise<unknown> | null;
   /** The entry cancels the timer, or sets it again. */
   fire(timer: string, index: Index): Evaluated;
   /** Makes an operator's correction, or imports a batch of rows. If that is impossible, the entry holds a refusal. */
@@ -71,6 +76,9 @@ export interface Draft {
   /** Returns the `digest` that a replica has once it has applied the entries so far. */
   digest(): string;
 }
+
+/** Runs the handler of a call, as the entry with this index. */
+export type OpenedCall = (index: Index) => Evaluated;
 
 /** The timers that wait for the leader's wall clock. The state machine stores them, and `Draft.fire` runs them. */
 export interface PendingDates {

@@ -72,7 +72,7 @@ interface ReadArguments<Query, Answer> {
 
 /** A caller's query that has not been answered yet. */
 export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
-  readonly query: Query;
+  query: Query;
   /** The caller's async context, in which the state machine's `query` runs. */
   readonly context = new AsyncResource('KontikiRead');
   readonly request: Request<Answer>;

@@ -15,10 +15,11 @@ import { Slices } from '../../platform/slices.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { channels } from '../base/channels.ts';
+import { type DefinedHooks, definedHooksOf } from '../base/defined-hooks.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { Observer } from '../base/observation.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
-import type { hooks, StateMachine } from '../base/state-machine.ts';
+import { hooks, type StateMachine } from '../base/state-machine.ts';
 import type { Applier } from '../state/applier.ts';
 import type { ProposalLimits } from './proposals/proposal-queue.ts';
 import { LazyQueryContext, takesQueryContext } from './query-context.ts';
@@ -68,6 +69,7 @@ export class ReadQueue<Query, Answer> {
   readonly #limits: ReadLimits;
   readonly #stateMachine: Queried<Query, Answer>;
   readonly #passesContext: boolean;
+  readonly #defined: DefinedHooks | undefined;
   readonly #applier: ReadQueueParts['applier'];
   readonly #replica: ReadQueueParts['replica'];
   readonly #instruments: Instruments;
@@ -117,6 +119,7 @@ export class ReadQueue<Query, Answer> {
     this.#limits = limits;
     this.#stateMachine = stateMachine;
     this.#passesContext = takesQueryContext(stateMachine);
+    this.#defined = definedHooksOf(stateMachine[hooks]);
     this.#applier = parts.applier;
     this.#replica = parts.replica;
     this.#instruments = instruments;
@@ -481,7 +484,7 @@ export class ReadQueue<Query, Answer> {
    */
   #answer(read: QueuedRead<Query, Answer>): void {
     const { context, request } = read;
-    if (request.settled) return;
+    if (request.settled || this.#mustWait(read)) return;
     const index = this.#applier.readableIndex ?? 0;
     this.#highestQueried = Math.max(this.#highestQueried, index);
     if (read.observedId > 0) this.#observer?.({ kind: 'read-answered', readId: read.observedId, index });
@@ -501,6 +504,26 @@ export class ReadQueue<Query, Answer> {
     } catch (error) {
       read.failInQuery(error);
     }
+  }
+
+  /** Lets a definition run the query's schema. If that takes a while, the read is answered afterwards, from a later state. */
+  #mustWait(read: QueuedRead<Query, Answer>): boolean {
+    if (this.#defined === undefined || read.query instanceof Inspection) return false;
+    try {
+      if (read.query instanceof EncodedQuery) read.query = read.query.decode() as Query;
+    } catch (error) {
+      read.failInQuery(error);
+      return true;
+    }
+    const prepared = this.#defined.prepareQuery(read.query);
+    if (prepared === undefined) return false;
+    this.#answering.add(read);
+    void prepared.then(() => {
+      if (!this.#answering.delete(read)) return;
+      this.#due.push(read);
+      this.#continueLater();
+    });
+    return true;
   }
 
   #query(read: QueuedRead<Query, Answer>): Answer | Promise<Answer> {

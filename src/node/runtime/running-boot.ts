@@ -124,6 +124,7 @@ export class RunningBoot {
         parts,
       );
     const { defined } = parts.versions;
+    defined?.watchReleases(() => this.releases.mayRunPrevious());
     const { heapCheck } = this;
     if (heapCheck !== null) defined?.evaluation?.limitRows(() => heapCheck.rowHeapMax());
     const path = buildLeaderPath(parts, {

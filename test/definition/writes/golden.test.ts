@@ -60,7 +60,7 @@ async function record() {
     ['later', ['bug', 'b', 5]],
   ];
   const entries = [
-    ...calls.map((call, at) => draft.run(replica.encode(...call), at, at % 2 === 0).entry),
+    ...calls.map((call, at) => draft.open(replica.encode(...call), at % 2 === 0)(at).entry),
     ...['bump:a', 'bug:b'].map((timer) => draft.fire(timer, 0).entry),
   ];
   const outcomes = entries.map((entry) => outcomeOf(replica, entry));
@@ -128,7 +128,7 @@ it('a timer with a date is written as in its golden file, and comes back from th
     shortage: () => null,
   });
   draft.reset();
-  const { entry } = draft.run(replica.encode('later', ['bump', 'é', new Date(2e12)]), 1, false);
+  const { entry } = draft.open(replica.encode('later', ['bump', 'é', new Date(2e12)]), false)(1);
   replica.apply(entry);
   const written = { entry: hex(entry), snapshot: hex(Buffer.concat([...replica.machine.snapshot()])) };
   const file = await goldenFile(

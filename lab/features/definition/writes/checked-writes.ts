@@ -1,5 +1,5 @@
 import type { VersionRange } from '../../../../src/common/status/node-status.ts';
-import type { DefinedCall, Envelope } from '../../../../src/definition/envelope.ts';
+import { type DefinedCall, type Envelope, FORMAT } from '../../../../src/definition/envelope.ts';
 import { EXPIRY_TIMER } from '../../../../src/definition/idempotency.ts';
 import { definedKey } from '../../../../src/node/base/defined-hooks.ts';
 import type { EvaluationHooks } from '../../../../src/node/base/evaluation.ts';
@@ -8,7 +8,14 @@ import { CheckedLedger, type LedgerChecker, whenSettled } from '../checked-ledge
 import { commandsOf, ledgerOptions, type Transfer } from '../ledger.ts';
 import { type Emitted, type Outcome, outcomeOf } from '../plain-model.ts';
 import { bonusIn, type DrawSource, type ErraticDb, erraticOptions, NEW_COMMAND } from './erratic-ledger.ts';
-import { type HandlerRun, type HandlerRuns, isNumbered, type NumberedEntry } from './handler-runs.ts';
+import {
+  type HandlerRun,
+  type HandlerRuns,
+  isNumbered,
+  isOfOldRelease,
+  type NumberedEntry,
+} from './handler-runs.ts';
+import { CONVERTING_COMMANDS, converted } from './ledger-schema.ts';
 import { correctModel, importIntoModel } from './row-operator.ts';
 
 /**
@@ -36,7 +43,8 @@ export class CheckedWrites extends CheckedLedger {
     this.#since = since;
     this.#ofModel = ofModel;
     const evaluation = runs.recording(this.internals.evaluation as EvaluationHooks, isEdited, ofMachine);
-    Object.assign(this[hooks], { [definedKey]: { ...this.internals, evaluation } });
+    this.internals.watchReleases(() => runs.hasOldRelease);
+    Object.assign(this[hooks], { [definedKey]: { ...this.internals, evaluation, watchReleases: () => {} } });
   }
 
   override apply(command: DefinedCall, meta: ApplyMeta): unknown {
@@ -45,9 +53,7 @@ export class CheckedWrites extends CheckedLedger {
     // Code without the option can append calls, if it is elected before it has applied the activation.
     if (!this.#runs.termsOfOldCode.has(meta.term))
       this.checker.report(`entry ${meta.index} holds a call that its leader has not run`);
-    const expected = { refusal: 'malformed' };
-    this.checker.onApplied(((command as unknown as Envelope)[2] as Transfer).request, expected);
-    return this.compare(`the call at entry ${meta.index}`, expected, () => this.machine.apply(command, meta));
+    return this.applyMalformed(command, meta);
   }
 
   /** The first step of an activation applies the writes of all its steps, so the model catches up only at the last. */
@@ -87,7 +93,8 @@ export class CheckedWrites extends CheckedLedger {
   }
 
   /** Runs the handler on the model. Returns the outcome of its entry, or null for a timer that is not due. */
-  #repeat({ cause, draw }: HandlerRun, meta: TimedMeta): Outcome | null {
+  #repeat(run: HandlerRun, meta: TimedMeta): Outcome | null {
+    const { cause, draw } = run;
     this.model.emitted = [];
     this.model.checksUnique = draw.isEdited;
     // The model has no limit on sizes, and a handler that exceeds the limit must end like one that throws.
@@ -100,15 +107,27 @@ export class CheckedWrites extends CheckedLedger {
         this.checker.onApplied(cause.request, outcome);
         return outcome;
       }
-      const commands = [...commandsOf(meta.version as number), ...(draw.isEdited ? [NEW_COMMAND] : [])];
-      const [outcome] = this.model.apply(cause, meta, commands);
-      const { request } = cause[2] as Transfer;
-      this.checker.onApplied(request, outcome);
-      if (cause.length === 3) this.checker.onAppliedWithoutKey(request, meta.index);
+      const outcome = isOfOldRelease(run)
+        ? { refusal: 'malformed' }
+        : this.#repeatCall(cause, draw.isEdited, meta);
+      this.checker.onApplied((cause[2] as Transfer).request, outcome);
       return outcome;
     } finally {
       this.#ofModel.draw = null;
     }
+  }
+
+  /** The model's handler gets the input as it is after exactly one conversion. */
+  #repeatCall(call: Envelope, isEdited: boolean, meta: TimedMeta): Outcome {
+    const [format, name, given, ...keyed] = call;
+    const sent = given as Transfer;
+    const output = CONVERTING_COMMANDS.includes(name) ? converted(sent) : sent;
+    const isOutdated = format === FORMAT && output !== sent && !this.#runs.hasOldRelease;
+    const commands = [...commandsOf(meta.version as number), ...(isEdited ? [NEW_COMMAND] : [])];
+    const once = [format, name, format === FORMAT ? sent : output, ...keyed] as unknown as Envelope;
+    const [outcome] = this.model.apply(once, meta, commands, isOutdated);
+    if (keyed.length === 0 && !isOutdated) this.checker.onAppliedWithoutKey(sent.request, meta.index);
+    return outcome;
   }
 }
 

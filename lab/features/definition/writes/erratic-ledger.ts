@@ -6,6 +6,7 @@ import type { MigrationMeta } from '../../../../src/definition/migration-meta.ts
 import { stream, type Tables, table, unique } from '../../../../src/definition/tables/declarations.ts';
 import { type LedgerOptions, paddingOf, type Transfer } from '../ledger.ts';
 import { PlannedFailure } from '../plain-model.ts';
+import { CONVERTING_COMMANDS, transferSchema } from './ledger-schema.ts';
 
 /** The choices of one run of a handler. The model repeats the run from them. */
 export interface Draw {
@@ -70,6 +71,7 @@ export function erraticOptions(plain: LedgerOptions, isEdited: boolean, source: 
   return {
     ...plain,
     replicate: 'writes',
+    inputs: Object.fromEntries(CONVERTING_COMMANDS.map((name) => [name, transferSchema])),
     tables: { ...plain.tables, ...tables, ...(isEdited && newTables) },
     events: { ...plain.events, ...(isEdited && { audited: stream({ historyEvents: 2 }) }) },
     commands: wrapAll({ ...plain.commands, ...(isEdited && { [NEW_COMMAND]: audit }) }),

@@ -1,5 +1,5 @@
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
-import type { Envelope } from '../../../../src/definition/envelope.ts';
+import { type Envelope, ORIGINAL_FORMAT } from '../../../../src/definition/envelope.ts';
 import { splitEntry } from '../../../../src/definition/writes/split-entry.ts';
 import type {
   Draft,
@@ -57,6 +57,7 @@ export const IN_SERVICE: Embedding = {
   wrap: (entry) => entry,
 };
 
+const UNKNOWN_FORMAT: number = 0;
 const FAILURES_PER_MILLE = { command: 100, timer: 200 };
 const codec = msgpackCodec<unknown>();
 
@@ -67,12 +68,15 @@ export class HandlerRuns {
   readonly termsOfOldCode = new Set<Term>();
   /** Handlers stop failing after the faults, so that all timers end. */
   mayFail = true;
+  /** Whether the run acts as if a member had release 0.11.0. Some leaders then know no call with an original input. */
+  readonly hasOldRelease: boolean;
   readonly #runs: HandlerRun[] = [];
   readonly #embedding: Embedding;
 
   constructor(random: SimulatedRandom, embedding: Embedding = BESIDE_KV) {
     this.#embedding = embedding;
     this.random = random;
+    this.hasOldRelease = random.chance(250);
   }
 
   /** A split entry gets its result back, so that the model can check the bytes that the node keeps. */
@@ -92,7 +96,10 @@ export class HandlerRuns {
       isEntryOf: (logged, command) => {
         const { unwrap } = this.#embedding;
         const call = unwrap(logged);
-        return isNumbered(call) && inner.isEntryOf(this.open(call).entry, unwrap(command));
+        return (
+          isNumbered(call) &&
+          (isOfOldRelease(this.open(call).run) || inner.isEntryOf(this.open(call).entry, unwrap(command)))
+        );
       },
     };
   }
@@ -126,6 +133,13 @@ export class HandlerRuns {
       this.#runs.push({ cause, index, draw, stamp, digest: draft.digest() });
       return { ...evaluated, entry: codec.encode(wrap(call)) };
     };
+    const isOldRelease = this.hasOldRelease && this.random.chance(400);
+    const callIn = (bytes: Uint8Array): Envelope | undefined => {
+      const call = unwrap(codec.decode(bytes)) as Envelope | undefined;
+      return isOldRelease && call?.[0] === ORIGINAL_FORMAT
+        ? ([UNKNOWN_FORMAT, ...call.slice(1)] as never)
+        : call;
+    };
     return {
       dates: draft.dates,
       reset: () => draft.reset(),
@@ -133,10 +147,22 @@ export class HandlerRuns {
       fire: (timer, index) => record(timer, index, () => draft.fire(timer, index)),
       correct: (call, index) =>
         record(call.request as GuestCorrection | GuestImport, index, () => draft.correct(call, index)),
-      run(bytes, index, isInSession) {
-        const call = unwrap(codec.decode(bytes)) as Envelope | undefined;
-        if (call === undefined) return { entry: bytes, handler: 'kv', rowsRead: 0, rowsWritten: 0 };
-        return record(call, index, () => draft.run(codec.encode(call), index, isInSession));
+      get mayAwaitSchemas() {
+        return draft.mayAwaitSchemas;
+      },
+      prepare: (member, calls) =>
+        draft.prepare(
+          member,
+          calls.flatMap((bytes) => {
+            const call = callIn(bytes);
+            return call === undefined ? [] : [codec.encode(call)];
+          }),
+        ),
+      open(bytes, isInSession) {
+        const call = callIn(bytes);
+        if (call === undefined) return () => ({ entry: bytes, handler: 'kv', rowsRead: 0, rowsWritten: 0 });
+        const run = draft.open(codec.encode(call), isInSession);
+        return run && ((index) => record(call, index, () => run(index)));
       },
     };
   }
@@ -149,6 +175,11 @@ export class HandlerRuns {
     const hasLargeResult = hasLargeResults && tip >= 92;
     return { isEdited, tip, ending: fails ? failure : 'returns', hasLargeResult, entryBytesMax };
   }
+}
+
+/** Whether the leader has refused the call's format. The entry then has the hash of a changed call. */
+export function isOfOldRelease({ cause }: HandlerRun): boolean {
+  return Array.isArray(cause) && cause[0] === UNKNOWN_FORMAT;
 }
 
 export function isNumbered(call: unknown): call is NumberedEntry {

@@ -1,6 +1,6 @@
 import { PREVIOUS_RELEASE, RELEASE } from '../../../platform/release.ts';
-import { type NodeId, type ReplicaId, sameBoot } from '../../../raft/identity.ts';
-import { isMember } from '../../../raft/membership/configuration.ts';
+import { type MemberId, type NodeId, type ReplicaId, sameBoot, sameMember } from '../../../raft/identity.ts';
+import { isMember, members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
@@ -33,7 +33,9 @@ export class ReleaseCheck implements BootService {
   readonly #negotiation: Negotiation;
   readonly #emit: Emit;
   readonly #verdicts = new Map<NodeId, Verdict>();
-  readonly #askedAt = new Map<NodeId, number>();
+  /** When each peer that has not reported since was first and last asked. */
+  readonly #asked = new Map<NodeId, { readonly firstAt: number; lastAt: number }>();
+  #hasAskedAll = false;
 
   constructor(state: RaftState, negotiation: Negotiation, emit: Emit) {
     this.#state = state;
@@ -48,21 +50,45 @@ export class ReleaseCheck implements BootService {
     return this.#verdicts.get(id)?.refusal ?? null;
   }
 
+  /** Whether a member may be running the previous release. One that stays silent for an election timeout counts as down. */
+  mayRunPrevious(): boolean {
+    const { now, options } = this.#state;
+    for (const member of members(currentConfiguration(this.#state))) {
+      const report = this.#negotiation.reportOf(member);
+      if (
+        report === null
+          ? now - this.#ask(member) < options.electionTimeoutMaxMs
+          : !report.features.has(FEATURE)
+      )
+        return true;
+    }
+    return false;
+  }
+
   receive({ from, message }: Envelope): boolean {
     const verdict = this.#verdicts.get(from.id);
     // A refused peer may still ask for this member's release, so that its operator sees the cause too.
     if (verdict !== undefined && sameBoot(verdict.of, from))
       return verdict.refusal !== null && !isFeatureQuery(message);
-    this.#ask(from);
+    const configuration = currentConfiguration(this.#state);
+    if (!isMember(configuration, from)) return false;
+    // Followers do not talk to each other, so the first message of this boot has all members asked.
+    for (const member of this.#hasAskedAll ? [from] : members(configuration))
+      if (!sameMember(member, this.#state.self)) this.#ask(member);
+    this.#hasAskedAll = true;
     return false;
   }
 
-  #ask(peer: ReplicaId): void {
+  /** Asks at most once per heartbeat interval. Returns the time of the first query. */
+  #ask(peer: MemberId): number {
     const { now, options } = this.#state;
-    if (now - (this.#askedAt.get(peer.id) ?? Number.NEGATIVE_INFINITY) < options.heartbeatIntervalMs) return;
-    if (!isMember(currentConfiguration(this.#state), peer)) return;
-    this.#askedAt.set(peer.id, now);
-    this.#negotiation.ask(peer);
+    const asked = this.#asked.get(peer.id) ?? { firstAt: now, lastAt: Number.NEGATIVE_INFINITY };
+    this.#asked.set(peer.id, asked);
+    if (now - asked.lastAt >= options.heartbeatIntervalMs) {
+      asked.lastAt = now;
+      this.#negotiation.ask(peer);
+    }
+    return asked.firstAt;
   }
 
   #judge({ from, features }: PeerReport): void {
@@ -70,7 +96,7 @@ export class ReleaseCheck implements BootService {
     if (known !== undefined && sameBoot(known.of, from)) return;
     const refusal = whyIncompatible(from.id, features);
     this.#verdicts.set(from.id, { of: from, refusal });
-    this.#askedAt.delete(from.id);
+    this.#asked.delete(from.id);
     if (refusal !== null) this.#emit('peer-refused', { peer: from.id, message: refusal });
   }
 }

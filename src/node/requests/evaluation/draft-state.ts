@@ -6,12 +6,20 @@ import {
 } from '../../../common/sessions/session-record.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Steps } from '../../../platform/steps.ts';
+import type { NodeId } from '../../../raft/identity.ts';
 import type { Index, Position, Term } from '../../../raft/log/entry.ts';
 import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
 import { cachedEntry } from '../../../raft/log/log.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import type { Draft, DraftContext, Evaluated, EvaluationHooks, OperatorCall } from '../../base/evaluation.ts';
+import type {
+  Draft,
+  DraftContext,
+  Evaluated,
+  EvaluationHooks,
+  OpenedCall,
+  OperatorCall,
+} from '../../base/evaluation.ts';
 import type { Timer } from '../../base/timed-hooks.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { SessionTable } from '../../sessions/session-table.ts';
@@ -29,6 +37,8 @@ export interface DraftSource {
   readonly context: Omit<DraftContext, 'timers' | 'sequences'>;
 }
 
+/** The schemas of so many calls of one member run at the same time. */
+const PREPARED_MAX = 256;
 /** Whether a command runs never depends on the bytes of a result, so the draft keeps none. */
 const NO_ANSWER = { bytes: null, isRefusal: false };
 
@@ -131,21 +141,41 @@ export class DraftState {
     return this.#entry('command', this.#entryOf(evaluated));
   }
 
-  /** A duplicate, or a command of a session that is gone, stays as it is. Every replica then skips it (6.3). */
-  run({ kind, payload }: CommandProposal): CommandProposal {
+  /** See `Draft.prepare`. */
+  prepare(member: NodeId, proposals: readonly CommandProposal[]): Promise<unknown> | null {
+    if (!this.#draft.mayAwaitSchemas) return null;
+    const calls = proposals.slice(0, PREPARED_MAX).flatMap(({ kind, payload }) => {
+      if (kind === 'command') return [payload];
+      const record = parseSessionRecord(payload);
+      return record.kind === 'command' ? [record.command] : [];
+    });
+    return this.#draft.prepare(member, calls);
+  }
+
+  /**
+   * Returns null, and changes nothing, if the call must wait for its schema. A duplicate, or a command of a session that is
+   * gone, stays as it is. Every replica then skips it (6.3).
+   */
+  run({ kind, payload }: CommandProposal): CommandProposal | null {
     const correction = correctionFor(payload);
     if (correction !== undefined) return this.#entry(kind, this.#correct(correction));
-    if (kind === 'command') return this.#entry(kind, this.#evaluate(payload, false));
+    if (kind === 'command') {
+      const call = this.#draft.open(payload, false);
+      return call && this.#entry(kind, this.#evaluate(call));
+    }
     const record = parseSessionRecord(payload);
+    const call = record.kind === 'command' ? this.#draft.open(record.command, true) : undefined;
+    if (call === null) return null;
     const verdict = this.#sessions.apply(this.index + 1, record);
-    if (verdict.kind !== 'execute' || record.kind !== 'command') return this.#entry(kind, payload);
+    if (verdict.kind !== 'execute' || record.kind !== 'command' || call === undefined)
+      return this.#entry(kind, payload);
     verdict.keep(NO_ANSWER);
-    const command = this.#evaluate(record.command, true);
+    const command = this.#evaluate(call);
     return this.#entry(kind, encodeSessionRecord({ ...record, command }, record.stampMs, this.#allocate));
   }
 
-  #evaluate(call: Uint8Array, isInSession: boolean): Uint8Array {
-    const evaluated = this.#draft.run(call, this.index + 1, isInSession);
+  #evaluate(call: OpenedCall): Uint8Array {
+    const evaluated = call(this.index + 1);
     this.#reports.onHandler(evaluated);
     return this.#entryOf(evaluated);
   }

@@ -2,6 +2,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import { Slices } from '../../../platform/slices.ts';
 import { Timer } from '../../../platform/timer.ts';
+import type { NodeId } from '../../../raft/identity.ts';
 import type { CommandProposal, Proposal } from '../../../raft/log/proposal.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { FIRINGS_MAX, parseTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
@@ -144,15 +145,27 @@ export class Evaluator implements Appender {
     reports.begin();
     const { entries, fired } = this.#evaluate(draft, proposals as readonly CommandProposal[], elapsedMs);
     this.#limitDraft();
+    if (entries.length === 0 && proposals.length > 0) return this.#offerAgainSoon();
     const result = core.propose(now, entries, forwardedBy, true);
     if (!result.accepted) throw new Error(`the core refused a batch that it had admitted: ${result.reason}`);
     // The caller times only the proposals. The entries of the timers follow the time record.
     if (fired > 0) this.#parts.instruments.appended(fired, { from: result.from + 1, term: result.term });
-    // A timer has torn the draft before the first command could run. `TimeKeeper` finds the record in the log.
-    if (proposals.length > 1 && entries.length === fired + 1 && elapsedMs !== null) return OFFER_AGAIN;
+    // The first command could not run, because a timer has torn the draft or its schema is pending. `TimeKeeper` finds the record in the log.
+    if (proposals.length > 1 && entries.length === fired + 1 && elapsedMs !== null)
+      return this.#offerAgainSoon();
     // The time record and its timers count as one proposal, at the index of the last of them.
     return { ...result, from: result.from + fired, left: proposals.length + fired - entries.length };
   };
+
+  /** Starts the asynchronous schemas of a member's next calls. Returns a promise unless they may run now. */
+  prepare(member: NodeId, proposals: readonly CommandProposal[]): Promise<unknown> | null {
+    return this.#draft?.prepare(member, proposals) ?? null;
+  }
+
+  #offerAgainSoon(): typeof OFFER_AGAIN {
+    this.#boot.actions.wake();
+    return OFFER_AGAIN;
+  }
 
   /** Takes at least one command, and at least one timer that may fire, so that neither can starve the other. */
   #evaluate(
@@ -167,7 +180,9 @@ export class Evaluator implements Appender {
     const fired = entries.length - first;
     const beganAt = this.#boot.clock.now();
     for (let at = first; at < proposals.length && !draft.isTorn; at += 1) {
-      entries.push(draft.run(proposals[at] as CommandProposal));
+      const entry = draft.run(proposals[at] as CommandProposal);
+      if (entry === null) break;
+      entries.push(entry);
       if (this.#mustStop(draft)) break;
     }
     this.#pace.onCommandsRun(this.#boot.clock.now() - beganAt);

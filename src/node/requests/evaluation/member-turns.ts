@@ -41,6 +41,8 @@ export class MemberTurns implements BootService, AdmissionStage, Appender {
   readonly #parts: TurnParts;
   readonly #actions: BootActions;
   readonly #waiting = new Map<NodeId, WaitingBatch>();
+  /** The members whose calls wait for asynchronous schemas. */
+  readonly #validating = new Map<NodeId, WaitingBatch>();
   #turn: Turn | null = null;
   /** Whether the leader's own commands have used up their slice in this drain. */
   #isOwnSliceOver = false;
@@ -56,7 +58,7 @@ export class MemberTurns implements BootService, AdmissionStage, Appender {
     return !this.#parts.evaluator.catchUp() || this.#isFollowersTurn;
   }
 
-  holds(member: NodeId, _proposals: readonly Proposed[], batch: WaitingBatch): boolean {
+  holds(member: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): boolean {
     const { evaluator, queue } = this.#parts;
     const isOwn = member === this.#state.self.id;
     if (this.#state.role !== 'leader') return false;
@@ -67,6 +69,7 @@ export class MemberTurns implements BootService, AdmissionStage, Appender {
       return true;
     }
     this.#waiting.delete(member);
+    if (this.#awaitsSchemas(member, proposals, batch)) return true;
     if (isOwn && evaluator.hasDraft) queue.batcher.dropLate(queue.queued.all);
     evaluator.slices.begin();
     return false;
@@ -106,6 +109,27 @@ export class MemberTurns implements BootService, AdmissionStage, Appender {
 
   get #isFollowersTurn(): boolean {
     return this.#turn !== null && this.#turn.member !== this.#state.self.id;
+  }
+
+  /** Only the member whose calls wait for a schema is held up. Afterwards it lines up behind the others. */
+  #awaitsSchemas(member: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): boolean {
+    if (!this.#validating.has(member)) {
+      const settled = this.#parts.evaluator.prepare(member, proposals);
+      if (settled === null) return false;
+      void settled.then(() => this.#onSchemasSettled(member));
+    }
+    this.#validating.set(member, batch);
+    return true;
+  }
+
+  #onSchemasSettled(member: NodeId): void {
+    const batch = this.#validating.get(member);
+    this.#validating.delete(member);
+    if (batch === undefined || this.#actions.isOver()) return;
+    // The leader's own commands stay in its queue, which every drain offers.
+    if (member !== this.#state.self.id) this.#waiting.set(member, batch);
+    this.#actions.schedule(this);
+    this.#actions.wake();
   }
 
   #extendLater(turn: Turn, extension: Extension): void {

@@ -174,7 +174,7 @@ export class WatchHub {
     if (query === undefined) return false;
     this.#reruns.cancel(query);
     this.#firstRuns.delete(query);
-    if (query.isAwaited) this.#run(query, scheduled !== undefined);
+    if (query.isAwaited && !query.isPreparing) this.#run(query, scheduled !== undefined);
     return true;
   }
 
@@ -240,7 +240,7 @@ export class WatchHub {
     const bytesBefore = query.memoryBytes;
     let thrown: { readonly error: unknown } | null = null;
     try {
-      this.#evaluate(query);
+      if (!this.#evaluate(query)) return;
     } catch (error) {
       thrown = { error };
     }
@@ -256,21 +256,40 @@ export class WatchHub {
     }
   }
 
-  /** Each run decodes the input again, because a query may change it. */
-  #evaluate(query: WatchedQuery): void {
+  /** Each run decodes the input again, because a query may change it. Returns false if the run must wait for its schema. */
+  #evaluate(query: WatchedQuery): boolean {
+    const defined = this.#parts.versions.defined as DefinedHooks;
+    const call = query.preparedCall ?? this.#decode(query);
+    query.preparedCall = null;
+    const prepared = defined.prepareQuery(call);
+    if (prepared !== undefined) {
+      query.isPreparing = true;
+      void prepared.then(() => this.#onPrepared(query, call));
+      return false;
+    }
     let result = ACCEPTED;
     const run = (): void => {
-      const encoded = Buffer.from(query.key, 'latin1');
-      this.#parts.requestHeap?.check('query', encoded);
-      const call = calls.decode(encoded);
       result = encodeResult(outcomes.encode(this.#query(call)));
     };
-    const reads = (this.#parts.versions.defined as DefinedHooks).track(run, () => {
+    const reads = defined.track(run, () => {
       query.isStale = true;
       this.#outdated.add(query);
       this.#schedule();
     });
     query.setResult(result, reads);
+    return true;
+  }
+
+  #decode({ key }: WatchedQuery): unknown {
+    const encoded = Buffer.from(key, 'latin1');
+    this.#parts.requestHeap?.check('query', encoded);
+    return calls.decode(encoded);
+  }
+
+  #onPrepared(query: WatchedQuery, call: unknown): void {
+    query.isPreparing = false;
+    query.preparedCall = call;
+    for (const watcher of query.watchers) this.resume(watcher);
   }
 
   #fail(query: WatchedQuery, thrown: { readonly error: unknown } | null): void {

@@ -54,6 +54,9 @@ export class WatchedQuery {
   digest: string | null = null;
   /** True unless `result` is the result on the applied state. */
   isStale = true;
+  /** True while the next run waits for an asynchronous schema. It then finds its input in `preparedCall`. */
+  isPreparing = false;
+  preparedCall: unknown = null;
   #reads: TrackedReads | null = null;
 
   constructor(key: string) {

@@ -1,0 +1,125 @@
+// Turns a caller's input into the call that travels (envelope.ts), and chooses its format.
+import { isDeepStrictEqual } from 'node:util';
+import { CommandRefused } from '../common/errors.ts';
+import { isPromiseLike } from '../platform/promise-like.ts';
+import { copyData } from './data.ts';
+import {
+  type CallFormat,
+  checkIdempotencyKey,
+  type DefinedCall,
+  type Envelope,
+  FORMAT,
+  ORIGINAL_FORMAT,
+} from './envelope.ts';
+import type { Plan } from './plan.ts';
+import { malformedCall } from './refusals.ts';
+import { outputOf, type Validation } from './standard-schema.ts';
+import { hashData } from './tables/row-writer.ts';
+
+/** One attempt at a command or query. */
+export interface Call {
+  /** This is a promise only if the schema has returned one, so that all other calls are sent in the order in which they were made. */
+  readonly envelope: DefinedCall | Promise<DefinedCall>;
+  readonly format: CallFormat;
+  readonly name: string;
+  /** A copy of the caller's input, or its refusal if it is not data. */
+  readonly original: unknown;
+  readonly key: string | undefined;
+  readonly attempts: number;
+}
+
+type Refusal = Pick<CommandRefused, 'message' | 'details'>;
+
+/** A call changes its format once as a rule, and twice if the leader changes meanwhile. */
+export const ATTEMPTS_MAX = 4;
+const MALFORMED = malformedCall().message;
+
+/** The format that each target's cluster has last asked for. An application may call `bind` for every request. */
+const askedFormats = new WeakMap<object, CallFormat>();
+
+/**
+ * A call carries its original input, so that a conversion takes effect once, in the replica's schema. A cluster that replays
+ * commands, or a member of 0.11.0, refuses that format as malformed. The call is then repeated with the output of the caller's
+ * schema, and so are later calls, until a replica asks for the original again (input-checks.ts).
+ *
+ * **Why a repetition is safe.** Both refusals come before the handler runs, and use up no idempotency key. The caller learns of
+ * a command's refusal from an applied entry, so that attempt can never take effect. The alternative would be to ask each
+ * member for its formats, but a call passes up to three processes, and any of them can restart as another release meanwhile.
+ */
+export class CallSender {
+  readonly #plan: Plan;
+  readonly #target: object;
+
+  constructor(plan: Plan, target: object) {
+    this.#plan = plan;
+    this.#target = target;
+  }
+
+  /** @throws CommandRefused if the input or the key is invalid. */
+  callOf(name: string, given: unknown, key?: string): Call {
+    return callOf(this.#plan, name, given, key, askedFormats.get(this.#target));
+  }
+
+  /** Returns the next attempt if the refusal concerns only the format of the call, and otherwise null. */
+  after({ format, name, original, key, attempts }: Call, { message, details }: Refusal): Call | null {
+    const { reason } = Object(details);
+    const isOtherAsked = format === FORMAT ? reason === 'outdated-caller' : message === MALFORMED;
+    if (!isOtherAsked || attempts >= ATTEMPTS_MAX) return null;
+    if (original instanceof CommandRefused) throw original;
+    const other = format === FORMAT ? ORIGINAL_FORMAT : FORMAT;
+    askedFormats.set(this.#target, other);
+    return { ...callOf(this.#plan, name, original, key, other), attempts: attempts + 1 };
+  }
+}
+
+/**
+ * Returns the first attempt at a call. The caller's schema runs for either format, so that an invalid input costs no log entry.
+ *
+ * @throws CommandRefused if the input or the key is invalid.
+ */
+export function callOf(
+  plan: Plan,
+  name: string,
+  given: unknown,
+  key?: string,
+  format: CallFormat = plan.options.replicate === 'writes' ? ORIGINAL_FORMAT : FORMAT,
+): Call {
+  const original = copyOrRefusal(given);
+  const isData = !(original instanceof CommandRefused);
+  const seal = (input: unknown): DefinedCall => {
+    if (key === undefined) return asCall([format, name, input]);
+    checkIdempotencyKey(key);
+    // A retry is recognized by what the caller gave, because a schema can add a random default, or change in a deploy.
+    const hash = hashData([name, isData ? original : input]);
+    return asCall([format, name, input, copyData(key, 'idempotencyKey'), hash, plan.idempotencyMs]);
+  };
+  const finish = (result: Validation | null): DefinedCall => {
+    const output = result && outputOf(result);
+    if (result !== null && format === FORMAT) return seal(copyData(output, 'input'));
+    if (!isData) throw original;
+    return seal(original);
+  };
+  const schema = plan.inputs.get(name)?.['~standard'];
+  const result = schema === undefined ? null : schema.validate(given);
+  const envelope = !isPromiseLike(result)
+    ? finish(result)
+    : Promise.resolve(result).then((later) => {
+        if (!isData || isDeepStrictEqual(original, copyOrRefusal(given))) return finish(later);
+        // The caller has changed its input meanwhile. A schema's output can share objects with its input, as Yup's does.
+        return Promise.resolve(schema?.validate(copyData(original, 'input')) ?? null).then(finish);
+      });
+  return { envelope, format, name, original, key, attempts: 1 };
+}
+
+function copyOrRefusal(given: unknown): unknown {
+  try {
+    return copyData(given, 'input');
+  } catch (error) {
+    if (error instanceof CommandRefused) return error;
+    throw error;
+  }
+}
+
+function asCall(envelope: Envelope): DefinedCall {
+  return envelope as unknown as DefinedCall;
+}

@@ -1,0 +1,84 @@
+// The replica's side of a definition's schemas. The caller has run a schema too, but its code may be older than the replica's.
+import { isDeepStrictEqual } from 'node:util';
+import { CommandFailed, CommandRefused } from '../common/errors.ts';
+import type { Waits } from '../node/base/defined-hooks.ts';
+import { isPromiseLike } from '../platform/promise-like.ts';
+import { copyData } from './data.ts';
+import { type Envelope, ORIGINAL_FORMAT } from './envelope.ts';
+import type { Plan } from './plan.ts';
+import { outputOf, type Validation } from './standard-schema.ts';
+
+/** Returns the input for the handler. It throws the schema's refusal, or what the schema has thrown. */
+export type CheckedInput = () => unknown;
+
+/** The commands behind an asynchronous schema wait for it, so one that never settles must not stop them all. */
+const SCHEMA_TIMEOUT_MS = 5000;
+
+export class InputChecks {
+  /**
+   * Whether a call of format 1 passes without a schema. It does with replayed commands, and while a member of 0.11.0 may be
+   * running, because that member's callers know no other format.
+   */
+  trustsOutputs = (): boolean => true;
+  /** Whether any schema has returned a promise so far. */
+  isAsynchronous = false;
+  waits: Waits | null = null;
+  readonly #schemas: Plan['inputs'];
+
+  constructor(plan: Plan) {
+    this.#schemas = plan.inputs;
+  }
+
+  /** Runs the call's schema. It neither throws nor rejects, and returns a promise only if the schema does. */
+  check([format, name, input]: Envelope): CheckedInput | Promise<CheckedInput> {
+    const schema = this.#schemas.get(name);
+    const isOriginal = format === ORIGINAL_FORMAT;
+    if (schema === undefined || (!isOriginal && this.trustsOutputs())) return () => input;
+    // The copy of the output keeps a handler from changing the schema's defaults.
+    const checked = (result: Validation): CheckedInput =>
+      isOriginal ? () => copyData(outputOf(result), 'input') : () => unchanged(name, input, result);
+    try {
+      const result = schema['~standard'].validate(isOriginal ? input : copyData(input, 'input'));
+      if (!isPromiseLike(result)) return checked(result);
+      this.isAsynchronous = true;
+      return this.#inTime(name, result).then(checked, failing);
+    } catch (error) {
+      return failing(error);
+    }
+  }
+
+  #inTime(name: string, result: PromiseLike<Validation>): Promise<Validation> {
+    const ended = new AbortController();
+    return new Promise<Validation>((resolve, reject) => {
+      result.then(resolve, reject);
+      void this.waits?.sleep(SCHEMA_TIMEOUT_MS, ended.signal).then(() => {
+        if (!ended.signal.aborted)
+          reject(new Error(`the schema of ${name} did not finish within ${SCHEMA_TIMEOUT_MS} ms`));
+      });
+    }).finally(() => ended.abort(null));
+  }
+}
+
+function failing(error: unknown): CheckedInput {
+  return () => {
+    throw error;
+  };
+}
+
+/**
+ * An input that the caller has converted must not be converted again, so it passes only if the schema leaves it as it is. The
+ * failure uses up no idempotency key, and a caller that knows format 3 repeats its call in that format.
+ */
+function unchanged(name: string, input: unknown, result: Validation): unknown {
+  let problem = 'changes it';
+  try {
+    if (isDeepStrictEqual(copyData(outputOf(result), 'input'), input)) return input;
+  } catch (error) {
+    if (!(error instanceof CommandRefused)) throw error;
+    problem = `refuses it (${error.message})`;
+  }
+  throw new CommandFailed(
+    `the caller sent the output of its own schema for ${name}, and the cluster's schema ${problem}. Upgrade that caller to Kontiki 0.12.0 or later`,
+    { reason: 'outdated-caller' },
+  );
+}

@@ -1,0 +1,147 @@
+import { cell, defineStateMachine } from 'kontiki';
+import { connect } from 'kontiki/client';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
+import { deploy, withCluster } from '../cluster.ts';
+
+const bank = (Amount, options = {}) =>
+  defineStateMachine({
+    replicate: 'writes',
+    tables: { amounts: cell([]) },
+    inputs: Amount === null ? {} : { add: Amount, echo: Amount },
+    commands: { add: (db, amount) => db.amounts.set([...db.amounts.get(), amount]).at(-1) },
+    queries: { amounts: (db) => db.amounts.get(), echo: (db, amount) => [amount, db.amounts.get().length] },
+    ...options,
+  });
+const toCents = z
+  .number()
+  .positive()
+  .transform((euros) => euros * 100);
+const later = (schema) => schema.refine(async () => true);
+const clientOf = (cluster) => connect({ members: cluster.members, platform: cluster.clientPlatform });
+const kinds = [
+  ['synchronous', (schema) => schema],
+  ['asynchronous', later],
+] as const;
+
+describe.each(kinds)("the replicas' %s schema", (_, kind) => {
+  it('converts an input exactly once, through the leader, a follower and a client', () => {
+    const definition = bank(kind(toCents));
+    return withCluster(definition, async (cluster) => {
+      const client = clientOf(cluster);
+      for (const target of [cluster.leader, cluster.followers[0], client]) {
+        const calls = definition.bind(target);
+        expect(await Promise.all([1, 2, 2].map((euros) => calls.add(euros)))).toEqual([100, 200, 200]);
+        expect((await calls.echo(3))[0]).toBe(300);
+        const watch = calls.echo.watch(4);
+        const {
+          value: [amount, count],
+        } = await watch.next();
+        await calls.add(5);
+        expect([amount, (await watch.next()).value]).toEqual([400, [400, count + 1]]);
+        await watch.return();
+      }
+      await client.close();
+    });
+  });
+
+  it('refuses what a caller with older code lets pass, and adds its defaults', () =>
+    withCluster(bank(kind(z.number().positive().default(7))), async (cluster) => {
+      for (const old of [bank(z.number().optional()), bank(null)]) {
+        const calls = old.bind(cluster.followers[0]);
+        const refusal = { name: 'CommandRefused', details: { reason: 'invalid-input' } };
+        await expect(calls.add(-500)).rejects.toMatchObject(refusal);
+        await expect(calls.echo(-500)).rejects.toMatchObject(refusal);
+        await expect(calls.echo.watch(-500).next()).rejects.toMatchObject(refusal);
+        expect(await calls.add(undefined)).toBe(7);
+      }
+    }));
+
+  it('passes the call of a caller of 0.11.0 only if it leaves the input unchanged', () =>
+    withCluster(bank(kind(z.number().positive().transform(Math.ceil))), async ({ leader }) => {
+      expect(await leader.propose([1, 'add', 2])).toBe(2);
+      for (const input of [2.5, -1]) {
+        const message = expect.stringContaining('Upgrade that caller');
+        await expect(leader.propose([1, 'add', input])).rejects.toMatchObject({ message });
+        expect(await leader.read([1, 'echo', input])).toEqual([0, message, { reason: 'outdated-caller' }]);
+      }
+    }));
+});
+
+it('calls of 0.11.0 pass as they are while such a member runs', () => {
+  const definition = bank(toCents);
+  return withCluster(definition, async (cluster) => {
+    const { offer } = Negotiation.prototype;
+    const spy = vi.spyOn(Negotiation.prototype, 'offer').mockImplementation(function (feature, range) {
+      if (feature !== 'release') offer.call(this, feature, range);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const [old, other] = cluster.followers;
+    await deploy(cluster, definition, [old.id]);
+    spy.mockRestore();
+    expect(await other.propose([1, 'add', 100])).toBe(100);
+    expect(await other.read([1, 'echo', 100])).toEqual([1, [100, 1]]);
+    await deploy(cluster, definition, [old.id]);
+    await expect(other.propose([1, 'add', 100])).rejects.toThrow('Upgrade that caller');
+  });
+});
+
+it('a caller follows the changeover from replayed commands, and its key is used once', () => {
+  const writes = bank(toCents, { versions: { 2: {} } });
+  const commands = bank(toCents, { replicate: 'commands' });
+  return withCluster(commands, async (cluster) => {
+    const client = clientOf(cluster);
+    await deploy(cluster, writes);
+    expect(await writes.bind(client).add(1, { idempotencyKey: 'a' })).toBe(100);
+    await cluster.leader.activateVersion(2);
+    for (const calls of [writes.bind(client), commands.bind(cluster.leader)]) {
+      expect(await calls.add(1, { idempotencyKey: 'a' })).toBe(100);
+      expect(await calls.add(2, { idempotencyKey: 'b' })).toBe(200);
+    }
+    const watch = commands.bind(cluster.followers[0]).echo.watch(3);
+    expect((await watch.next()).value).toEqual([300, 2]);
+    await Promise.all([watch.return(), client.close()]);
+  });
+});
+
+it('an input that cannot travel is refused at the caller, although its schema would convert it', () => {
+  const definition = bank(z.instanceof(URL).transform(String));
+  return withCluster(definition, async ({ leader }) => {
+    const { lastIndex } = leader.status();
+    const refusal = { details: { reason: 'invalid-value', field: 'input' } };
+    await expect(definition.bind(leader).add(new URL('https://example.com'))).rejects.toMatchObject(refusal);
+    expect(leader.status().lastIndex).toBe(lastIndex);
+  });
+});
+
+it('equal calls each get their own run of an asynchronous schema', () => {
+  let runs = 0;
+  const counting = later(z.any()).transform(() => ++runs);
+  return withCluster(bank(counting), async (cluster) => {
+    const calls = bank(null).bind(cluster.followers[0]);
+    await calls.add(0);
+    const results = await Promise.all(Array.from({ length: 600 }, () => calls.add(0)));
+    expect(new Set(results).size).toBe(600);
+  });
+});
+
+it('a schema that hangs or throws fails only its call, and holds up no other member', () => {
+  const validate = async (value) => {
+    if (value === 2) throw new Error('a bug');
+    return value === 1 ? new Promise(() => {}) : { value };
+  };
+  const faulty = { '~standard': { validate } };
+  return withCluster(bank(faulty), async (cluster) => {
+    const [one, other] = cluster.followers.map((node) => bank(null).bind(node));
+    await expect(one.add(2)).rejects.toMatchObject({
+      name: 'CommandFailed',
+      message: 'the schema of add threw: a bug',
+    });
+    const hung = one.add(1, { timeoutMs: 20_000 }).catch((error) => error);
+    await cluster.sleep(500);
+    expect(await other.add(3, { timeoutMs: 500 })).toBe(3);
+    expect((await hung).message).toContain('did not finish within 5000 ms');
+    expect(await one.add(4)).toBe(4);
+  });
+});
