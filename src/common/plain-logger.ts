@@ -19,6 +19,12 @@ export function log(logger: PlainLogger, level: keyof PlainLogger, fields: objec
   }
 }
 
+/** Returns a logger whose lines are process warnings, for problems that must show although the user has set no logger. */
+export function warningLogger(code?: string): PlainLogger {
+  const warn = (_fields: object, message: string): void => emitWarning(message, code);
+  return { info: warn, warn, error: warn };
+}
+
 const REPEAT_INTERVAL_MS = 60_000;
 const KINDS_MAX = 100;
 

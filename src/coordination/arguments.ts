@@ -45,6 +45,22 @@ export function checkOptions(options: object, known: readonly string[]): void {
   }
 }
 
+/** What to write in place of a condition that is undefined. */
+const CONDITIONS = {
+  ifRevision: 'To require a missing key, write `entry?.modRevision ?? 0`',
+  ifLock: 'Pass the lock that the write needs',
+  compare: 'Pass a list of comparisons',
+} as const;
+
+/** `entry?.modRevision` is undefined for a missing key. If that were no condition, two callers could both create the key. */
+export function checkConditions(options: { readonly [Name in keyof typeof CONDITIONS]?: unknown }): void {
+  for (const name of CONDITION_NAMES)
+    if (name in options && options[name] === undefined)
+      invalid(`${name}: found undefined. ${CONDITIONS[name]}. For no condition, leave \`${name}\` out`);
+}
+
+const CONDITION_NAMES = Object.keys(CONDITIONS) as (keyof typeof CONDITIONS)[];
+
 /** Checks the options of a call that waits by itself, instead of passing them to the node or client. */
 export function checkWait({ timeoutMs, signal }: RequestOptions): void {
   if (timeoutMs !== undefined && !(Number.isFinite(timeoutMs) && timeoutMs > 0))

@@ -7,7 +7,7 @@ import {
   ReadFailed,
   ValueRefused,
 } from '../common/errors.ts';
-import { log, type PlainLogger, ThrottledLog } from '../common/plain-logger.ts';
+import { type PlainLogger, ThrottledLog } from '../common/plain-logger.ts';
 import { staysWithLeader } from '../common/requests/read-options.ts';
 import { ForeignCursor } from '../common/subscriptions/cursor-errors.ts';
 import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
@@ -24,7 +24,6 @@ import type { Clock } from '../platform/clock.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { Pacer } from '../platform/slices.ts';
 import { sleep } from '../platform/timer.ts';
-import { emitWarning } from '../platform/warning.ts';
 import { invalid, type OriginOptions } from './arguments.ts';
 import { ClusterVersion } from './cluster-version.ts';
 import { type CoordinationRefusal, CoordinationRefused } from './errors.ts';
@@ -34,10 +33,10 @@ import type { Commands, CoordinationCommand, CoordinationQuery, Queries } from '
 
 /**
  * A `RaftNode` that runs the coordination state machine, or a client of such nodes. A wrapper around one must pass
- * on all options, and should pass on `clusterId`.
+ * on all options, and have a getter for `clusterId`.
  */
 export interface CoordinationCluster {
-  readonly clusterId?: string | null | undefined;
+  readonly clusterId: string | null;
   propose(command: CoordinationCommand, options?: ProposeOptions & { readonly pin?: Pin }): Promise<unknown>;
   read(query: CoordinationQuery, options?: ReadOptions & { readonly pin?: Pin }): Promise<unknown>;
   subscribe<Event>(stream: string, options?: SubscribeOptions): Subscription<Event>;
@@ -110,7 +109,7 @@ export class Connection {
   /** Called before each command is sent. */
   beforeCommand = (): void => {};
   #clusterId: string | null = null;
-  /** The latest value of `cluster.clusterId`. A wrapper may have copied it once, so only a change is news. */
+  /** The latest value of `cluster.clusterId`. A wrapper's getter may return an old one, so only a change is news. */
   #reportedId: string | null = null;
   /** The open watches and observers. */
   readonly #watchers = new Set<AbortController>();
@@ -147,12 +146,6 @@ export class Connection {
     this.turns = new ReaderTurns(clock);
     this.pacer = new Pacer(clock);
     this.#watchersMax = watchersMax;
-  }
-
-  /** Reports a call that is valid, but probably a mistake. */
-  warn(message: string): void {
-    if (this.logger === undefined) emitWarning(message);
-    else log(this.logger, 'warn', {}, message);
   }
 
   get isClosed(): boolean {
@@ -288,8 +281,7 @@ export class Connection {
       const answer = await send();
       // A node that has quarantined its storage since it answered has no cluster id until it has joined again.
       pin.clusterId ??= this.cluster.clusterId ?? before;
-      if (pin.clusterId === null) warnOfWrapper(this.cluster);
-      else if (this.currentCluster() === before) this.#moveTo(pin.clusterId);
+      if (pin.clusterId !== null && this.currentCluster() === before) this.#moveTo(pin.clusterId);
       return answer as Answer;
     } catch (error) {
       if (!isClusterChange(error)) throw translateRefusal(error);
@@ -357,20 +349,16 @@ export function wasForeign(error: unknown): boolean {
   return foreignErrors.has(error as Error);
 }
 
-const reportedWrappers = new WeakSet<CoordinationCluster>();
-
-/** The coordinator cannot make up for a dropped pin, because only the client knows where it sends each attempt. */
-function warnOfWrapper(wrapper: CoordinationCluster): void {
-  // A getter is all that a wrapper can offer. It returns null while its node or client does not know its cluster.
-  const isCopied = Object.getOwnPropertyDescriptor(wrapper, 'clusterId')?.value === null;
-  if ((wrapper.clusterId === null && !isCopied) || reportedWrappers.has(wrapper)) return;
-  reportedWrappers.add(wrapper);
-  process.emitWarning(
-    'a Coordinator cannot tell which cluster answers it, so a lock can have two holders if the cluster is replaced: ' +
-      'make the wrapper around its node or client pass on all options of propose and read, including the `pin` ' +
-      'object itself, and give it a `clusterId` getter',
-    { type: 'KontikiWarning' },
-  );
+/** A coordinator that cannot tell which cluster answers it would keep its locks after that cluster was replaced. */
+export function checkCluster(cluster: CoordinationCluster): void {
+  if (typeof cluster?.subscribe !== 'function')
+    invalid('expected a RaftNode or a client as the first argument');
+  const isCopied = 'value' in (Object.getOwnPropertyDescriptor(cluster, 'clusterId') ?? {});
+  if (isCopied || !('clusterId' in cluster))
+    invalid(
+      'the wrapper around the node or client has no getter for `clusterId`, so a lock could have two holders after a ' +
+        'restore. Add `get clusterId() { return client.clusterId; }`, and pass on all options of propose and read',
+    );
 }
 
 const PERMANENT_ERRORS = [

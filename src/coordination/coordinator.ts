@@ -6,7 +6,7 @@ import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { processName } from '../platform/system/node-machine.ts';
 import { checkedText, checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
-import { Connection, type CoordinationCluster, unpinned } from './connection.ts';
+import { Connection, type CoordinationCluster, checkCluster, unpinned } from './connection.ts';
 import { Elections } from './elections.ts';
 import { JOB_STEPS_MAX, JobPacer } from './jobs/job-pacer.ts';
 import { JobRequests } from './jobs/job-requests.ts';
@@ -36,8 +36,8 @@ export interface CoordinatorOptions {
    */
   readonly owner?: string | undefined;
   /**
-   * Receives what goes wrong in the background: the problems of jobs without an `onError`, lost leases and failing
-   * mirrors. The problems of jobs are also process warnings. Default: no logger.
+   * Receives what goes wrong in the background: the problems of jobs without an `onError`, lost leases, failing
+   * mirrors, and a long wait for a lock that this coordinator holds. Default: the first and the last are process warnings.
    */
   readonly logger?: PlainLogger | undefined;
   /** Replaces the clock, for example in a simulation. A coordinator needs no randomness, and ignores other members. */
@@ -76,8 +76,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
    * @throws InvalidOptions
    */
   constructor(cluster: CoordinationCluster, options: CoordinatorOptions = {}) {
-    if (typeof cluster?.subscribe !== 'function')
-      invalid('expected a RaftNode or a client as the first argument');
+    checkCluster(cluster);
     checkOptions(options, ['ttlMs', 'clockDriftMaxRatio', 'watchersMax', 'owner', 'logger', 'platform']);
     const { ttlMs = 10_000, clockDriftMaxRatio = 0.05, watchersMax = 10_000, platform } = options;
     if (!Number.isInteger(ttlMs) || ttlMs < LIMITS.ttlMinMs || ttlMs > LIMITS.ttlMaxMs)

@@ -7,6 +7,8 @@ export interface Hold {
   readonly isShared: boolean;
   readonly isCandidacy: boolean;
   readonly lease: HeldLease;
+  /** The monotonic time at which the callback began. */
+  readonly since: number;
 }
 
 /**
@@ -38,6 +40,11 @@ export class HeldLocks {
   /** Returns the current holds. An answer says nothing of those that begin after its call, so ask before the call. */
   of(name: string): Hold[] {
     return [...(this.#exclusive.get(name) ?? []), ...(this.#shared.get(name) ?? [])];
+  }
+
+  /** Returns the hold of this lock that began first, in constant time. */
+  oldestOf(name: string): Hold | undefined {
+    return (this.#exclusive.get(name) ?? this.#shared.get(name))?.values().next().value;
   }
 
   all(): Hold[] {

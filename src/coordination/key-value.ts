@@ -3,6 +3,7 @@ import { Compacted } from '../common/subscriptions/cursor-errors.ts';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import {
   boundsOf,
+  checkConditions,
   checkedText,
   checkOptions,
   checkWait,
@@ -56,12 +57,15 @@ export interface Page<Value> extends Listing<Value> {
   readonly next: RangeOptions | null;
 }
 
-/** If a condition does not hold, the call fails with `CoordinationRefused` and the reason `condition-failed`. */
+/**
+ * If a condition does not hold, the call fails with `CoordinationRefused` and the reason `condition-failed`. One that is
+ * present but undefined is refused with `InvalidOptions`.
+ */
 export interface WriteOptions extends RequestOptions, OriginOptions {
   /** Requires the key's `modRevision` to equal this. 0 requires that the key does not exist. */
-  readonly ifRevision?: number | undefined;
+  readonly ifRevision?: number;
   /** Requires that this lock is still held with this token. */
-  readonly ifLock?: Fence | undefined;
+  readonly ifLock?: Fence;
   /** Returns the replaced or deleted entries. Default: false. */
   readonly previous?: boolean | undefined;
 }
@@ -101,7 +105,6 @@ export class KeyValueStore<Value> {
   readonly #mirrors: Mirrors;
   /** The updates of each key run in turn. Otherwise n concurrent ones would take n² attempts. */
   readonly #updates = new Map<string, PendingWrites>();
-  #hasWarnedOfCondition = false;
 
   constructor(keeper: LeaseKeeper, holds: HeldLocks, mirrors: Mirrors) {
     this.#mirrors = mirrors;
@@ -151,7 +154,7 @@ export class KeyValueStore<Value> {
     options: PutOptions = {},
   ): Promise<{ readonly revision: number; readonly previous: Entry<Value> | null }> {
     checkOptions(options, PUT_OPTIONS);
-    this.#checkCondition(options);
+    checkConditions(options);
     const { lease, previous, ifRevision, ifLock } = options;
     const operation = { put: key, value, lease, previous };
     if (previous === true || ifRevision !== undefined || ifLock !== undefined) {
@@ -186,6 +189,7 @@ export class KeyValueStore<Value> {
   ): Promise<Found | undefined>;
   async update(key: string, change: Updater<Value>, options: UpdateOptions = {}): Promise<Value | undefined> {
     checkOptions(options, [...REQUEST_OPTIONS, 'ifLock', 'lease']);
+    checkConditions(options);
     checkWait({ timeoutMs: options.timeoutMs });
     if (typeof change !== 'function') invalid('expected a function as the second argument');
     const queue = this.#updates.get(checkedText('key', key)) ?? new PendingWrites(this.#connection.clock);
@@ -210,7 +214,7 @@ export class KeyValueStore<Value> {
     readonly previous: readonly Entry<Value>[];
   }> {
     checkOptions(options, WRITE_OPTIONS);
-    this.#checkCondition(options);
+    checkConditions(options);
     const key = typeof keys === 'string' ? keys : keys?.key;
     const operation = { delete: keys, previous: options.previous };
     const [revision, { count, entries }] = await this.#write(operation, key, options);
@@ -226,6 +230,7 @@ export class KeyValueStore<Value> {
     options: RequestOptions & OriginOptions = {},
   ): Promise<TransactionResult<Value>> {
     checkOptions(transaction, ['compare', 'success', 'failure']);
+    checkConditions(transaction);
     checkOptions(options, TRANSACTION_OPTIONS);
     const result = await this.#transact(transaction, options);
     return (
@@ -343,16 +348,6 @@ export class KeyValueStore<Value> {
     }
     const why = `other writes changed ${JSON.stringify(key)} during each of ${UPDATE_ATTEMPTS} attempts to update it`;
     throw new CoordinationRefused('condition-failed', why);
-  }
-
-  /** `entry?.modRevision` is undefined for a missing key, so two callers that create the key would both succeed. */
-  #checkCondition(options: WriteOptions): void {
-    if (this.#hasWarnedOfCondition || options.ifRevision !== undefined || !('ifRevision' in options)) return;
-    this.#hasWarnedOfCondition = true;
-    this.#connection.warn(
-      'a write has `ifRevision: undefined`, which is no condition, so it can overwrite another write. To require a ' +
-        'missing key, write `entry?.modRevision ?? 0`. For no condition, leave the option out',
-    );
   }
 
   async #write(

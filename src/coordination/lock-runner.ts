@@ -1,3 +1,4 @@
+import { ThrottledLog, warningLogger } from '../common/plain-logger.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { Timer } from '../platform/timer.ts';
 import { checkWait, invalid } from './arguments.ts';
@@ -53,6 +54,9 @@ const RELEASED = new DOMException('the lock was released', 'AbortError');
 
 const JUMP_LOCK: LockRequest = { name: 'kontiki:jump', isShared: false, ifAvailable: false, value: null };
 
+/** How long a request may wait for one of this coordinator's own holders before that is logged. */
+const OWN_HOLDER_WAIT_MS = 10_000;
+
 /** Runs callbacks under locks, for `Locks` and `Elections`. */
 export class LockRunner {
   readonly holds = new HeldLocks();
@@ -62,8 +66,11 @@ export class LockRunner {
   readonly #shared = new Map<number, SharedLease>();
   /** The highest token that each cluster has granted to this coordinator. */
   readonly #highestTokens = new Map<string | null, number>();
+  readonly #log: ThrottledLog;
 
   constructor(keeper: LeaseKeeper, ttlMs: number) {
+    const { logger = warningLogger(), clock } = keeper.connection;
+    this.#log = new ThrottledLog(logger, clock);
     this.#keeper = keeper;
     this.#ttlMs = ttlMs;
   }
@@ -93,11 +100,13 @@ export class LockRunner {
         onAttempted = resolve;
       }),
     );
+    const reminder = this.#watchOwnHolder(request.name);
     let isWaiting = true;
     const endWait = (): void => {
       if (isWaiting) counts.locksWaiting -= 1;
       isWaiting = false;
       timer.stop();
+      reminder?.stop();
       onAttempted();
     };
     counts.locksWaiting += 1;
@@ -121,6 +130,26 @@ export class LockRunner {
   revokeUnusedLease(): void {
     const shared = this.#shared.get(this.#ttlMs);
     if (shared?.requests === 0) void shared.lease?.[Symbol.asyncDispose]();
+  }
+
+  /**
+   * A request from inside the lock's own callback never ends. It cannot be refused, because another task may rightly wait
+   * for that callback. Tasks that take turns are not reported, because their holder changes.
+   */
+  #watchOwnHolder(name: string): Timer | null {
+    if (this.holds.oldestOf(name) === undefined) return null;
+    const { clock } = this.#keeper.connection;
+    const [requestedAt, timer] = [clock.now(), new Timer(clock)];
+    timer.start(OWN_HOLDER_WAIT_MS, () => {
+      const holder = this.holds.oldestOf(name);
+      if (holder === undefined || holder.since > requestedAt) return;
+      this.#log.write(name, 'warn', () => [
+        { lock: name },
+        `a request has waited ${OWN_HOLDER_WAIT_MS / 1000} s for lock ${JSON.stringify(name)}, which this process holds. Locks are ` +
+          'not reentrant: if the holder awaits that request, both wait forever. Pass the lock to the inner code instead',
+      ]);
+    });
+    return timer;
   }
 
   async #run<Result>(
@@ -203,7 +232,8 @@ export class LockRunner {
       if (this.#shortfallOf(token, lease) === 0) {
         const { name, isShared, value } = request;
         const { id, clusterId } = lease;
-        hold = { name, token, isShared, isCandidacy: value !== null, lease };
+        const since = this.#keeper.connection.clock.now();
+        hold = { name, token, isShared, isCandidacy: value !== null, lease, since };
         this.#begin(hold);
         const mode = isShared ? 'shared' : 'exclusive';
         return await callback({ name, mode, token, clusterId, signal: held.signal, lease: id });

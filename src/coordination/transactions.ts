@@ -50,7 +50,7 @@ export type Operation<Value> =
 
 /** Runs `success` if every comparison holds, and otherwise `failure`. Operations see the writes of earlier ones. */
 export interface Transaction<Value> {
-  readonly compare?: readonly Comparison<Value>[] | undefined;
+  readonly compare?: readonly Comparison<Value>[];
   readonly success?: readonly Operation<Value>[] | undefined;
   readonly failure?: readonly Operation<Value>[] | undefined;
 }
@@ -106,6 +106,11 @@ export function conditionOf<Value>(comparison: Comparison<Value>): Condition {
   if (target === undefined || others.length > 0)
     invalid(`compare: expected exactly one of ${TARGETS.join(', ')}`);
   const given = (comparison as Record<string, unknown>)[target];
+  // Only a value can be undefined in the store.
+  if (given === undefined && target !== 'value')
+    invalid(
+      `compare: found undefined as \`${target}\`. To require ${target === 'lease' ? 'no lease, write null' : 'a missing key, write 0'}`,
+    );
   const operand = target === 'lease' ? leaseIdOf(given as LeaseReference) : encodeValue(given);
   return [target, checkedText('key', comparison.key), comparison.operator ?? '=', operand];
 }

@@ -1,4 +1,4 @@
-import { untrustedMsgpackCodec } from '../common/codec/command-codec.ts';
+import { storedValueCodec } from '../common/codec/command-codec.ts';
 import { losesMark } from '../common/codec/value-packer.ts';
 import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import type { Row, Stored } from './protocol.ts';
@@ -23,7 +23,7 @@ export interface Listing<Value> {
   readonly revision: number;
 }
 
-const codec = untrustedMsgpackCodec<unknown>();
+const codec = storedValueCodec();
 
 /** @throws ValueRefused if the default codec cannot encode the value. */
 export function encodeValue(value: unknown): Stored {

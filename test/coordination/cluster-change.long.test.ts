@@ -1,12 +1,5 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { connect } from '../../src/client/index.ts';
-import {
-  type CoordinationCluster,
-  Coordinator,
-  type Entry,
-  type Lock,
-  type RangeOptions,
-} from '../../src/coordination/index.ts';
+import { describe, expect, it } from 'vitest';
+import { Coordinator, type Entry, type Lock, type RangeOptions } from '../../src/coordination/index.ts';
 import { Compacted, ForeignCursor } from '../../src/index.ts';
 import { gate } from '../support/waiting.ts';
 import { Cluster, collect, type User } from './cluster.ts';
@@ -41,14 +34,14 @@ async function held(cluster: Cluster, user: User) {
 describe('when another cluster has issued the same lease id and token', () => {
   it.each([
     ['a client that follows', 'follow', false],
-    ['a wrapper without clusterId', 'follow', true],
+    ['a wrapper whose clusterId stays null', 'follow', true],
     ['a client that does not follow', 'fail', false],
   ] as const)(
     'the lock ends, and its renewal and release never get there, on %s',
     async (_, mode, isWrapped) => {
       const cluster = await Cluster.ready(['n1']);
       const user = cluster.user('a', { ttlMs }, mode);
-      if (isWrapped) user.clusterId = () => undefined;
+      if (isWrapped) user.clusterId = () => null;
       const first = await held(cluster, user);
       let second = first;
       await replace(cluster, user, async (other) => (second = await held(cluster, other)));
@@ -276,32 +269,19 @@ describe('a wrapper', () => {
     expect(user.proposed).toHaveLength(5);
   });
 
-  it('that drops the pin causes one warning', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+  it('is refused without a getter for clusterId', async () => {
     const cluster = await Cluster.ready(['n1']);
-    const platform = cluster.clientPlatform('a');
-    const client: CoordinationCluster = connect({
-      members: [{ id: 'n1', address: 'n1' }],
-      group: 'coordination',
-      platform,
-    });
-    const readTwice = async (read: CoordinationCluster['read']): Promise<void> => {
-      const wrapper = {
-        propose: client.propose.bind(client),
-        subscribe: client.subscribe.bind(client),
-        read,
-      };
-      const { kv } = new Coordinator(wrapper, { platform });
-      await cluster.settle(Promise.all([kv.get('a'), kv.get('b')]));
-    };
-    await readTwice((query, options) => client.read(query, { ...options }));
-    await cluster.settle(cluster.user('n1').coordinator.status());
-    // The getter of a node that has no cluster, for example after a quarantine, returns null.
-    await cluster.settle(Object.assign(cluster.user('n1'), { clusterId: () => null }).coordinator.status());
-    expect(warn).not.toHaveBeenCalled();
-    await readTwice((query, options) => client.read(query, { signal: options?.signal }));
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('`pin`'), { type: 'KontikiWarning' }]]);
+    const { target } = cluster.user('a');
+    const [propose, read, subscribe] = [target.propose, target.read, target.subscribe].map((one) =>
+      one.bind(target),
+    );
+    const methods = { propose, read, subscribe };
+    for (const wrapper of [methods, { ...methods, clusterId: null }, { ...methods, clusterId: 'copied' }])
+      expect(() => new Coordinator(wrapper)).toThrow('Add `get clusterId()');
+    // The getter of a client returns null until it has connected.
+    const withGetter = Object.defineProperty({ ...methods }, 'clusterId', { get: () => null });
+    for (const wrapper of [withGetter, new Proxy(target, { get: (to, name) => to[name] })])
+      await new Coordinator(wrapper).close();
   });
 });
 

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { type CoordinationQuery, Coordinator, coordination } from '../../src/coordination/index.ts';
 import { LIMITS } from '../../src/coordination/protocol.ts';
 import { WatchIterator } from '../../src/coordination/watches/watch-iterator.ts';
@@ -229,7 +229,14 @@ describe('a watch', () => {
     const error = new ReadFailed('the certificate was refused', { reason: 'not-trusted' });
     const refuse = (): Promise<never> => Promise.reject(error);
     const { kv, elections } = new Coordinator(
-      { propose: refuse, read: refuse, subscribe: (stream) => cluster.leader.subscribe(stream) },
+      {
+        get clusterId() {
+          return null;
+        },
+        propose: refuse,
+        read: refuse,
+        subscribe: (stream) => cluster.leader.subscribe(stream),
+      },
       { platform: { clock: cluster.world.machine('n1').platform().clock } },
     );
     const ends = [collect(kv.watch({ initial: true })).ended, collect(elections.observe('boss')).ended];
@@ -285,7 +292,14 @@ it('`locks.list` returns the selected locks in order, also from several pages', 
   const names = ['z', ...Array.from({ length: 4100 }, (_, at) => `${9999 - at}`.padEnd(1024))];
   for (const [id, name] of [...names, 'z'].entries()) m.acquire(lease, id, { name });
   const read = vi.fn(async (query: CoordinationQuery) => m.machine.query(query));
-  const { locks } = new Coordinator({ read, propose: vi.fn(), subscribe: vi.fn() });
+  const { locks } = new Coordinator({
+    get clusterId() {
+      return null;
+    },
+    read,
+    propose: vi.fn(),
+    subscribe: vi.fn(),
+  });
   expect((await locks.list()).map(({ name }) => name)).toEqual(names.reverse());
   expect(read).toHaveBeenCalledTimes(2);
   expect(await locks.list({ prefix: 'z' })).toEqual([
@@ -309,15 +323,34 @@ it('docs/reference/coordination.md names every option, setting and reason', () =
   expect([...options, ...reasons].filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });
 
-it.each(['put', 'delete'])('a %s with an explicit `ifRevision: undefined` warns once', async (method) => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const { kv } = (await Cluster.ready(['n1'])).user('n1').coordinator;
-  const counts = [{}, { ifRevision: 0 }, { ifRevision: undefined }, { ifRevision: undefined }].map(
-    (options) => {
-      (method === 'put' ? kv.put('a', 1, options) : kv.delete('a', options)).catch(() => {});
-      return warn.mock.calls.length;
-    },
+it('a condition that is present but undefined is refused, and nothing is sent', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const user = cluster.user('n1');
+  const { kv } = user.coordinator;
+  const success = [{ put: 'a', value: 1 }];
+  const calls = [
+    ['write `entry?.modRevision ?? 0`', kv.put('a', 1, { ifRevision: undefined })],
+    ['ifRevision: found undefined', kv.delete('a', { ifRevision: undefined })],
+    ['ifLock: found undefined', kv.put('a', 1, { ifLock: undefined })],
+    ['ifLock: found undefined', kv.delete({ prefix: 'a' }, { ifLock: undefined })],
+    ['ifLock: found undefined', kv.update('a', () => 1, { ifLock: undefined })],
+    ['compare: found undefined', kv.transaction({ compare: undefined, success })],
+    ['write 0', kv.transaction({ compare: [{ key: 'a', version: undefined }], success })],
+    ['write null', kv.transaction({ compare: [{ key: 'a', lease: undefined }], success })],
+  ] as const;
+  const errors = await cluster.settle(Promise.all(calls.map(([, call]) => call.catch((error) => error))));
+  expect(errors).toMatchObject(
+    calls.map(([text]) => ({ name: 'InvalidOptions', message: expect.stringContaining(text) })),
   );
-  expect(counts).toEqual([0, 0, 1, 1]);
+  expect(user.proposed).toEqual([]);
+});
+
+it('other options may be undefined, and so may a value that is compared', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { kv } = cluster.user('n1').coordinator;
+  await cluster.settle(kv.put('a', undefined, { lease: undefined, previous: undefined, signal: undefined }));
+  const compare = [{ key: 'a', value: undefined, operator: undefined }];
+  expect(await cluster.settle(kv.transaction({ compare, failure: undefined }))).toMatchObject({
+    succeeded: true,
+  });
 });

@@ -1,12 +1,12 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { doubtsAbout, readSchedule } from '../../src/coordination/jobs/schedule-spelling.ts';
-import { Cluster } from './cluster.ts';
+import { expect, it } from 'vitest';
+import { readSchedule } from '../../src/coordination/jobs/schedule-spelling.ts';
 
 it.each([
   ['0/5 * * * *', '*/5 * * * *'],
   ['10/20 0 3 1/2 * ?', '10-59/20 0 3 1-31/2 * ?'],
   ['0 3 * January,sept Monday – Thurs', '0 3 * Jan,sep Mon-Thu'],
   ['0 3 * NOV-FEB FRI-MON', '0 3 * 11,12,1,2 5,6,0,1'],
+  ['0 0 3 ? * FRI-MON', '0 0 3 ? * 5,6,0,1'],
   ['0 22-2 * * *', '0 22,23,0,1,2 * * *'],
   ['0 21-4/2 * * *', '0 21,23,1,3 * * *'],
   ['"0 9, 17 * * *"', '0 9,17 * * *'],
@@ -21,10 +21,17 @@ it.each([
   '0 3 * * FRIL',
   '0 3 8 * +MON#2',
   '0 0 3 ? * MON',
-])('%j is stored unchanged, without a warning', (written) => {
-  const schedule = readSchedule(written, 'Europe/London');
-  expect([schedule.spec, doubtsAbout(schedule)]).toEqual([[written, 'Europe/London'], []]);
+  '0 0 3 * * 2',
+])('%j is stored unchanged', (written) => {
+  expect(readSchedule(written, 'Europe/London').spec).toEqual([written, 'Europe/London']);
 });
+
+it.each(['UTC', 'GMT', 'CET', 'JST', 'Etc/GMT', 'Etc/GMT+0', 'EST5EDT'])(
+  'the clear zone %s is accepted',
+  (zone) => {
+    expect(readSchedule('0 3 * * *', zone).spec).toEqual(['0 3 * * *', zone]);
+  },
+);
 
 it('a schedule can name its zone or an interval', () => {
   expect(readSchedule('CRON_TZ=Asia/Tokyo 0 3 * * *', 'Asia/Tokyo\r').spec).toEqual([
@@ -47,16 +54,11 @@ it.each([
 });
 
 it.each([
-  ['0 3 * * ? *', 'UTC', "minute 3 of every hour. For its meaning in AWS, write '0 3 * * *'"],
+  ['0 3 * * ? *', 'UTC', "For its meaning in AWS, write '0 3 * * *'"],
   ['0 3 ? * 2-6 *', 'UTC', "write '0 3 * * 1-5'"],
-  ['0 0 3 ? * 2', 'UTC', 'Monday as day 1'],
+  ['0 0 3 ? * 2', 'UTC', 'Write the names of the days'],
   ['0 3 * * *', 'BST', 'read as Asia/Dhaka'],
   ['0 3 * * *', 'Etc/GMT+1', 'read as UTC-1'],
-])('%s in %s keeps its meaning, with a warning', async (written, timeZone, message) => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const { jobs } = (await Cluster.ready(['n1'])).user('n1').coordinator;
-  jobs.schedule('report', written, () => {}, { timeZone });
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining(message)]);
-  expect(readSchedule(written, timeZone).spec).toEqual([written, timeZone]);
+])('the ambiguous schedule %s in %s is refused', (written, timeZone, message) => {
+  expect(() => readSchedule(written, timeZone)).toThrow(message);
 });

@@ -90,10 +90,7 @@ it("the logger gets a job's repeated error once, its recovery, and a lost lease"
     { text: 'job "report" has succeeded again' },
     { err: { reason: 'not-found' } },
   ]);
-  // Programs of release 0.3.0 may listen for these warnings.
-  expect(emitWarning.mock.calls.map(([, options]) => options)).toMatchObject(
-    Array(3).fill({ code: 'KONTIKI_JOB_PROBLEM' }),
-  );
+  expect(emitWarning).not.toHaveBeenCalled();
 });
 
 it('the last logger to leave removes the listener for process warnings', () => {

@@ -85,7 +85,7 @@ function callsOf(any: () => Coordinator<string>): Calls {
     put: ({ key, value, lease, ifRevision, previous }) =>
       any().kv.put(key, value, { lease, previous, ...(ifRevision === undefined ? {} : { ifRevision }) }),
     delete: ({ keys, previous }) => any().kv.delete(keys, { previous }),
-    transaction: ({ compare, success, failure }) => any().kv.transaction({ compare, success, failure }),
+    transaction: ({ compare = [], success, failure }) => any().kv.transaction({ compare, success, failure }),
     grant: async () => ({ lease: (await any().leases.grant({ ttlMs: LEASE_MS, keepAlive: false })).id }),
     async revoke({ lease }) {
       const { revision, revoked } = await any().leases.revoke(lease);

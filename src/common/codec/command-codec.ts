@@ -4,6 +4,7 @@ import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { Allocate } from '../../transport/wire/byte-writer.ts';
 import { hasCircularReference } from './circular-reference.ts';
+import { hiddenInCall, hiddenInValue } from './hidden-data.ts';
 import { logMemory } from './log-memory.ts';
 import { warnOfLostMethods } from './lost-methods.ts';
 import { appliedRegExpRefusal } from './regexp-refusal.ts';
@@ -36,7 +37,8 @@ export interface CommandCodec<Command> {
  * - errors that have only a name, a message and a cause, without their stack;
  * - plain objects, arrays and sets of these;
  * - class instances, which decode to the result of their `toJSON()`, or else to a plain object of their own
- *   enumerable fields. Methods, getters of the class and `#private` fields are lost.
+ *   enumerable fields. Methods, getters of the class and `#private` fields are lost. A node or a client therefore
+ *   refuses a command with such a getter or field.
  */
 export function msgpackCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker());
@@ -61,6 +63,7 @@ export function reencodingCodec<Value>(): CommandCodec<Value> {
 
 function ofCommands(packer: ValuePacker): ValuePacker {
   packer.onLostClass = warnOfLostMethods;
+  packer.hiddenData = hiddenInCall;
   return packer;
 }
 
@@ -112,6 +115,13 @@ export function untrustedMsgpackCodec<Value>(): CommandCodec<Value> {
   return codecWith(new ValuePacker(Buffer.allocUnsafe), true);
 }
 
+/** Like `untrustedMsgpackCodec`, for the values of keys. It refuses an instance that would be stored without its data. */
+export function storedValueCodec(): CommandCodec<unknown> {
+  const packer = new ValuePacker(Buffer.allocUnsafe);
+  packer.hiddenData = hiddenInValue;
+  return codecWith(packer, true);
+}
+
 /**
  * Wraps a user-supplied codec for use by a node.
  *
@@ -154,5 +164,6 @@ export function remoteCodec<Value>(
 ): CommandCodec<Value> {
   if (codec !== undefined) return userCodec(name, codec);
   const packer = new ValuePacker(allocate);
+  if (name === 'queryCodec') packer.hiddenData = hiddenInCall;
   return codecWith(name === 'codec' ? ofCommands(packer) : packer, true);
 }

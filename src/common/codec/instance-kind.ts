@@ -37,6 +37,16 @@ export function isBuiltIn(prototype: object, type: string): boolean {
   return type === 'Object' ? Object.getPrototypeOf(prototype) === null : BUILT_IN_TYPES.includes(type);
 }
 
+/** Returns a prototype and those that it inherits from, up to the first of a built-in type. */
+export function classesOf(prototype: object | null): object[] {
+  if (prototype === null || isBuiltIn(prototype, nameOf(prototype))) return [];
+  return [prototype, ...classesOf(Object.getPrototypeOf(prototype))];
+}
+
+export function nameOf(prototype: object): string {
+  return String(prototype.constructor?.name ?? '');
+}
+
 export function isThenable(value: object): boolean {
   return typeof (value as { then?: unknown }).then === 'function';
 }

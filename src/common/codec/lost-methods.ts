@@ -1,4 +1,4 @@
-import { isBuiltIn } from './instance-kind.ts';
+import { classesOf, nameOf } from './instance-kind.ts';
 
 const checked = new WeakSet<object>();
 /** A function can make a new class at each call, so the warnings are told apart by their text. */
@@ -22,21 +22,18 @@ export function warnOfLostMethods(prototype: object): void {
   process.emitWarning(message, { type: 'KontikiWarning', code: 'KONTIKI_METHODS_LOST' });
 }
 
-/** A getter counts as a method. `toJSON` does not, because it is there for the encoder. */
-function firstMethodOf(prototype: object | null): string | undefined {
-  if (prototype === null || isBuiltIn(prototype, nameOf(prototype)) || isUrl(prototype)) return undefined;
-  const own = Object.entries(Object.getOwnPropertyDescriptors(prototype)).find(
-    ([name, { value, get }]) =>
-      name !== 'constructor' && name !== 'toJSON' && typeof (get ?? value) === 'function',
-  );
-  return own?.[0] ?? firstMethodOf(Object.getPrototypeOf(prototype));
+/** `toJSON` does not count, because it is there for the encoder. A class with that method may also have getters. */
+function firstMethodOf(prototype: object): string | undefined {
+  return classesOf(prototype)
+    .filter((one) => !isUrl(one))
+    .flatMap((one) => Object.entries(Object.getOwnPropertyDescriptors(one)))
+    .find(
+      ([name, { value, get }]) =>
+        name !== 'constructor' && name !== 'toJSON' && typeof (get ?? value) === 'function',
+    )?.[0];
 }
 
 /** A `URL` arrives as its text, which is its usual form as data. The tag identifies the class in any realm. */
 function isUrl(prototype: object): boolean {
   return Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value === 'URL';
-}
-
-function nameOf(prototype: object): string {
-  return String(prototype.constructor?.name ?? '');
 }

@@ -4,7 +4,8 @@ import { formatValue } from '../../raft/option-validation.ts';
 import { type Allocate, ByteWriter, type SizeTags } from '../../transport/wire/byte-writer.ts';
 import { ValueRefused } from '../errors.ts';
 import { hasCircularReference } from './circular-reference.ts';
-import { instanceKind, isBuiltIn, isThenable, kindWithoutJson } from './instance-kind.ts';
+import type { HiddenDataRule } from './hidden-data.ts';
+import { instanceKind, isBuiltIn, isThenable, kindWithoutJson, nameOf } from './instance-kind.ts';
 import { type RegExpRule, regExpRefusal } from './regexp-refusal.ts';
 
 /**
@@ -21,6 +22,8 @@ export class ValuePacker {
   lostClass = false;
   /** Called with the prototype of each such instance, once the value has been encoded. */
   onLostClass: ((prototype: object) => void) | null = null;
+  /** Refuses the instances with data outside their fields. Results and events have no such rule, because old entries must replay. */
+  hiddenData: HiddenDataRule | null = null;
   /** Whether all values come straight from the decoder. Their arrays then need no check, which takes 40 bytes for each item. */
   packsDecoded = false;
   readonly #lostPrototypes = new Set<object>();
@@ -49,7 +52,11 @@ export class ValuePacker {
   pack(value: unknown): Buffer {
     // A getter of the value being encoded may call `pack` again. Use a new packer for that inner call, so
     // that it does not overwrite this one's state.
-    if (this.#isPacking) return new ValuePacker(undefined, this.#regExpRule).pack(value);
+    if (this.#isPacking) {
+      const inner = new ValuePacker(undefined, this.#regExpRule);
+      inner.hiddenData = this.hiddenData;
+      return inner.pack(value);
+    }
     this.#isPacking = true;
     this.lostClass = false;
     try {
@@ -192,12 +199,21 @@ export class ValuePacker {
         if (this.#json(value, depth)) return;
         kind = kindWithoutJson(value);
       }
-      if (kind === 'fields') this.#properties(value, depth);
+      if (kind === 'fields') this.#fields(value, depth, prototype);
       else if (kind === 'date') this.#date(value as Date);
       else if (kind === 'set') this.#array(this.#beginSet(value as Set<unknown>, depth), depth);
       else if (kind === 'regexp') this.#regExp(value as RegExp, depth);
       else if (kind === 'error') this.#array(this.#beginError(value as Error), depth);
       else this.#refuseInstance(value, depth, type);
+    }
+  }
+
+  #fields(value: object, depth: number, prototype: object): void {
+    const hidden = this.hiddenData?.(value, prototype) ?? null;
+    if (hidden === null) this.#properties(value, depth);
+    else {
+      const problem = `is an instance of ${nameOf(prototype) || 'a class'}, and would lose ${hidden}`;
+      this.#refuse(depth, problem, 'Pass its data as a plain object, or give the class a toJSON method');
     }
   }
 

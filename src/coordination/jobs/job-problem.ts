@@ -1,7 +1,7 @@
 import { KontikiError } from '../../common/errors.ts';
 import { keepNames } from '../../platform/copies.ts';
 
-/** Reports that a job did not run as scheduled. It is passed to `onError`, or else logged and emitted as a process warning. */
+/** Reports that a job did not run as scheduled. It is passed to `onError`, or else logged. */
 export class JobProblem extends KontikiError {
   readonly code = 'KONTIKI_JOB_PROBLEM';
   readonly outcomeKnown = true;

@@ -1,6 +1,5 @@
-import { log, type PlainLogger, ThrottledLog } from '../../common/plain-logger.ts';
+import { log, type PlainLogger, ThrottledLog, warningLogger } from '../../common/plain-logger.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import { emitWarning } from '../../platform/warning.ts';
 import type { Connection } from '../connection.ts';
 import { JobProblem } from './job-problem.ts';
 import { type Claim, OCCURRENCES_MAX, type Skip } from './job-record.ts';
@@ -15,7 +14,7 @@ interface ProblemCounts {
   skips: number;
 }
 
-/** Counts the problems of one job, and passes them to its `onError`, or else to the logger and the process's warnings. */
+/** Counts the problems of one job, and passes them to its `onError`, or else to the logger. Without one, they are process warnings. */
 export class JobReporter {
   readonly #job: ReportedJob;
   readonly #logger: PlainLogger | undefined;
@@ -26,7 +25,7 @@ export class JobReporter {
     this.#job = job;
     this.#logger = logger;
     this.#counts = counts;
-    this.#log = new ThrottledLog(logger, clock);
+    this.#log = new ThrottledLog(logger ?? warningLogger('KONTIKI_JOB_PROBLEM'), clock);
   }
 
   skipped({ reason, from, to, count }: Skip): void {
@@ -91,9 +90,8 @@ export class JobReporter {
     );
   }
 
-  #warn({ job, reason, code }: JobProblem, message: string, err: unknown): void {
+  #warn({ job, reason }: JobProblem, message: string, err: unknown): void {
     const level = reason === 'abandoned' ? 'error' : 'warn';
-    emitWarning(message, code);
     this.#log.write(`${reason} ${messageOf(err)}`, level, () => [{ job, reason, err }, message]);
   }
 }

@@ -13,7 +13,7 @@ import type { JobProblem } from './job-problem.ts';
 import { OCCURRENCES_MAX } from './job-record.ts';
 import { type JobContext, type JobCounts, JobRunner } from './job-runner.ts';
 import { type JobOutcome, type JobStatus, readStatuses } from './job-status.ts';
-import { doubtsAbout, readSchedule } from './schedule-spelling.ts';
+import { readSchedule } from './schedule-spelling.ts';
 
 export interface JobOptions {
   /** The IANA time zone of a cron expression. Default: `UTC`, whatever the machine's zone. */
@@ -33,7 +33,7 @@ export interface JobOptions {
   readonly retriesMax?: number | undefined;
   /** The delay before the first retry. It doubles with each further one, up to 64 times. Default: 1,000. */
   readonly retryDelayMs?: number | undefined;
-  /** Receives failures and skips on the instance that notices them. Default: a process warning, and the `logger`. */
+  /** Receives failures and skips on the instance that notices them. Default: the `logger`, or else a process warning. */
   readonly onError?: ((problem: JobProblem) => unknown) | undefined;
 }
 
@@ -107,8 +107,6 @@ export class Jobs {
       retryDelayMs: integer('retryDelayMs', 1000, 0),
       onError,
     });
-    for (const doubt of doubtsAbout(read))
-      this.#context.connection.warn(`job ${JSON.stringify(name)}: ${doubt}`);
     const ended = runner.run();
     let stopping: Promise<void> | undefined;
     // The wait is bounded, because the caller may be the handler itself.

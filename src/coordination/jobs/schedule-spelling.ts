@@ -39,16 +39,10 @@ export function readSchedule(written: string | number, timeZone: string | undefi
   if (other !== undefined && other !== zone)
     invalid(`timeZone: found ${other}, but the schedule names ${zone}: remove one of them`);
   const intervalMs = intervalIn(expression.trim());
-  return intervalMs === null
-    ? scheduleOf([respelled(expression), zone ?? 'UTC'])
-    : readSchedule(intervalMs, zone);
-}
-
-/** Says how a schedule is read, where its author may have meant something else. */
-export function doubtsAbout({ spec }: Schedule): string[] {
-  return typeof spec === 'number'
-    ? []
-    : [doubtAboutExpression(spec[0]), doubtAboutZone(spec[1])].filter((one) => one !== null);
+  if (intervalMs !== null) return readSchedule(intervalMs, zone);
+  const schedule = scheduleOf([respelled(expression), zone ?? 'UTC']);
+  refuseAmbiguousZone(zone ?? 'UTC');
+  return schedule;
 }
 
 function unquoted(text: string): string {
@@ -74,18 +68,12 @@ function respelled(expression: string): string {
   const joined = expression.replace(/\s*,\s*(?=\w)/g, ',').replace(/\s*[-–]\s*/g, '-');
   const count = joined.match(/\S+/g)?.length;
   if (count !== 5 && count !== 6) return joined;
+  refuseOtherDialect(joined);
   const fields = FIELDS.slice(-count);
-  const result = joined.replace(/\S+/g, (list) => {
+  return joined.replace(/\S+/g, (list) => {
     const field = fields.shift() as Field;
     return list.replace(/[^,]+/g, (item) => respelledItem(item, field));
   });
-  // No release has accepted these, so they are refused instead of misread.
-  const advice = adviceForAws(joined);
-  if (advice !== null && (result !== expression || /sun|mon|tue|wed|thu|fri|sat/i.test(joined)))
-    invalid(
-      `schedule: ${JSON.stringify(expression)} has six fields, of which the first would be the second. ${advice}`,
-    );
-  return result;
 }
 
 function respelledItem(written: string, { min, max, names = [] }: Field): string {
@@ -107,35 +95,36 @@ function respelledItem(written: string, { min, max, names = [] }: Field): string
   return values.filter((_, at) => at % Number(range[3] ?? 1) === 0).join(',');
 }
 
-/** AWS has the year as its sixth field, and needs a `?` for one of the days. Here that is the hour or the month. */
-function adviceForAws(expression: string): string | null {
+/** Refuses the six fields of AWS and of Quartz where they would run at other times here. */
+function refuseOtherDialect(expression: string): void {
   const fields = expression.trim().split(/\s+/);
-  if (
-    fields.length !== 6 ||
-    (fields[2] !== '?' && fields[4] !== '?') ||
-    !/^(\*|\d{4}.*)$/.test(fields[5] ?? '')
-  )
-    return null;
-  const weekdays = fields[4]?.replace(/(?<![#/\d])[1-7]/g, (day) => String(Number(day) - 1));
-  return `For its meaning in AWS, write '${[...fields.slice(0, 4), weekdays].join(' ').replaceAll('?', '*')}'`;
+  const [, , third, fourth, fifth = '', sixth = ''] = fields;
+  const subject = `schedule: ${JSON.stringify(expression)}`;
+  // AWS has the year as its sixth field, and needs a `?` for one of the days. Here that is the hour or the month.
+  if ((third === '?' || fifth === '?') && /^(\*|\d{4}.*)$/.test(sixth)) {
+    const weekdays = fifth.replace(/(?<![#/\d])[1-7]/g, (day) => String(Number(day) - 1));
+    const meant = [...fields.slice(0, 4), weekdays].join(' ').replaceAll('?', '*');
+    invalid(
+      `${subject} has six fields, of which the first would be the second. For its meaning in AWS, write '${meant}'`,
+    );
+  }
+  if (fourth === '?' && /^\d/.test(sixth))
+    invalid(
+      `${subject} numbers its weekdays. Day 1 is Monday here, but Sunday in Quartz. Write the names of the days`,
+    );
 }
 
-function doubtAboutExpression(expression: string): string | null {
-  const [second, minute, hour, day, , weekday = ''] = expression.trim().split(/\s+/);
-  const advice = adviceForAws(expression);
-  if (advice !== null)
-    return `'${expression}' is read as second ${second} of minute ${minute} of ${/^[*?]$/.test(hour ?? '') ? 'every hour' : `hour ${hour}`}. ${advice}`;
-  if (day === '?' && /^\d/.test(weekday))
-    return `'${expression}' is read with Monday as day 1, whereas Quartz begins with Sunday. Write the names of the days`;
-  return null;
-}
+/** These abbreviations are read as the zone that people mean by them. */
+const CLEAR_ABBREVIATION = /^(GMT|UCT|[CEMW]ET|HST|JST|PST)$/i;
 
-function doubtAboutZone(timeZone: string): string | null {
-  const [, sign, hours] = /^Etc\/GMT([+-])([1-9]\d?)$/i.exec(timeZone) ?? [];
+function refuseAmbiguousZone(timeZone: string): void {
   const advice = "Name a place, such as 'Europe/London'";
+  const [, sign, hours] = /^Etc\/GMT([+-])([1-9]\d?)$/i.exec(timeZone) ?? [];
   if (sign !== undefined)
-    return `the time zone ${timeZone} is read as UTC${sign === '+' ? '-' : '+'}${hours}. ${advice}`;
-  if (!/^[a-z]{2}t$/i.test(timeZone) || /^(GMT|UCT)$/i.test(timeZone)) return null;
+    invalid(
+      `timeZone: ${timeZone} would be read as UTC${sign === '+' ? '-' : '+'}${hours}. ${advice}, or write the hours in UTC`,
+    );
+  if (!/^[a-z]{2}t$/i.test(timeZone) || CLEAR_ABBREVIATION.test(timeZone)) return;
   const resolved = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
-  return `the time zone ${timeZone} is read as ${resolved}. ${advice}`;
+  invalid(`timeZone: ${timeZone} has several meanings, and would be read as ${resolved}. ${advice}`);
 }

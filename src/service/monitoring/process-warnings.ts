@@ -3,8 +3,6 @@ import { codeOf } from '../../platform/thrown-value.ts';
 
 /** One listener serves all services of a thread, because Node warns of more than ten. */
 const loggers: PlainLogger[] = [];
-/** The codes of the warnings whose source has called its logger itself. */
-const ALREADY_LOGGED = new Set<string | null>([LOGGER_FAILED, 'KONTIKI_JOB_PROBLEM']);
 
 /**
  * Copies Kontiki's process warnings on this thread to a logger, until the returned function is called. They come from
@@ -19,6 +17,7 @@ export function logProcessWarnings(logger: PlainLogger): () => void {
 }
 
 function onWarning(warning: Error): void {
-  if (warning.name !== 'KontikiWarning' || ALREADY_LOGGED.has(codeOf(warning))) return;
+  // A logger that has failed would fail again on that report, without end.
+  if (warning.name !== 'KontikiWarning' || codeOf(warning) === LOGGER_FAILED) return;
   for (const logger of new Set(loggers)) log(logger, 'warn', { err: warning }, warning.message);
 }

@@ -197,9 +197,16 @@ it('an error from toJSON reaches the caller, and does not affect the next value'
 });
 
 it('commands, results, refusals, queries and answers can be instances, on a node and through a client', async () => {
+  // A command or a query with a private field or a getter is refused.
+  class Call {
+    readonly amount: unknown;
+    constructor(amount: unknown) {
+      this.amount = amount;
+    }
+  }
   const network = memoryNetwork();
   const members = [{ id: 'a', address: 'a' }];
-  const node = await RaftNode.open<Deposit, Deposit, Deposit, Deposit>({
+  const node = await RaftNode.open<Call, Deposit, Call, Deposit>({
     id: 'a',
     bootstrap: { members },
     serveClients: true,
@@ -214,22 +221,22 @@ it('commands, results, refusals, queries and answers can be instances, on a node
     },
   });
   onTestFinished(() => node.close());
-  const client = connect<Deposit, unknown, Deposit, unknown>({ members, platform: { dial: network.dial } });
+  const client = connect<Call, unknown, Call, unknown>({ members, platform: { dial: network.dial } });
   onTestFinished(() => client.close());
   const notKept: unknown[] = [];
   node.on('result-not-kept', (event) => notKept.push(event));
   await node.waitForLeader();
 
-  expect((await node.propose(new Deposit(5))).amount).toStrictEqual({ amount: 5 });
+  expect((await node.propose(new Call(5))).amount).toStrictEqual({ amount: 5 });
   const session = await node.session();
   const { token } = session;
   // The first attempt returns the state machine's own instance.
-  expect(await session.propose(new Deposit(6))).toStrictEqual(new Deposit({ amount: 6 }));
+  expect(await session.propose(new Call(6))).toStrictEqual(new Deposit({ amount: 6 }));
   const resumed = await node.session({ resume: token });
-  expect(await resumed.propose(new Deposit(6))).toStrictEqual({ amount: { amount: 6 } });
+  expect(await resumed.propose(new Call(6))).toStrictEqual({ amount: { amount: 6 } });
 
-  expect(await client.propose(new Deposit(7))).toStrictEqual({ amount: { amount: 7 } });
-  await expect(client.propose(new Deposit(0))).rejects.toMatchObject({ details: { amount: { amount: 0 } } });
-  expect(await client.read(new Deposit(8))).toStrictEqual({ amount: { amount: 8 } });
+  expect(await client.propose(new Call(7))).toStrictEqual({ amount: { amount: 7 } });
+  await expect(client.propose(new Call(0))).rejects.toMatchObject({ details: { amount: { amount: 0 } } });
+  expect(await client.read(new Call(8))).toStrictEqual({ amount: { amount: 8 } });
   expect(notKept).toEqual([]);
 });

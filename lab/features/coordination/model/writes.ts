@@ -154,11 +154,15 @@ function drawConditions(
   if (ifLock !== undefined) compare.push({ lock: ifLock });
   return {
     compare,
-    options: { ...(ifRevision !== undefined && { ifRevision }), ifLock, previous: participant.chance(500) },
+    options: {
+      ...(ifRevision !== undefined && { ifRevision }),
+      ...(ifLock && { ifLock }),
+      previous: participant.chance(500),
+    },
   };
 }
 
-function drawFence({ participant, name, allTokens }: Episode): WriteOptions['ifLock'] {
+function drawFence({ participant, name, allTokens }: Episode): WriteOptions['ifLock'] | undefined {
   return allTokens.length > 0 && participant.chance(300)
     ? { name, token: participant.pick(allTokens) }
     : undefined;

@@ -1,0 +1,52 @@
+// The default codec encodes an instance without `toJSON` as its own enumerable fields. The rules here find the instances
+// that have other data. They read the class, and never call its getters, which may have side effects.
+import { classesOf } from './instance-kind.ts';
+
+/** Names the data of an instance that its fields lack, or returns null. */
+export type HiddenDataRule = (instance: object, prototype: object) => string | null;
+
+/** For stored values. A getter beside public fields is taken to be computed from them, so that nothing is lost. */
+export const hiddenInValue: HiddenDataRule = (instance, prototype) => {
+  const { privateField, getter } = membersOf(prototype);
+  if (privateField !== null || Object.keys(instance).length > 0) return privateField;
+  const [field] = Object.getOwnPropertyNames(instance);
+  return field === undefined ? getter : `its field ${field}, which is not enumerable`;
+};
+
+/** For commands and queries. A state machine would read any getter as undefined, and compute a wrong result from that. */
+export const hiddenInCall: HiddenDataRule = (instance, prototype) =>
+  hiddenInValue(instance, prototype) ?? membersOf(prototype).getter;
+
+interface Members {
+  readonly privateField: string | null;
+  readonly getter: string | null;
+}
+
+/**
+ * Only the source of a class shows its private fields: as `this.#name` other than in a call, or as the helper with which
+ * TypeScript, Babel and esbuild assign one for an older target.
+ */
+const PRIVATE_FIELD =
+  /\bthis\.(#[\p{ID_Continue}$]+)(?![\p{ID_Continue}$(])|[pP]rivate(?:Field)?Set\d*\)?\(this\b/u;
+const known = new WeakMap<object, Members>();
+
+function membersOf(prototype: object): Members {
+  const members = known.get(prototype) ?? findMembers(prototype);
+  known.set(prototype, members);
+  return members;
+}
+
+function findMembers(prototype: object): Members {
+  const descriptors = classesOf(prototype).flatMap((one) =>
+    Object.entries(Object.getOwnPropertyDescriptors(one)),
+  );
+  const sources = descriptors.flatMap(([name, { value }]) =>
+    name === 'constructor' && typeof value === 'function' ? Function.prototype.toString.call(value) : [],
+  );
+  const [use, field] = PRIVATE_FIELD.exec(sources.join('\n')) ?? [];
+  const [getter] = descriptors.find(([, { get }]) => get !== undefined) ?? [];
+  return {
+    privateField: use === undefined ? null : `its private ${field ? `field ${field}` : 'fields'}`,
+    getter: getter === undefined ? null : `its getter ${getter}`,
+  };
+}
