@@ -116,7 +116,7 @@ export interface ServiceOptions {
   readonly listen?: string | undefined;
   /** This member's rack or data center (`KONTIKI_ZONE`). */
   readonly zone?: string | undefined;
-  /** Allows a standalone member in production or Kubernetes (`KONTIKI_ALLOW_STANDALONE`). Default: false. */
+  /** Allows a standalone member in production or on a hosting platform (`KONTIKI_ALLOW_STANDALONE`). Default: false. */
   readonly allowStandalone?: boolean | undefined;
   /** Serves clients and the admin API beyond the loopback without TLS (`KONTIKI_INSECURE`). Default: false. */
   readonly insecure?: boolean | undefined;

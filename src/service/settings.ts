@@ -11,10 +11,11 @@ import { formatValue } from '../raft/option-validation.ts';
 import { stepsOf } from '../sqlite/migrations/steps/folder.ts';
 import type { StepList } from '../sqlite/migrations/steps/steps.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../transport/address.ts';
-import { deletedByBuild, REFUSES_BUILD_OUTPUT } from './inputs/build-output.ts';
+import { deletedByBuild } from './inputs/build-output.ts';
 import { type CertificateFile, findCertificateFile } from './inputs/certificate-files.ts';
 import { DEFAULT_DIRECTORY, dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints.ts';
+import { hostingOf } from './inputs/hosting.ts';
 import { existingPath } from './inputs/paths.ts';
 import {
   cleanValue,
@@ -74,9 +75,6 @@ type Listener = Pick<MemberSettings, 'listen' | 'alsoIpv6'>;
 type Place = Listener & Pick<MemberSettings, 'id' | 'directory'>;
 
 class Sources extends SettingsReader<Shared> {
-  /** Mistakes with which a deployment can be running. They refuse a new member, and are warnings for any other instance. */
-  readonly doubts: string[] = [];
-  readonly warnings: string[] = this.misspellings;
   readonly options: ServiceOptions;
 
   constructor(options: ServiceOptions, variables: Variables) {
@@ -93,14 +91,14 @@ class Sources extends SettingsReader<Shared> {
 }
 
 /**
- * Reads the settings, and logs the warnings about them.
+ * Reads the settings. It logs the misnamed variables that it does not refuse.
  *
  * @throws InvalidOptions listing every problem, each under the name of its option or variable.
  */
 export function memberSettings(options: ServiceOptions, variables: Variables): MemberSettings {
   assertOptions(options, serviceOptions);
   const sources = new Sources(options, variables);
-  const { problems, doubts, warnings } = sources;
+  const { problems } = sources;
   const [endpoints, id, zone] = (['endpoints', 'id', 'zone'] as const).map((name) => sources.find(name));
   const members = endpoints === undefined ? null : membersOf(endpoints, sources);
   const role = roleOf(sources);
@@ -125,8 +123,6 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     onGroupFailure: options.onGroupFailure,
     module: moduleUrl(options.module),
   };
-  (role === 'client' || hasData(place.directory) ? warnings : problems).push(...doubts);
-  for (const warning of warnings) log(options.logger ?? defaultLogger(), 'warn', {}, warning);
   if (problems.length > 0) throw new InvalidOptions(problems);
   return settings;
 }
@@ -134,6 +130,23 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
 /** Whether this is a standalone member in development, which has a `connection.json`. */
 export function isForDevelopment({ members, allowStandalone, isTemporary }: MemberSettings): boolean {
   return members === null && !allowStandalone && !isTemporary;
+}
+
+/**
+ * Refuses a misnamed variable if the default in its place would do harm, and logs any other.
+ *
+ * @param harms - What would happen without each setting, besides the certificates.
+ */
+function checkMisnamed({ misnamed, options, problems }: Sources, harms: Variables): void {
+  // A module can export `tls`, which may read variables of its own.
+  const all: Variables = { ...harms, ...(options.module === undefined && { KONTIKI_CERTS: 'use no TLS' }) };
+  for (const { meant, description } of misnamed) {
+    if (all[meant] === undefined) log(options.logger ?? defaultLogger(), 'warn', {}, description);
+    else
+      problems.push(
+        `${description} Without that, this instance would ${all[meant]}. Rename the variable, or unset it`,
+      );
+  }
 }
 
 function roleOf(sources: Sources): MemberSettings['role'] {
@@ -164,6 +177,7 @@ function clientPlace(sources: Sources, members: MemberSettings['members']): Plac
     sources.problems.push(
       'KONTIKI_ENDPOINTS: it is not set, but a client needs the members, as ID=HOST:PORT',
     );
+  checkMisnamed(sources, {});
   return { id: sources.find('id')?.value ?? ownId([]), listen: null, directory: '' };
 }
 
@@ -181,7 +195,19 @@ function memberPlace(sources: Sources, members: MemberSettings['members']): Plac
         'For an instance without a replica, set KONTIKI_ROLE=client',
     );
   }
-  return { id, ...listenOf(sources, own), directory: directoryOf(sources, members === null, id) };
+  const listener = listenOf(sources, own);
+  const before = problems.length;
+  const directory = directoryOf(sources, members === null, id);
+  checkMisnamed(sources, {
+    KONTIKI_ENDPOINTS: 'be standalone, and share no lock with the others',
+    KONTIKI_DIRECTORY: 'keep its data in the working directory',
+    KONTIKI_LISTEN: members === null ? undefined : 'listen on its default interfaces',
+  });
+  if (problems.length > before && hasData(directory))
+    problems.push(
+      `this member's data is in ${directory}. If you name another directory, move the data there first, or the member starts empty`,
+    );
+  return { id, ...listener, directory };
 }
 
 /** A port alone keeps the default host, so it never exposes a member whose address is on the loopback. */
@@ -201,38 +227,30 @@ function listenOf(sources: Sources, own: BootstrapMember | undefined): Listener 
 function directoryOf(sources: Sources, isStandalone: boolean, id: string): string {
   if (sources.options.temporary) return resolve(tmpdir(), `kontiki-${randomHex()}`);
   const found = sources.read('directory');
-  const { path, warning, doubt } = dataDirectory(found, sources.variables);
-  if (warning !== undefined) sources.warnings.push(warning);
-  if (doubt !== undefined) sources.doubts.push(doubt);
-  checkDeployment(sources, isStandalone, found.value !== '' || warning !== undefined);
-  const misplaced = misplacedData(path, id);
-  if (misplaced !== null) sources.problems.push(`${found.source}: ${misplaced}`);
-  const deleted = deletedByBuild(path);
-  const findings = REFUSES_BUILD_OUTPUT in sources.options ? sources.problems : sources.warnings;
-  if (deleted !== null) findings.push(`${found.source}: ${deleted}`);
+  const { path, problem } = dataDirectory(found, sources.variables);
+  if (problem !== undefined) sources.problems.push(problem);
+  checkDeployment(sources, isStandalone, found.value !== '');
+  for (const finding of [misplacedData(path, id), deletedByBuild(path)])
+    if (finding !== null) sources.problems.push(`${found.source}: ${finding}`);
   return path;
 }
 
 /** The defaults are for development only. */
 function checkDeployment(sources: Sources, isStandalone: boolean, hasDirectory: boolean): void {
-  const { variables } = sources;
+  const { variables, problems } = sources;
   const clusterSetting = sources.find('id') ?? sources.find('certs');
-  const evident =
-    (variables.NODE_ENV?.trim() === 'production' && 'NODE_ENV is production') ||
-    (variables.KUBERNETES_SERVICE_HOST && 'this process runs in Kubernetes') ||
-    (clusterSetting && `${clusterSetting.source} is set`);
-  const deployed = evident || (sources.isProduction && 'NODE_ENV is production');
-  // Release 0.4.0 started a standalone member under the other spellings of NODE_ENV.
-  const findings = evident || !isStandalone ? sources.problems : sources.doubts;
+  const deployed = sources.isProduction
+    ? 'NODE_ENV is production'
+    : (hostingOf(variables) ?? (clusterSetting && `${clusterSetting.source} is set`));
   if (!sources.isOn('allowStandalone') && isStandalone && deployed) {
-    findings.push(
+    problems.push(
       `KONTIKI_ENDPOINTS: it is not set, but ${deployed}. Standalone instances would each grant the same lock. ` +
         'List all members as ID=HOST:PORT, or set KONTIKI_ALLOW_STANDALONE=true if there is only ever one instance',
     );
   }
   // A default directory in a container would be lost at the next deployment.
   if (!hasDirectory && (!isStandalone || deployed))
-    findings.push(
+    problems.push(
       'KONTIKI_DIRECTORY: it is not set; name a directory that outlives this process and its container',
     );
 }
@@ -250,7 +268,7 @@ function certsOf(sources: Sources, name: string): MemberSettings['certs'] {
   return null;
 }
 
-function membersOf({ value, source }: Found, { problems, doubts }: Sources): BootstrapMember[] {
+function membersOf({ value, source }: Found, { problems }: Sources): BootstrapMember[] {
   const before = problems.length;
   const members = parseEndpoints(value).map((endpoint) => {
     const { text, id = '', address } = endpoint;
@@ -259,7 +277,7 @@ function membersOf({ value, source }: Found, { problems, doubts }: Sources): Boo
       problems.push(
         `${source}: expected ID=HOST:PORT with an address that the others can reach, found ${formatValue(text)}${correctionOf(endpoint)}`,
       );
-    else if (doubt !== null) doubts.push(`${source}: ${doubt}`);
+    else if (doubt !== null) problems.push(`${source}: ${doubt}`);
     return { id, address };
   });
   if (members.length === 0) problems.push(`${source}: expected at least one ID=HOST:PORT`);

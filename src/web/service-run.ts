@@ -2,7 +2,6 @@ import { Closed, Removed } from '../common/errors.ts';
 import { assertOptions } from '../common/option-checks.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { aFunction, type OptionTable } from '../raft/option-validation.ts';
-import { REFUSES_BUILD_OUTPUT } from '../service/inputs/build-output.ts';
 import { cleanValue } from '../service/inputs/reader.ts';
 import { type ServiceOptions, serviceOptions } from '../service/options.ts';
 import { SERVICE_CLOSED, type Service, start } from '../service/service.ts';
@@ -67,8 +66,7 @@ export class ServiceRun {
       // Invalid options fail here, because a framework would only log an error of the module's evaluation.
       assertOptions(this.#options, sharedOptions);
       const { onStarted: _started, onFailure: _failure, ...options } = this.#options;
-      const own = { signal: this.#closing.signal, [REFUSES_BUILD_OUTPUT]: true };
-      this.service = await start({ ...options, ...own });
+      this.service = await start({ ...options, signal: this.#closing.signal });
     } catch (error) {
       this.#fail('the service cannot start', { error, mayRestart: nodeEnv() !== 'production' });
       return;

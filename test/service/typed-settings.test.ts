@@ -70,19 +70,23 @@ it.each([
   expect(write).toHaveBeenCalledTimes(count);
 });
 
-it.each(["'data'", "''", '~/data', 'data # kept'])(
-  'a folder named %s stays in use if it has the data',
+it.each(["'data'", "''", '~/data', 'data # kept', '“data”', '$DATA/a', 'a/%POD%'])(
+  'the start is refused, with the place of the data, if that is in a folder named %s',
   (name) => {
     const folder = temporaryFolder();
     vi.spyOn(process, 'cwd').mockReturnValue(folder);
     withData(join(folder, 'data'));
     const directory = withData(join(folder, name));
-    expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: name })).toMatchObject({
-      directory,
-      warnings: [expect.stringContaining('is read literally')],
-    });
+    expect(() => read({ ...CLUSTER, KONTIKI_DIRECTORY: name })).toThrow(
+      `this member's data is in ${directory}.`,
+    );
   },
 );
+
+it('an existing folder whose name seems to end with a comment is used, also once it has data', () => {
+  const directory = withData(join(temporaryFolder(), 'disk #2'));
+  expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: directory })).toMatchObject({ directory, warnings: [] });
+});
 
 it.each(
   ['DIRECTORY', 'ENDPOINTS', 'ID', 'ROLE', 'INSECURE', 'LISTEN', 'ZONE', 'CERTS']
@@ -99,17 +103,7 @@ it('a typographic apostrophe is part of a value', () => {
   expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: directory })).toMatchObject({ directory, warnings: [] });
 });
 
-it('a folder whose name has typographic quotes stays in use if it has the data', () => {
-  const folder = temporaryFolder();
-  vi.spyOn(process, 'cwd').mockReturnValue(folder);
-  const directory = withData(join(folder, '“data”'));
-  expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: '“data”' })).toMatchObject({
-    directory,
-    warnings: [expect.stringContaining('U+201C')],
-  });
-});
-
-it.each(['$DATA/a', '"/data', '~app/data', '/disk #2/data'])(
+it.each(['$DATA/a', '/mnt/$VOLUME/a', '"/data', '~app/data', '/disk #2/data'])(
   'the unclear directory %s is refused',
   (name) => {
     expect(() => read({ ...CLUSTER, KONTIKI_DIRECTORY: name })).toThrow('KONTIKI_DIRECTORY: ');
@@ -122,15 +116,29 @@ it.each([
   [{ ...CLUSTER, KONTIKI_ENDPOINTS: `a=one:1,b=\${HOST}:1` }, 'has a placeholder'],
   [{ ...CLUSTER, KONTIKI_ENDPOINTS: 'a=one:1,b=127.0.0.256:1' }, 'not a valid IP address'],
   [{ ...CLUSTER, KONTIKI_ENDPOINTS: 'a=one:1,b==two:1' }, 'has a stray "="'],
-])('%j refuses a new member, and warns one that has data', (variables, message) => {
+])('%j is refused, whether or not the member has data', (variables, message) => {
   const KONTIKI_DIRECTORY = temporaryFolder();
   expect(() => read({ ...variables, KONTIKI_DIRECTORY })).toThrow(message);
   withData(KONTIKI_DIRECTORY);
-  expect(read({ ...variables, KONTIKI_DIRECTORY }).warnings).toEqual([expect.stringContaining(message)]);
+  expect(() => read({ ...variables, KONTIKI_DIRECTORY })).toThrow(message);
 });
 
-it('a client starts although one host is mistyped', () => {
-  expect(read({ KONTIKI_ROLE: 'client', KONTIKI_ENDPOINTS: 'a=one:1,b==two:1' }).warnings).toHaveLength(1);
+it.each([
+  ['K_SERVICE', 'Cloud Run'],
+  ['ECS_CONTAINER_METADATA_URI_V4', 'Amazon ECS'],
+  ['DYNO', 'Heroku'],
+])('with %s, a member needs the settings of production, unless it is temporary', (name, platform) => {
+  const allowed = { [name]: 'shop', KONTIKI_ALLOW_STANDALONE: 'true' };
+  expect(() => read({ [name]: 'shop' })).toThrow(`but this process runs on ${platform}`);
+  expect(() => read(allowed)).toThrow('KONTIKI_DIRECTORY: it is not set');
+  expect(read({ ...allowed, KONTIKI_DIRECTORY: DATA }).directory).toBe(DATA);
+  expect(read({ [name]: 'shop' }, { temporary: true }).isTemporary).toBe(true);
+});
+
+it("a platform's credentials on a developer's machine do not count as that platform", () => {
+  expect(
+    read({ AWS_REGION: 'eu-west-1', FLY_API_TOKEN: 'x', KUBECONFIG: 'x', VERCEL: '1' }).members,
+  ).toBeNull();
 });
 
 it.each([
@@ -151,11 +159,37 @@ it.each([
   ['\ufeffKONTIKI_ENDPOINTS', 'ENDPOINTS'],
   ['KONTIKI_CERTS_DIR', 'CERTS'],
   ['kontiki_data_dir', 'DIRECTORY'],
-])('%s is ignored with a warning', (name, meant) => {
-  expect(read({ [name]: 'a=one:1' })).toEqual({
-    ...read({}),
-    warnings: [expect.stringContaining(`did you mean KONTIKI_${meant}?`)],
-  });
+])('the misnamed variable %s is refused', (name, meant) => {
+  expect(() => read({ [name]: 'a=one:1' })).toThrow(`did you mean KONTIKI_${meant}? Without that`);
+});
+
+it('the refusal of a misnamed directory says where the data is', () => {
+  const folder = temporaryFolder();
+  vi.spyOn(process, 'cwd').mockReturnValue(folder);
+  expect(() => read({ KONTIKI_DATA_DIR: DATA })).not.toThrow("this member's data");
+  const directory = withData(join(folder, 'kontiki-data'));
+  expect(() => read({ KONTIKI_DATA_DIR: DATA })).toThrow(`this member's data is in ${directory}.`);
+});
+
+it('a misnamed address to listen on is refused in a cluster', () => {
+  expect(() => read({ ...CLUSTER, KONTIKI_BIND: '10.0.0.1:7001' })).toThrow('did you mean KONTIKI_LISTEN?');
+});
+
+it.each([
+  ['the log level', { KONTIKI_LOG: 'info' }, {}],
+  [
+    "a client's directory",
+    { KONTIKI_ROLE: 'client', KONTIKI_ENDPOINTS: ENDPOINTS, KONTIKI_DATA_DIR: DATA },
+    {},
+  ],
+  ["a standalone member's address", { KONTIKI_BIND: ':7001' }, {}],
+  [
+    'certificates beside a module, which can read it',
+    { ...CLUSTER, KONTIKI_TLS_KEY: 'x' },
+    { module: 'tls.js' },
+  ],
+])('a misnamed variable for %s is only logged', (_, variables, options) => {
+  expect(read(variables, options).warnings).toEqual([expect.stringContaining('did you mean')]);
 });
 
 it('a variable that the application passes as an option is not called ignored', () => {
@@ -163,9 +197,12 @@ it('a variable that the application passes as an option is not called ignored', 
 });
 
 it('the variables of Kubernetes and of the application cause no warning', () => {
-  expect(read({ KONTIKI_PORT: '1', KONTIKI_DATA_SERVICE_HOST: 'x', KONTIKI_THEME: 'dark' }).warnings).toEqual(
-    [],
+  const links = ['KONTIKI', 'KONTIKI_PEERS', 'KONTIKI_ENDPOINTS', 'KONTIKI_DATA', 'KONTIKI_TLS'].flatMap(
+    (service) =>
+      ['PORT', 'PORT_7001_TCP_ADDR', 'SERVICE_HOST', 'SERVICE_PORT_RAFT'].map((end) => `${service}_${end}`),
   );
+  const names = [...links, 'KONTIKI_THEME', 'KONTIKI_DATABASE_URL', 'KONTIKI_STORAGE_CODEC', 'KONTIKI_SEED'];
+  expect(read(Object.fromEntries(names.map((name) => [name, '1']))).warnings).toEqual([]);
 });
 
 it.each([

@@ -206,15 +206,12 @@ describe('in production', () => {
 });
 
 describe('a directory that `next build` deletes', () => {
-  it('is refused by `sharedService`, and makes each `start` warn', async () => {
+  it('is refused by `sharedService`, and by `start`, which says where the data is', async () => {
     const directory = join(temporaryFolder(), '.next/standalone/data');
     await expect(shared('development', { directory })()).rejects.toThrow(/directory: .*`next build` deletes/);
     expect(existsSync(directory)).toBe(false);
-    for (const _ of ['empty', 'with data']) {
-      const cluster = await started({ directory, thread: 'main' });
-      expect(cluster.log).toContainEqual(expect.stringContaining('`next build` deletes'));
-      await cluster.close();
-    }
+    mkdirSync(join(directory, 'raft'), { recursive: true });
+    await expect(started({ directory })).rejects.toThrow(/`next build` deletes.*this member's data is in/s);
   });
 
   it('is recognized under another `distDir` and through a link, but not by a similar name', () => {

@@ -10,7 +10,7 @@ export const hiddenInValue: HiddenDataRule = (instance, prototype) => {
   const { privateField, getter } = membersOf(prototype);
   if (privateField !== null || Object.keys(instance).length > 0) return privateField;
   const [field] = Object.getOwnPropertyNames(instance);
-  return field === undefined ? getter : `its field ${field}, which is not enumerable`;
+  return field === undefined ? getter : `the non-enumerable field ${field}`;
 };
 
 /** For commands and queries. A state machine would read any getter as undefined, and compute a wrong result from that. */
@@ -46,7 +46,7 @@ function findMembers(prototype: object): Members {
   const [use, field] = PRIVATE_FIELD.exec(sources.join('\n')) ?? [];
   const [getter] = descriptors.find(([, { get }]) => get !== undefined) ?? [];
   return {
-    privateField: use === undefined ? null : `its private ${field ? `field ${field}` : 'fields'}`,
-    getter: getter === undefined ? null : `its getter ${getter}`,
+    privateField: use === undefined ? null : field ? `the private field ${field}` : 'private fields',
+    getter: getter === undefined ? null : `the getter ${getter}`,
   };
 }

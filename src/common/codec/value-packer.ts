@@ -212,8 +212,8 @@ export class ValuePacker {
     const hidden = this.hiddenData?.(value, prototype) ?? null;
     if (hidden === null) this.#properties(value, depth);
     else {
-      const problem = `is an instance of ${nameOf(prototype) || 'a class'}, and would lose ${hidden}`;
-      this.#refuse(depth, problem, 'Pass its data as a plain object, or give the class a toJSON method');
+      const problem = `is an instance of ${nameOf(prototype) || 'a class'} with ${hidden}`;
+      this.#refuse(depth, problem, 'Give the class a toJSON method, pass a plain object');
     }
   }
 

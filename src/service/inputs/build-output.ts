@@ -2,12 +2,6 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 
 /**
- * The key of an internal option of `start`, with which a directory in a build's output is an error. Without it that is a warning,
- * because release 0.10.0 accepted such a directory.
- */
-export const REFUSES_BUILD_OUTPUT = Symbol('refuses build output');
-
-/**
  * Returns why the next `next build` would delete a data directory, or null. The standalone server of Next.js changes into
  * `.next/standalone`, so a relative path leads there.
  */
@@ -16,7 +10,7 @@ export function deletedByBuild(path: string): string | null {
     if (isOutputOfNext(folder))
       return (
         `${path} is inside ${folder}, so \`next build\` deletes this member's data. ` +
-        'Name an absolute path outside that folder, and move any data there while the member is stopped'
+        'Name an absolute path outside that folder'
       );
   return null;
 }

@@ -6,39 +6,33 @@ import { type Found, typographicQuoteIn, type Variables } from './reader.ts';
 
 export const DEFAULT_DIRECTORY = 'kontiki-data';
 
-/** The directory of a member, and the findings about its setting. */
+/** The directory that a setting names or, with a problem, the one in which its member may have left data. */
 export interface DataDirectory {
   readonly path: string;
-  readonly warning?: string;
-  /** Why the setting may mean another directory. */
-  readonly doubt?: string;
+  readonly problem?: string;
 }
 
-/** Release 0.4.0 took the setting literally. A member that left the data of that reading behind would start empty. */
+/** An unclear setting is refused, because its data would lie beside the volume that was meant, where a deploy deletes it. */
 export function dataDirectory({ value, literal, source }: Found, variables: Variables): DataDirectory {
   const expanded = expandPath(value, variables);
   const [path, literalPath] = [resolve(expanded || DEFAULT_DIRECTORY), resolve(literal || DEFAULT_DIRECTORY)];
   const setting = `${source}: ${formatValue(literal)}`;
-  if (literalPath !== path && hasData(literalPath)) {
-    const warning =
-      `${setting} is read literally, because ${literalPath} holds this member's data. If ${path} is meant, stop the ` +
-      'member and move the data there, before its container or working directory is replaced';
-    return { path: literalPath, warning };
-  }
   if (literal.startsWith(value) && /^\s*#\S/.test(literal.slice(value.length))) {
     if (existsSync(literalPath)) return { path: literalPath };
-    const doubt = `${setting} may end with a comment; remove that, or put the path in quotes`;
-    return { path, doubt };
+    return { path, problem: `${setting} may end with a comment; remove that, or put the path in quotes` };
   }
-  const [quote] = typographicQuoteIn({ source, value });
-  if (quote !== undefined) return { path, doubt: `${quote}. It is read as the folder ${path}` };
-  if (/^([~$%{=`"']|file:|\w{2,}:\/\/)|"$/i.test(expanded))
-    return { path, doubt: `${setting} is read as the folder ${path}; write a plain absolute path` };
-  if (/\$[{(A-Z]|%[A-Z_]+%|\{\{/.test(expanded))
+  // Release 0.4.0 stored its data under the literal setting. A member that overlooked that folder would start empty.
+  if (literalPath !== path && hasData(literalPath))
     return {
-      path,
-      warning: `${setting} has a placeholder that nothing has replaced, so the data is in ${path}`,
+      path: literalPath,
+      problem: `${setting} means ${path}, but the data is in a folder with that literal name`,
     };
+  const [quote] = typographicQuoteIn({ source, value });
+  if (quote !== undefined) return { path, problem: quote };
+  if (/^([~$%{=`"']|file:|\w{2,}:\/\/)|"$/i.test(expanded))
+    return { path, problem: `${setting} would be the folder ${path}; write a plain absolute path` };
+  if (/\$[{(A-Z]|%[A-Z_]+%|\{\{/.test(expanded))
+    return { path, problem: `${setting} has a placeholder that nothing has replaced; write its value` };
   return { path };
 }
 

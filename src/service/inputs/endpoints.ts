@@ -27,10 +27,7 @@ export function correctionOf({ text, id, address }: Endpoint): string {
   return host === undefined || corrected === text ? '' : `; write ${corrected}`;
 }
 
-/**
- * Returns why an address of the form HOST:PORT leads nowhere, or null. A cluster works with a minority of such addresses,
- * so only the creation of a member may be refused for one.
- */
+/** Returns why an address of the form HOST:PORT leads nowhere, or null. */
 export function doubtAboutHost(endpoint: Endpoint): string | null {
   const parsed = parseAddress(endpoint.address);
   if (typeof parsed === 'string' || isIP(parsed.host) !== 0) return null;

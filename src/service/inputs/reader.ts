@@ -14,11 +14,17 @@ export interface Found {
   readonly literal: string;
 }
 
+export interface Misnamed {
+  /** The name of the setting's variable. */
+  readonly meant: string;
+  readonly description: string;
+}
+
 /** The variables without their prefix, and the words by which people misname them. */
 const VARIABLES: Readonly<Record<string, RegExp | null>> = {
   ENDPOINTS: /ENDPOINT|^(MEMBERS|PEERS|NODES|SEEDS|HOSTS|SERVERS|CLUSTER|URLS?)$/,
   CERTS: /CERT|TLS|SSL/,
-  DIRECTORY: /^(DATA|DIR|STORAGE|PATH)/,
+  DIRECTORY: /^(DATA|STORAGE|(DATA|STORAGE)?[_-]?(DIR|DIRECTORY|PATH|FOLDER))$/,
   ID: /^(NODE|MEMBER)_(ID|NAME)$/,
   LISTEN: /^(LISTEN|BIND)/,
   LOG_LEVEL: /^LOG$/,
@@ -76,8 +82,13 @@ export class SettingsReader<Name extends string> {
     return false;
   }
 
-  /** Describes the variables that seem to be meant for one that is not set. Others may belong to the application. */
+  /** Describes the variables that seem to be meant for one that is not set. */
   get misspellings(): string[] {
+    return this.misnamed.map(({ description }) => description);
+  }
+
+  /** The variables that seem to be meant for one that is not set. Others may belong to the application. */
+  get misnamed(): Misnamed[] {
     // An application may read a variable of its own, and pass it as an option.
     const given = Object.entries(this.#given).flatMap(([name, value]) =>
       value === undefined ? [] : variableOf(name),
@@ -86,7 +97,7 @@ export class SettingsReader<Name extends string> {
       const meant = this.variables[name] ? variableMeantBy(name) : null;
       if (meant === null || this.variables[meant] || given.includes(meant)) return [];
       const shown = JSON.stringify(name).replace('\ufeff', '<byte order mark>');
-      return `the variable ${shown} is not a setting, and is ignored; did you mean ${meant}?`;
+      return { meant, description: `the variable ${shown} is not a setting; did you mean ${meant}?` };
     });
   }
 }

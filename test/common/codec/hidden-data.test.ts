@@ -20,18 +20,18 @@ describe.each([
   ...ofCalls.map((codec, at) => [`a call with codec ${at}`, codec.encode] as const),
 ] as const)('%s', (_, encode) => {
   it.each([
-    ['its private field #cents', 'class Money { #cents = 5; get cents() { return this.#cents; } }'],
-    ['its private field #cents', 'class Money { #cents = 5; format() { return this.#cents.toFixed(); } }'],
-    ['its private field #cents', BESIDE_FIELDS],
+    ['the private field #cents', 'class Money { #cents = 5; get cents() { return this.#cents; } }'],
+    ['the private field #cents', 'class Money { #cents = 5; format() { return this.#cents.toFixed(); } }'],
+    ['the private field #cents', BESIDE_FIELDS],
     [
-      'its private field #all',
+      'the private field #all',
       'class Base { #all = []; add() { this.#all.push(1); } } class Money extends Base {}',
     ],
-    ['its private fields', compiled('__classPrivateFieldSet')],
-    ['its private fields', compiled('__privateSet')],
-    ['its getter cents', 'const all = new WeakMap(); class Money { get cents() { return all.get(this); } }'],
+    ['private fields', compiled('__classPrivateFieldSet')],
+    ['private fields', compiled('__privateSet')],
+    ['the getter cents', 'const all = new WeakMap(); class Money { get cents() { return all.get(this); } }'],
     [
-      'its field cents',
+      'the non-enumerable field cents',
       "class Money { constructor() { Object.defineProperty(this, 'cents', { value: 5 }); } }",
     ],
   ])('is refused if it would lose %s: %s', (lost, source) => {
@@ -64,7 +64,7 @@ it('built-in classes come back whole', () => {
 it('a getter beside public fields is refused only where a state machine would read it, and is never called', () => {
   const money = instanceOf('class Money { cents = 500; get euros() { throw new Error("called"); } }');
   expect(decodeValue(encodeValue(money))).toEqual({ cents: 500 });
-  for (const { encode } of ofCalls) expect(() => encode(money)).toThrow('would lose its getter euros');
+  for (const { encode } of ofCalls) expect(() => encode(money)).toThrow('with the getter euros');
 });
 
 it('results and events are encoded as before, so that old entries replay', () => {
