@@ -40,13 +40,13 @@ export default defineConfig({
     alias: [
       { find: /^kontiki$/, replacement: at('./src/index.ts') },
       {
-        find: /^kontiki\/(browser|client|coordination|level|service|storage|transport|web)$/,
+        find: /^kontiki\/(browser|client|coordination|level|service|transport|web)$/,
         replacement: at('./src/$1/index.ts'),
       },
       { find: /^kontiki\/storage\/conformance$/, replacement: at('./src/storage/conformance.ts') },
       { find: /^kontiki\/(prom-client|opentelemetry)$/, replacement: at('./src/adapters/$1.ts') },
       { find: /^kontiki\/sqlite$/, replacement: at('./src/sqlite/index.ts') },
-      { find: /^kontiki\/raft$/, replacement: at('./src/raft-api/index.ts') },
+      { find: /^kontiki\/(raft|storage)$/, replacement: at('./src/$1-api/index.ts') },
       { find: /^kontiki\/lab$/, replacement: at('./lab/index.ts') },
       { find: /^kontiki\/toxiproxy$/, replacement: at('./lab/toxiproxy/index.ts') },
     ],

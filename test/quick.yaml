@@ -56,7 +56,7 @@ platform:
 
 # Acknowledged entries and votes survive a crash, damage is detected, and released formats open.
 storage:
-  owns: [src/storage, test/storage]
+  owns: [src/storage, src/storage-api, test/storage]
   tests:
     - test/storage/disk/backends/segment-scan.test.ts
     - test/storage/disk/environment-faults.test.ts

@@ -167,8 +167,8 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Raises revisions, tokens and lease ids by `by`, as a restore does, and resolves with the new revision. Use it after
-   * restoring one backup a second time. Reads and watches from earlier revisions then fail with `Compacted`.
+   * Raises revisions, tokens and lease ids by `by`, as a restore does, and resolves with the new revision. Use it in an
+   * empty cluster that replaces another. Reads and watches from earlier revisions then fail with `Compacted`.
    */
   async jump(by: number, options: RequestOptions = {}): Promise<number> {
     checkOptions(options, REQUEST_OPTIONS);

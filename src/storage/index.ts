@@ -1,9 +1,4 @@
-/**
- * The storages with which a `RaftNode` is opened, and the contract for implementing a custom one
- * (docs/reference/storage.md).
- *
- * @module kontiki/storage
- */
+// The public names of this layer. `src/storage-api` adds the two functions that need the layers above it.
 
 export { Histogram } from '../metrics/histogram.ts';
 export type { Disk } from '../platform/disk.ts';
@@ -53,7 +48,7 @@ export { memoryStorage } from './memory.ts';
 export { refuseBadName } from './names.ts';
 export type { NewCluster } from './offline/new-cluster.ts';
 export type { NewMember } from './offline/new-members.ts';
-export { type RecoverOptions, type Recovery, recoverCluster } from './offline/recover-cluster.ts';
+export type { RecoverOptions, Recovery } from './offline/recover-cluster.ts';
 export type { RecoveryAccount } from './offline/recovery-report.ts';
-export { type RestoredCluster, type RestoreOptions, restoreBackup } from './offline/restore-backup.ts';
+export type { RestoredCluster, RestoreOptions } from './offline/restore-backup.ts';
 export { type LogOutline, mistakeIn } from './validate-write.ts';

@@ -34,7 +34,15 @@ it('status covers every group, job and migration of a service, and its advice wo
     const [, command = ''] = /`kontiki ([^`]+)`/.exec(advice) ?? [];
     expect(await withoutVariables(...command.split(' '))).toMatchObject({ code: 0 });
   };
-  await kontiki.ok('restore', GOLDEN, '--out', join(folder, 'data'), '--token-floor', '100');
+  await kontiki.ok(
+    'restore',
+    GOLDEN,
+    '--no-wait-for-leases',
+    '--out',
+    join(folder, 'data'),
+    '--token-floor',
+    '100',
+  );
   const [a, b] = await Promise.all([member('a'), member('b')]);
   expect(await kontiki.ok('status', '--service')).toMatch(
     /default +a .*machine +a .*sql +b .*The service is healthy/s,

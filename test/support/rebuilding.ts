@@ -1,4 +1,4 @@
-import { recoverCluster, restoreBackup } from '../../src/storage/index.ts';
+import { recoverCluster, restoreBackup } from '../../src/storage-api/index.ts';
 import { membersOf } from './replicas.ts';
 import type { SimulatedHosts } from './simulated-hosts.ts';
 

@@ -13,7 +13,7 @@ import { adoptGroup } from '../../src/host/adopt-group.ts';
 import { RaftHost, RaftNode } from '../../src/index.ts';
 import { exportDatabase, importDatabase, SqlClient, sqlDatabase } from '../../src/sqlite/index.ts';
 import { storageConformance } from '../../src/storage/conformance.ts';
-import { fileStorage, recoverCluster, restoreBackup } from '../../src/storage/index.ts';
+import { fileStorage, recoverCluster, restoreBackup } from '../../src/storage-api/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
 import { checkCluster } from './cluster-check.ts';
 import { checkService } from './service-check.ts';

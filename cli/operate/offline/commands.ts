@@ -12,9 +12,11 @@ const newCluster = {
   },
   '--service': 'create directories that start() opens; implied by the backup or directory of a service',
   '--token-floor <n>':
-    'fencing tokens continue above this number; date, the default for a service, is the microseconds since 1970',
+    'fencing tokens continue above this number; the default, date, is the microseconds since 1970',
   '--wait-for-leases':
-    'first wait until the leases of the former cluster, which must be stopped, have expired',
+    'wait for all leases of the former cluster, however long; by default, for those of locks, up to a minute',
+  '--no-wait-for-leases':
+    'do not wait, because the holders of locks have stopped, or the result is only a trial',
   '--json': 'print the result as JSON',
 } as const;
 
@@ -142,7 +144,9 @@ Either all directories are created or none. The new cluster gets a new cluster
 id. Start each replica on its directory as usual.
 
 For a service, each directory holds all groups, and is a KONTIKI_DIRECTORY.
-Its fencing tokens start from this machine's date, so check the clock first.
+
+If the data has locks, stop the former cluster first: the command waits until
+their leases have expired. The new fencing tokens start from this machine's date.
 
   kontiki restore shop.backup --out data
   kontiki restore monday.backup --out data --member n1=10.0.0.1:7001 --member n2=10.0.0.2:7001
@@ -190,6 +194,9 @@ none. The new cluster refuses members of the old cluster that come back later.
 
 Given the directories of a service, it recovers all groups. They may end at
 different moments, so a job may be recorded as done without its SQL writes.
+
+If the data has locks, the command waits until their leases have expired. The
+new fencing tokens start from this machine's date.
 
   kontiki recover /var/lib/shop --out data
   kontiki recover left/n1 left/n3 --out data --member n1=10.0.0.1:7001 --member n2=10.0.0.2:7001

@@ -8,7 +8,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { invalidOption } from '../../option-values.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { recover } from './commands.ts';
-import { floorOptionsOf, lockOptionProblems, prepareGroup } from './lock-options.ts';
+import { floorOptionsOf, lockOptionProblems, preparationOf } from './lock-options.ts';
 import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
 import { type ListedCopy, quarantinesIn, unknownCopy } from './quarantined-copies.ts';
@@ -56,7 +56,7 @@ export async function recoverCommand(
       omit: omit.map(({ index }) => index),
       confirm,
     };
-    const { account, cluster } = await recoverPrepared(options, prepareGroup(args, env, signal));
+    const { account, cluster } = await recoverPrepared(options, preparationOf(args, env, signal));
     const report = formatRecoveryReport(account);
     if (args.json) {
       const { phrase, isQuorum, last, omitted } = account;

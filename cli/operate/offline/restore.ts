@@ -10,7 +10,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { invalidOption } from '../../option-values.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { restore } from './commands.ts';
-import { floorOptionsOf, lockOptionProblems, prepareGroup } from './lock-options.ts';
+import { floorOptionsOf, lockOptionProblems, preparationOf } from './lock-options.ts';
 import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
 import { formatMigrations, restoredMigrations } from './restored-migrations.ts';
@@ -49,7 +49,7 @@ export async function restoreCommand(
     }
     const cluster = await restorePrepared(
       { backup, out, members, ...settings, signal },
-      prepareGroup(args, env, signal),
+      preparationOf(args, env, signal),
     );
     const { clusterId, index, term, size } = cluster.backup;
     const text =

@@ -4,8 +4,8 @@ import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { LogPosition } from '../../../src/storage/contract.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
 import type { NewMember } from '../../../src/storage/offline/new-members.ts';
-import { recoverCluster } from '../../../src/storage/offline/recover-cluster.ts';
-import { restoreBackup } from '../../../src/storage/offline/restore-backup.ts';
+import { recoverPrepared } from '../../../src/storage/offline/recover-cluster.ts';
+import { restorePrepared } from '../../../src/storage/offline/restore-backup.ts';
 import type { ClusterSpec } from '../../scenario/scenario.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { DiskCopy } from '../../world/simulated/hardware.ts';
@@ -24,7 +24,10 @@ export interface NewDirectories {
   diskOf(id: NodeId): DiskCopy;
 }
 
-/** Uses `kontiki restore`, `recover` and `adopt` as docs/reference/recovery.md describes. Throws if a tool misbehaves. */
+/**
+ * Uses `kontiki restore`, `recover` and `adopt` as docs/reference/recovery.md describes. Throws if a tool misbehaves. The lab's
+ * state machine only wraps that of coordination, so it gets no floor for its tokens: `service/group-restores.ts` checks that.
+ */
 export class OfflineOperator {
   readonly #random: SimulatedRandom;
   readonly #isInterrupted: boolean;
@@ -41,7 +44,7 @@ export class OfflineOperator {
     { backend, shards }: ClusterSpec,
   ): Promise<NewDirectories> {
     const tool: Tool<LogPosition> = async (platform) =>
-      (await restoreBackup({ backup: BACKUP, out: OUT, members, backend, shards, platform })).last;
+      (await restorePrepared({ backup: BACKUP, out: OUT, members, backend, shards, platform })).last;
     const at = this.#random.integer(0, bytes.length);
     const flipped = bytes.map((byte, offset) => (offset === at ? byte ^ 1 : byte));
     const damaged = this.#random.chance(500) ? flipped : bytes.subarray(0, at);
@@ -70,12 +73,12 @@ export class OfflineOperator {
       const options = { survivors, out: OUT, members, group };
       let chosen = '';
       try {
-        const report = await this.run(disk, (platform) => recoverCluster({ ...options, platform }));
+        const report = await this.run(disk, (platform) => recoverPrepared({ ...options, platform }));
         if (hasFiles(report.disk, OUT)) throw new Error('recover created a cluster without a confirmation');
         const { phrase: confirm, last } = report.value.account;
         chosen = report.value.account.chosen.directory;
         return await this.#create(disk, async (platform) => {
-          const { cluster } = await recoverCluster({ ...options, confirm, platform });
+          const { cluster } = await recoverPrepared({ ...options, confirm, platform });
           if (cluster === null) throw new Error('recover did not accept the phrase of its own report');
           return last;
         });

@@ -1,5 +1,6 @@
 import type { Service } from '../../../src/service/service.ts';
 import type { Checker } from '../../checkers/checker.ts';
+import { checkSuccession, type Grant, showsLockUse, takeGrant } from './grants.ts';
 import { BALANCES } from './schema.ts';
 
 const PREFIX = 'done/';
@@ -12,14 +13,15 @@ const PREFIX = 'done/';
 export class RestoresWhole implements Checker {
   readonly name = 'service-restores';
   readonly property =
-    'A restored service has every write from before its backup, records no work as done without its SQL writes, and grants only higher tokens (docs/reference/recovery.md).';
+    'A restored service has every write from before its backup, records no work as done without its SQL writes, and grants locks only with higher tokens and after the former holders have given up (docs/reference/recovery.md).';
   readonly watches = [] as const;
   hasExamined = false;
   /** The numbers whose keys were acknowledged. */
   readonly done: number[] = [];
   readonly #hasSql: boolean;
   #lastNumber = 0;
-  #highestToken = 0;
+  /** The latest grant of any cluster. */
+  lastGrant: Grant | null = null;
 
   constructor(hasSql: boolean) {
     this.#hasSql = hasSql;
@@ -33,11 +35,12 @@ export class RestoresWhole implements Checker {
     this.done.push(number);
   }
 
-  /** The service's coordinator must be new to its cluster, or it would raise the tokens by itself. */
-  async checkToken({ locks }: Service): Promise<string | null> {
-    const [before, token] = [this.#highestToken, await locks.request('restored', (lock) => lock.token)];
-    this.#highestToken = token;
-    return token > before ? null : `a restored service granted token ${token} after token ${before}`;
+  /** @param isFirst - Whether the cluster has granted nothing yet. Its other holders have released the lock. */
+  async checkGrant(service: Service, nowMs: () => number, isFirst: boolean): Promise<string | null> {
+    const [former, next] = [this.lastGrant, await takeGrant(service, nowMs)];
+    this.lastGrant = next;
+    const violation = former && checkSuccession(former, next, isFirst && (await showsLockUse(service)));
+    return violation && `a restored service ${violation}`;
   }
 
   /** @param due - The numbers that were done before the backup began, or null after a recovery. */

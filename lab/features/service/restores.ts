@@ -5,6 +5,7 @@ import type { Service } from '../../../src/service/service.ts';
 import { effective, type FaultHandle, skipped } from '../../faults/active-fault.ts';
 import { pick } from '../../generators/families.ts';
 import { hasFault } from '../../scenario/fault-traits.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { type DiskCopy, Hardware } from '../../world/simulated/hardware.ts';
 import { type Boot, type Running, ServiceInstance } from '../../world/simulated/service/instance.ts';
@@ -16,6 +17,8 @@ import {
 import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
 import { folderOf, runTool } from '../drills/workbench.ts';
 import { LOSS_HANDLED_WITHIN_MS } from './data-losses.ts';
+import { markLockUse } from './grants.ts';
+import { GroupRestores } from './group-restores.ts';
 import { type RestoreSource, survivorOn, takeBackup } from './restore-sources.ts';
 import { RestoresWhole } from './restores-whole.ts';
 
@@ -51,6 +54,12 @@ export class Restores {
     this.#run = run;
     this.#host = host;
     this.checker = new RestoresWhole(host.hasSql);
+  }
+
+  /** Call it on the application's thread when an instance has started, so that most sources know of a lock. */
+  onStarted({ service }: Running): void {
+    // The other workloads judge the errors of these calls.
+    if (hasFault(this.#run.scenario, 'restore')) markLockUse(service).catch(() => {});
   }
 
   backUp(running: Running | undefined): FaultHandle {
@@ -115,7 +124,9 @@ export class Restores {
   /** Takes a token that none of the sources knows. Call it before the service closes. */
   async takeLastToken(running: () => Running): Promise<void> {
     if (this.#sources.length > 0)
-      await this.#host.step('grant a lock', () => this.checker.checkToken(running().service));
+      await this.#host.step('grant a lock', () =>
+        this.checker.checkGrant(running().service, this.#nowMs, false),
+      );
   }
 
   async restoreAll(): Promise<void> {
@@ -133,24 +144,39 @@ export class Restores {
     for (const instance of this.#started) instance.dispose();
   }
 
-  /** Runs the offline tool, and returns its disk after a power cut. */
+  /** Runs the offline tool, lets as much time pass as it took, and returns its disk after a power cut. */
   async #create(source: RestoreSource): Promise<DiskCopy | null> {
     const { cluster, simulation, scenario, report } = this.#run;
     const members = cluster.bootstrapIds.map((id) => ({ id, address: serviceAddress(id) }));
     const { backend, shards } = scenario.cluster;
     // Each restore needs a stream of its own, or two restored clusters would get the same id.
     const random = simulation.random.stream(`restore after ${this.#started.length} starts`);
-    const { outcome, disk } = await runTool(source.disk, random, (own) => {
+    const { outcome, disk, durationUs } = await runTool(source.disk, random, (own) => {
       const platform = { ...own, clock: { ...own.clock, wall: this.#host.wall } };
       return source.create({ out: OUT, members, backend, shards, platform });
     });
-    if (outcome?.status === 'fulfilled') return disk;
+    if (outcome?.status === 'fulfilled') {
+      if (source.due === null) await this.#checkSingleGroup(source.disk, random);
+      await this.#run.runUntil(cluster.nowMs + durationUs / 1000, () => false);
+      return disk;
+    }
     const mayHaveLostData =
       source.due === null && hasFault(scenario, 'disk', 'old-volume', 'delete-directory');
     if (!mayHaveLostData || !['damaged', 'nothing-to-recover'].includes(outcome?.reason?.reason))
       report(this.checker.name, `the tool failed: ${messageOf(outcome?.reason ?? 'it did not end')}`);
     return null;
   }
+
+  async #checkSingleGroup(survivor: DiskCopy, random: SimulatedRandom): Promise<void> {
+    const { scenario, report } = this.#run;
+    const { lastGrant: grant, name } = this.checker;
+    if (grant === null) return;
+    const { backend, shards } = scenario.cluster;
+    const outset = { layout: { backend, shards }, grant, nowMs: this.#nowMs(), wall: this.#host.wall() };
+    report(name, await new GroupRestores(outset, random).check(survivor));
+  }
+
+  readonly #nowMs = (): number => this.#run.cluster.nowMs;
 
   async #check({ due }: RestoreSource, disk: DiskCopy): Promise<void> {
     const { cluster, report } = this.#run;
@@ -162,7 +188,7 @@ export class Restores {
     if (this.hasFaults) await this.#disturb(members);
     for (const member of members) {
       const service = await this.#whenReady(member);
-      report(checker.name, await checker.checkToken(service));
+      report(checker.name, await checker.checkGrant(service, this.#nowMs, member === members[0]));
       report(checker.name, await checker.checkData(service, due));
     }
     const client = await this.#whenReady(this.#client);

@@ -113,7 +113,13 @@ export class Services implements Extension {
         this.#migrations.onStart(id, release.migrations);
         this.#followActivations(boot);
         const options = this.#optionsOf(release, boot);
-        return { options, app: (running) => this.#startWorkloads(running, options) };
+        return {
+          options,
+          app: (running) => {
+            this.#restores.onStarted(running);
+            return this.#startWorkloads(running, options);
+          },
+        };
       },
       observe: (id, group, observation) => this.#onObservation(id, group, observation),
       onEnded: (replica, power) => {

@@ -17,7 +17,9 @@ export interface Reading {
   readonly token: number;
 }
 
-export const readingPrefixOf = (job: string): string => `kontiki:job-clock/${JSON.stringify(job)}`;
+export const READING_PREFIX = 'kontiki:job-clock/';
+
+export const readingPrefixOf = (job: string): string => READING_PREFIX + JSON.stringify(job);
 
 export function lockNameOf(prefix: string, reading: Omit<Reading, 'lease' | 'token'>): string {
   const { wall, isBehind, spec, isResting, replaces } = reading;

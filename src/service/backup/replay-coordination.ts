@@ -1,3 +1,4 @@
+import { READING_PREFIX } from '../../coordination/jobs/job-readings.ts';
 import { CoordinationMachine } from '../../coordination/machine/coordination-machine.ts';
 import { State } from '../../coordination/machine/state.ts';
 import type { CoordinationStatus } from '../../coordination/protocol.ts';
@@ -9,7 +10,7 @@ import { RecoveryRefused } from '../../storage/errors.ts';
 import { TIME_FORMAT } from '../../storage/library-format.ts';
 import { memoryStorage } from '../../storage/memory.ts';
 import { configurationOf, type InitialState, writeInitialState } from '../../storage/offline/new-cluster.ts';
-import { memoryNetwork } from '../../transport/index.ts';
+import { memoryNetwork } from '../../transport/memory.ts';
 
 /** The state of coordination after the last entry of a restored or recovered log. */
 export interface Replayed {
@@ -19,6 +20,8 @@ export interface Replayed {
   readonly restoreJump: number;
   /** The longest time to live of any lease, or 0 if there is none. */
   readonly ttlMaxMs: number;
+  /** The same for the leases that hold or await a lock. A job's clock reading is a lock only in form, and does not count. */
+  readonly lockTtlMaxMs: number;
   /** Whether the log may hold time records. */
   readonly isTimed: boolean;
 }
@@ -73,12 +76,14 @@ export async function replayCoordination(
     if (appliedIndex !== last.index)
       throw new Error(`the replay ended at entry ${appliedIndex} of ${last.index}`);
     const { locks, keys, leases, settings } = await countersOf(stateMachine);
+    const requests = [...locks.rows()].filter(([, , name]) => !name.startsWith(READING_PREFIX));
     return {
       lastIndex: last.index,
       lastToken: locks.lastToken,
       revision: keys.revision,
       restoreJump: settings.restoreJump,
       ttlMaxMs: leases.rows().reduce((longest, [, ttlMs]) => Math.max(longest, ttlMs), 0),
+      lockTtlMaxMs: requests.reduce((longest, [id]) => Math.max(longest, leases.get(id)?.ttlMs ?? 0), 0),
       isTimed: versions.active.format >= TIME_FORMAT,
     };
   } finally {
@@ -86,14 +91,14 @@ export async function replayCoordination(
   }
 }
 
-/** No query reveals the last token, but a snapshot begins with all counters, settings and leases. */
+/** No query reveals the last token, but a snapshot begins with all counters, settings, leases and lock requests. */
 async function countersOf(machine: CoordinationMachine): Promise<State> {
-  const { leases } = machine.query(['status']) as CoordinationStatus;
+  const { leases, lockRequests } = machine.query(['status']) as CoordinationStatus;
   const state = new State({ historyEvents: 1, historyBytes: 1 });
   async function* head(): AsyncGenerator<Uint8Array> {
     for (const chunk of machine.snapshot()) {
       yield chunk;
-      if (state.leases.size === leases) return;
+      if (state.leases.size === leases && state.locks.size === lockRequests) return;
     }
   }
   await state.load(head());

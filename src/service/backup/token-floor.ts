@@ -2,14 +2,16 @@
 // bounds them all: a restored cluster starts at the number of microseconds since 1970, and grants fewer than one token per
 // microsecond. This assumes that the clock at a restore is not behind the clock at an earlier one.
 
+import { msgpackCodec } from '../../common/codec/command-codec.ts';
 import { type CoordinationCommand, LIMITS } from '../../coordination/protocol.ts';
-import { msgpackCodec } from '../../index.ts';
+import { sleep } from '../../platform/timer.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import type { StoragePlatform } from '../../storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
-import type { ClusterBootstrap, InitialState } from '../../storage/offline/new-cluster.ts';
+import type { ClusterBootstrap, FormerLockOptions, InitialState } from '../../storage/offline/new-cluster.ts';
 import { encodeTimeRecord } from '../../storage/time-record.ts';
+import { leaseWaitMs } from './lease-wait.ts';
 import { type Replayed, replayCoordination } from './replay-coordination.ts';
 
 const TOKENS_PER_MS = 1000;
@@ -17,24 +19,24 @@ const TOKENS_PER_MS = 1000;
 const FLOOR_LIMIT = 2 ** 52;
 /** No release is older than this, so a clock that shows an earlier date is wrong. */
 const EARLIEST_DATE = Date.UTC(2025, 0);
-const OVERRIDE = 'pass --token-floor with a number above every token that was ever granted';
+const OVERRIDE =
+  'pass --token-floor, or `tokenFloor` in a program, with a number above every token that was ever granted';
 
-export interface FloorOptions {
+export interface FloorOptions extends FormerLockOptions {
   readonly platform: StoragePlatform;
   readonly signal?: AbortSignal | undefined;
-  /** Replaces the floor that the date gives. */
-  readonly tokenFloor?: number | undefined;
-  /** Delays the new cluster until the former one's leases have ended. It gets the longest time to live in the data. */
-  readonly waitForLeases?: ((ttlMaxMs: number) => Promise<void>) | undefined;
+  /** Carries out the wait for the former cluster's leases, for a caller that announces it. Default: a plain sleep. */
+  readonly wait?: ((waitMs: number) => Promise<void>) | undefined;
   /** The date of the backup, if it is known. */
   readonly takenAt?: number | undefined;
 }
 
 /**
- * Appends the entries that raise the tokens of coordination to a floor. Every member starts with them in its log, so no
- * command of the new cluster can precede them. They use only commands of version 1, so they need no activation.
+ * Waits for the former cluster's holders, and appends the entries that raise the tokens of coordination to a floor. Every
+ * member starts with them in its log, so no command of the new cluster can precede them. They use only commands of version 1, so
+ * they need no activation.
  *
- * @throws RecoveryRefused if the clock is evidently wrong, or the floor is out of range.
+ * @throws RecoveryRefused if the date gives no floor, the floor is out of range, or the wait needs a choice.
  */
 export async function withTokenFloor(
   state: InitialState,
@@ -53,7 +55,9 @@ export async function withTokenFloor(
       `the floor for fencing tokens is ${tokenFloor}, expected ${lastToken + 1} to ${highest}${source}`,
     );
   }
-  await options.waitForLeases?.(replayed.ttlMaxMs);
+  const waitMs = leaseWaitMs(replayed, options.waitForLeases);
+  if (waitMs > 0) await (options.wait?.(waitMs) ?? sleep(platform.clock, waitMs, signal));
+  signal?.throwIfAborted();
   async function* entries(bootstrap: ClusterBootstrap): AsyncGenerator<readonly Entry[]> {
     yield* state.entries(bootstrap);
     const records = [...jumpsBy(tokenFloor - lastToken), ...endLeases(replayed, bootstrap.clusterId)];
@@ -72,9 +76,14 @@ function floorAt(now: number, { lastToken, restoreJump }: Replayed, takenAt: num
     );
   }
   const byDate = now * TOKENS_PER_MS;
-  // Tokens are ahead of the date after a jump, or after the restore of a single group. They then keep their lead.
+  // Tokens are ahead of the date after a jump. They then keep their lead, which only data with a date shows.
   if (takenAt !== undefined) return Math.max(byDate, lastToken + 1 + (now - takenAt) * TOKENS_PER_MS);
-  return byDate > lastToken ? byDate : lastToken + restoreJump;
+  if (byDate > lastToken) return byDate;
+  throw new RecoveryRefused(
+    'wrong-options',
+    `the fencing tokens in the data are ahead of this machine's date, so that gives no floor. Correct the clock, or ${OVERRIDE}. ` +
+      `If this data has not been restored or recovered before, ${lastToken + restoreJump} is such a number`,
+  );
 }
 
 interface LogRecord {

@@ -7,6 +7,7 @@ import type { FoundIdentity, IdentityRecord } from '../disk/metadata/identity-fi
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
 import {
+  type FormerLockOptions,
   type InitialState,
   initialStateOf,
   type NewCluster,
@@ -19,7 +20,7 @@ import { buildRecoveryReport, type RecoveryAccount } from './recovery-report.ts'
 import { type Built, buildStaged, type Staging } from './staging.ts';
 import { type CopyOptions, identityIn, inspect, type Survivor, withCopy } from './survivor.ts';
 
-export interface RecoverOptions {
+export interface RecoverOptions extends FormerLockOptions {
   /**
    * The directories of the stopped replicas that survived the loss of the quorum. They are not modified,
    * except for the `lock` folder in each, which ensures that no replica is running on it.
@@ -68,28 +69,11 @@ export interface Recovery {
   readonly cluster: NewCluster | null;
 }
 
-/**
- * Creates a new cluster from the survivors of one that has permanently lost its quorum. **This may lose
- * acknowledged entries** that only the lost members held, and may commit entries whose outcome was reported
- * as unknown. It therefore first returns a report, and proceeds only when called with that report's
- * confirmation phrase.
- *
- * The snapshot and log of one survivor (see `chooseSurvivor`) are copied to a new directory `<out>/<id>` for
- * each member, with a new cluster id, new incarnations, and a term above all terms seen. If members of the
- * old cluster were only partitioned and come back, their handshakes and envelopes are refused.
- *
- * All directories appear together once their content is durable, or none does. The recovery needs disk space
- * for a copy of one survivor, plus the result.
- *
- * @throws RecoveryRefused: `wrong-options`, `target-exists`, `unreadable`, `in-use`, `other-cluster`,
- *   `several-groups`, `nothing-to-recover`, or `damaged` if no survivor is usable.
- * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
- */
-export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
-  return recoverPrepared(options, async (state) => state);
-}
-
-export async function recoverPrepared(options: RecoverOptions, prepare: PrepareState): Promise<Recovery> {
+/** Carries out `recoverCluster`. It leaves the options for locks to `prepare`, which by default changes nothing. */
+export async function recoverPrepared(
+  options: RecoverOptions,
+  prepare: PrepareState = async (state) => state,
+): Promise<Recovery> {
   const { survivors, members, group, quarantined, omit = [], confirm, signal } = options;
   const platform = options.platform ?? nodeStoragePlatform();
   return buildFromSurvivors<Recovery>(options, platform, async ({ result: folder, scratch }) => {

@@ -2,11 +2,17 @@ import type { BackupHeader } from '../backup-format.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
 import { type VerifiedBackup, withBackup } from './backup-file.ts';
-import { type InitialState, type NewCluster, type PrepareState, writeNewCluster } from './new-cluster.ts';
+import {
+  type FormerLockOptions,
+  type InitialState,
+  type NewCluster,
+  type PrepareState,
+  writeNewCluster,
+} from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
 import { buildStaged } from './staging.ts';
 
-export interface RestoreOptions {
+export interface RestoreOptions extends FormerLockOptions {
   /** The path of a file written by `node.backup()`. It is not modified. */
   readonly backup: string;
   /**
@@ -34,25 +40,10 @@ export interface RestoredCluster extends NewCluster {
   readonly backup: BackupHeader;
 }
 
-/**
- * Creates a new cluster from a backup. It verifies the whole backup, then writes a new directory `<out>/<id>`
- * for each member, with the snapshot, a new cluster id, new incarnations, and a configuration of exactly
- * these members. Start each replica on its directory as usual; its `bootstrap` option is ignored, because the
- * directory is not empty.
- *
- * All directories appear together once their content is durable, or none does.
- *
- * @throws RecoveryRefused: `wrong-options`, `target-exists`, `unreadable`, `not-a-backup`, `other-version`,
- *   `damaged`.
- * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
- */
-export async function restoreBackup(options: RestoreOptions): Promise<RestoredCluster> {
-  return restorePrepared(options, async (state) => state);
-}
-
+/** Carries out `restoreBackup`. It leaves the options for locks to `prepare`, which by default changes nothing. */
 export async function restorePrepared(
   options: RestoreOptions,
-  prepare: PrepareState,
+  prepare: PrepareState = async (state) => state,
 ): Promise<RestoredCluster> {
   const { backup: path, out, members, backend = 'files', shards = 1, signal } = options;
   const platform = options.platform ?? nodeStoragePlatform();

@@ -4,14 +4,14 @@ import { GroupRegistry } from '../../../src/host/group-registry.ts';
 import type { RaftHost } from '../../../src/index.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
+import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import {
   fileStorage,
   recoverCluster,
   restoreBackup,
   type StorageInstance,
   type StoragePlatform,
-} from '../../../src/storage/index.ts';
-import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
+} from '../../../src/storage-api/index.ts';
 import { Machine } from '../../storage/disk/machine.ts';
 import { MemoryDisk } from '../../storage/disk/memory-disk.ts';
 import { backupOf } from '../../storage/offline/replicas.ts';

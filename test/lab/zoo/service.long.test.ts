@@ -49,6 +49,18 @@ timeline:
   expect((await runScenario(scenario, { seed: 1 })).violation).toBeNull();
 });
 
+it.each([
+  ['restore-waits-for-no-lease', 'backup', /^a restored service granted a lock \d+ ms before/],
+  ['restore-sets-no-token-floor', 'backup', /^a restored service granted token/],
+  ['restore-leaves-a-single-group-unchanged', 'survivor', /^as a single group, a new cluster granted/],
+])('a restore drill detects %s', async (mutant, source, message) => {
+  const text = `
+workload: {clients: 1, operations-per-second: 2, service: {sql: false, jobs: false}}
+duration: 5s
+timeline: [{at: 4s, restore: {on: n1, source: ${source}}}]`;
+  expect((await firstViolation(await mutatedBuild(mutant), text, 1))?.violation?.message).toMatch(message);
+});
+
 it('the instances are checked before the last deploy restarts them', async () => {
   const text = `
 workload: {clients: 1, operations-per-second: 3, service: {alone: true, jobs: false}}

@@ -11,7 +11,7 @@ import {
   type RestoredCluster,
   restoreBackup,
   type Storage,
-} from '../../../src/storage/index.ts';
+} from '../../../src/storage-api/index.ts';
 import { bytesOf } from '../../support/chunks.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { electedAmong } from '../../support/replicas.ts';

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { snapshotPolicy } from '../../../src/index.ts';
-import { fileStorage, recoverCluster, restoreBackup } from '../../../src/storage/index.ts';
+import { fileStorage, recoverCluster, restoreBackup } from '../../../src/storage-api/index.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { electedAmong } from '../../support/replicas.ts';
 import { until } from '../../support/waiting.ts';

@@ -14,7 +14,15 @@ it('a client certificate takes backups of all groups, if the module allows it, a
   const [folder, certs, endpoints] = [temporaryFolder(), temporaryFolder(), await endpointsOf('a')];
   const [kontiki, file] = [commandsFor(endpoints), join(folder, 'backup')];
   execFileSync(process.execPath, [join(DIST, 'cli/main.js'), 'certs', certs, '--members', 'a']);
-  await kontiki.ok('restore', GOLDEN, '--out', join(folder, 'data'), '--token-floor', '100');
+  await kontiki.ok(
+    'restore',
+    GOLDEN,
+    '--no-wait-for-leases',
+    '--out',
+    join(folder, 'data'),
+    '--token-floor',
+    '100',
+  );
   const options = {
     endpoints,
     certs,

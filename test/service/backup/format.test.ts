@@ -6,8 +6,8 @@ import { streamServiceBackup } from '../../../src/service/backup/backup-stream.t
 import { restoreService } from '../../../src/service/backup/restore-service.ts';
 import type { ServiceBackupHeader } from '../../../src/storage/backup-format.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
-import { restoreBackup } from '../../../src/storage/index.ts';
 import { type BackupPart, openBackup, readLayout } from '../../../src/storage/offline/backup-file.ts';
+import { restoreBackup } from '../../../src/storage-api/index.ts';
 import { kontiki } from '../../support/cli.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { commandsFor, GOLDEN } from './support.ts';
@@ -32,6 +32,7 @@ function restoreAt(now: number, options: { tokenFloor?: number; backups?: string
     out: join(temporaryFolder(), 'data'),
     members,
     platform,
+    waitForLeases: false,
     ...options,
   });
 }

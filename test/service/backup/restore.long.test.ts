@@ -39,7 +39,13 @@ it('a standalone service takes a backup that restores, without the lock that was
   await service.close();
   await expect(service.backup(file)).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
 
-  await commandsFor(await endpointsOf('local')).ok('restore', file, '--out', join(folder, 'data'));
+  await commandsFor(await endpointsOf('local')).ok(
+    'restore',
+    file,
+    '--out',
+    join(folder, 'data'),
+    '--no-wait-for-leases',
+  );
   const restored = await started({ ...program, directory: join(folder, 'data/local') });
   await expectFilled(restored);
   expect(await tokenOf(restored)).toBeGreaterThan(1e15);
@@ -76,7 +82,15 @@ it('the golden backup restores, and one survivor then recovers all groups under 
     Promise.all(
       ['a', 'b'].map((id) => started({ ...program, endpoints, id, directory: join(folder, out, id) })),
     );
-  await kontiki.ok('restore', GOLDEN, '--out', join(folder, 'restored'), '--token-floor', '5000');
+  await kontiki.ok(
+    'restore',
+    GOLDEN,
+    '--no-wait-for-leases',
+    '--out',
+    join(folder, 'restored'),
+    '--token-floor',
+    '5000',
+  );
   const members = await startIn('restored');
   const client = await started({ ...program, endpoints, role: 'client' });
   await expectFilled(client);
@@ -87,7 +101,7 @@ it('the golden backup restores, and one survivor then recovers all groups under 
   await kontiki.ok('sql-export', join(folder, 'live.db'), '--driver', driver);
   await kontiki.ok('migrations');
   const survivor = join(folder, 'restored/b');
-  const recover = ['recover', survivor, '--out', join(folder, 'recovered')];
+  const recover = ['recover', survivor, '--no-wait-for-leases', '--out', join(folder, 'recovered')];
   expect(await kontiki(...recover)).toMatchObject({ code: 2, err: expect.stringContaining('is in use') });
   await Promise.all(members.map((member) => member.close()));
 
@@ -119,7 +133,7 @@ it('tokens rise through repeated restores and recoveries, also in directories th
     highest = await tokenOf(service);
   };
   const restore = async (name: string, backup: string): Promise<void> => {
-    await kontiki.ok('restore', at(backup), '--out', at(name), '--service');
+    await kontiki.ok('restore', at(backup), '--out', at(name), '--service', '--no-wait-for-leases');
     await run(name);
   };
   const restoreByRelease = async (name: string, backup: string): Promise<void> => {
@@ -137,8 +151,8 @@ it('tokens rise through repeated restores and recoveries, also in directories th
   await restore('of-a-restore-again', 'twice.whole');
 
   // This survivor has the jumps of its restore in its log, and not in its snapshot.
-  await kontiki.ok('restore', at('first.whole'), '--out', at('survivor'));
-  const recover = ['recover', at('survivor/a'), '--out', at('recovered'), '--json'];
+  await kontiki.ok('restore', at('first.whole'), '--out', at('survivor'), '--no-wait-for-leases');
+  const recover = ['recover', at('survivor/a'), '--out', at('recovered'), '--json', '--no-wait-for-leases'];
   await kontiki.ok(...recover, '--confirm', JSON.parse((await kontiki(...recover)).out).phrase);
   await run('recovered');
   await restore('of-a-group', 'first.group');

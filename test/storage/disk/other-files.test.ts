@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { adoptGroup } from '../../../src/host/adopt-group.ts';
 import { GroupRegistry } from '../../../src/host/group-registry.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
-import { fileStorage, restoreBackup, type StorageOpenRequest } from '../../../src/storage/index.ts';
+import { fileStorage, restoreBackup, type StorageOpenRequest } from '../../../src/storage-api/index.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { backupOf } from '../offline/replicas.ts';
 

@@ -4,13 +4,13 @@ import { encodeSessionRecord } from '../../../src/common/sessions/session-record
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { readIdentity, writeIdentity } from '../../../src/storage/disk/metadata/identity-file.ts';
+import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import {
   fileStorage,
   type RecoverOptions,
   type Recovery,
   recoverCluster,
-} from '../../../src/storage/index.ts';
-import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
+} from '../../../src/storage-api/index.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { crashAtEveryEvent, Machine } from '../disk/machine.ts';
 import { MemoryDisk } from '../disk/memory-disk.ts';

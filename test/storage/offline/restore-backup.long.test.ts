@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { crc32 } from '../../../src/platform/bytes/checksum.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
-import { type RestoreOptions, restoreBackup } from '../../../src/storage/index.ts';
+import { type RestoreOptions, restoreBackup } from '../../../src/storage-api/index.ts';
 import { crashAtEveryEvent, Machine } from '../disk/machine.ts';
 import { MemoryDisk } from '../disk/memory-disk.ts';
 import { backupOf, CLUSTER, openReplica, platformOn } from './replicas.ts';

@@ -133,6 +133,23 @@ export const serviceMutants: readonly Mutant[] = [
     edits: [{ find: 'jumpsBy(tokenFloor - lastToken)', plant: 'jumpsBy(replayed.restoreJump)' }],
   },
   {
+    name: 'restore-waits-for-no-lease',
+    description:
+      'A restore waits only for the locks that its data shows, so a later one gets a second holder.',
+    source: 'docs/reference/recovery.md: leases of the former cluster',
+    testOnly: true,
+    file: 'src/service/backup/lease-wait.js',
+    edits: [{ find: 'Math.max(lockTtlMaxMs, TTL_MS_MIN)', plant: 'lockTtlMaxMs' }],
+  },
+  {
+    name: 'restore-leaves-a-single-group-unchanged',
+    description: 'A single group gets neither a floor for its tokens nor a wait for its leases.',
+    source: 'docs/reference/recovery.md: the floor for fencing tokens',
+    testOnly: true,
+    file: 'src/service/backup/single-group.js',
+    edits: [{ find: 'await holdsCoordination(state)', plant: 'false' }],
+  },
+  {
     name: 'service-client-needs-the-sql-leader',
     description: 'A client that cannot reach the leader of SQL calls no follower, and stays ready.',
     source: 'docs/reference/service.md: clients',

@@ -1,9 +1,9 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Coordinator, coordination } from '../../../../src/coordination/index.ts';
 import { RaftNode } from '../../../../src/index.ts';
-import { fileStorage } from '../../../../src/storage/index.ts';
+import { fileStorage, recoverCluster, restoreBackup } from '../../../../src/storage-api/index.ts';
 import { memoryNetwork } from '../../../../src/transport/index.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { ManualClock } from '../../../node/manual-clock.ts';
@@ -18,8 +18,17 @@ const address = '127.0.0.1:7001';
 const into = (out: string): string[] => ['--out', out, '--member', `a=${address}`];
 const newPath = (): string => join(temporaryFolder(), 'new');
 
-/** Runs the group `locks` on a directory, and returns a new token. The backup has a lease of one minute. */
-async function tokenIn(directory: string, backup?: string): Promise<number> {
+type Use = (coordinator: Coordinator) => Promise<unknown>;
+
+const holding =
+  (ttlMs: number): Use =>
+  ({ elections }) =>
+    elections.campaign('importer', null, { ttlMs });
+const released: Use = ({ locks }) => locks.request('one', ({ token }) => token);
+const withLease: Use = ({ leases }) => leases.grant({ ttlMs: 3_600_000 });
+
+/** Runs the group `locks` on a directory, and leaves it as a crash would. Returns the result of `use`, and a backup. */
+async function run(directory: string, ...uses: Use[]) {
   await using node = await RaftNode.open({
     id: 'a',
     group: 'locks',
@@ -28,60 +37,110 @@ async function tokenIn(directory: string, backup?: string): Promise<number> {
     transport: memoryNetwork().transport(address),
     ...coordination(),
   });
-  await using coordinator = new Coordinator(node);
-  await coordinator.leases.grant({ ttlMs: 60_000 });
-  if (backup !== undefined) writeFileSync(backup, await bytesOf(node.backup()));
-  return await coordinator.locks.request('one', ({ token }) => token);
+  const coordinator = new Coordinator(node);
+  let result: unknown;
+  for (const use of uses) result = await use(coordinator);
+  const backup = newPath();
+  writeFileSync(backup, await bytesOf(node.backup()));
+  await node.close();
+  await coordinator.close();
+  return { result: result as number, backup, directory };
 }
 
-it.each(['restore', 'recover'])(
-  '%s of one group repeats no token with the floor, and warns without it',
-  async (command) => {
-    const [directory, backup] = [newPath(), command === 'restore' ? newPath() : undefined];
-    await tokenIn(directory, backup);
-    const create = async (...flags: string[]) => {
-      const out = newPath();
-      const args = [command, backup ?? directory, ...into(out), '--json', ...flags];
-      if (command === 'recover')
-        args.push('--confirm', JSON.parse((await runCli(args, testMachine())).out).phrase);
-      const { code, err } = await runCli(args, testMachine());
-      expect(code, err).toBe(0);
-      return { err, token: await tokenIn(join(out, 'a')) };
-    };
-    const plain = await create();
-    expect(plain.err).toContain('pass --token-floor date');
-    expect(plain.token).toBeLessThan(2e12);
-    const first = await create('--token-floor', 'date');
-    expect(first.token).toBeGreaterThan(plain.token);
-    expect((await create('--token-floor', 'date')).token).toBeGreaterThan(first.token);
-  },
-);
+/** Runs the command to its end, skips its wait, and returns the length of that. */
+async function create(command: string, source: { backup: string; directory: string }, ...flags: string[]) {
+  const [out, clock] = [newPath(), new ManualClock()];
+  const args = [command, command === 'restore' ? source.backup : source.directory, ...into(out), ...flags];
+  if (command === 'recover')
+    args.push('--confirm', JSON.parse((await runCli([...args, '--json'], testMachine())).out).phrase);
+  let hasEnded = false;
+  const running = runCli(args, testMachine({ clientPlatform: { clock } })).finally(() => (hasEnded = true));
+  await until(() => hasEnded || clock.timersSet === 1);
+  let waitedS = 0;
+  for (; clock.timersSet === 1; waitedS += 1) {
+    expect(existsSync(out)).toBe(false);
+    clock.advance(1000);
+  }
+  const outcome = await running;
+  expect(existsSync(out)).toBe(outcome.code === 0);
+  return { ...outcome, waitedS, directory: join(out, 'a') };
+}
 
-it.each([
-  ['a group', 60_000],
-  ['a service', 600_000],
-])('--wait-for-leases creates the directories of %s only after its longest lease', async (kind, ttlMs) => {
-  const [backup, out, clock] = [kind === 'a group' ? newPath() : GOLDEN, newPath(), new ManualClock()];
-  if (backup !== GOLDEN) await tokenIn(newPath(), backup);
-  const restoring = runCli(
-    ['restore', backup, ...into(out), '--wait-for-leases'],
-    testMachine({ clientPlatform: { clock } }),
-  );
-  await until(() => clock.timersSet === 1);
-  clock.advance(ttlMs - 1);
-  expect([clock.timersSet, existsSync(out)]).toEqual([1, false]);
-  clock.advance(1);
-  expect([(await restoring).code, existsSync(out)]).toEqual([0, true]);
+describe.each(['restore', 'recover'])('%s of one group', (command) => {
+  it('repeats no token', async () => {
+    const source = await run(newPath(), released);
+    const next = async () => (await run((await create(command, source)).directory, released)).result;
+    const first = await next();
+    expect(first).toBeGreaterThan(source.result);
+    expect(await next()).toBeGreaterThan(first);
+  });
+
+  it.each<[string, number, Use[]]>([
+    ['no lock was ever granted', 0, [withLease]],
+    ['all locks are released, and a long lease has none', 10, [released, withLease]],
+    ['an election has a lease of a minute', 60, [holding(60_000)]],
+  ])('if %s, waits %d s', async (_, waitedS, uses) => {
+    expect(await create(command, await run(newPath(), ...uses))).toMatchObject({ code: 0, waitedS });
+  });
+
+  it('asks before it waits for over a minute', async () => {
+    const source = await run(newPath(), holding(61_000));
+    expect(await create(command, source)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('--wait-for-leases to wait 61 s, or --no-wait-for-leases'),
+    });
+    expect(await create(command, source, '--wait-for-leases')).toMatchObject({ code: 0, waitedS: 61 });
+    expect(await create(command, source, '--no-wait-for-leases')).toMatchObject({ code: 0, waitedS: 0 });
+  });
+
+  it('asks for a floor if the tokens are ahead of the date', async () => {
+    const { directory } = await create(command, await run(newPath(), released));
+    const source = await run(directory, (coordinator) => coordinator.jump(1e12));
+    const { code, err } = await create(command, source);
+    const [, floor = ''] = /(\d+) is such a number/.exec(err) ?? [];
+    expect(code).toBe(2);
+    const created = await create(command, source, '--token-floor', floor);
+    expect((await run(created.directory, released)).result).toBeGreaterThan(Number(floor));
+  });
 });
 
-it('another state machine gets neither the floor nor the warning', async () => {
+it('the long lease of a resting job does not count as a lock', async () => {
+  const source = await run(newPath(), async ({ jobs, locks, leases }) => {
+    jobs.schedule('report', '0 0 29 2 *', () => {});
+    await vi.waitUntil(async () => {
+      const held = (await locks.list()).flatMap((lock) => lock.held);
+      return (await Promise.all(held.map(({ lease }) => leases.get(lease)))).some(
+        (one) => one?.ttlMs === 300_000,
+      );
+    }, 60_000);
+  });
+  expect(await create('restore', source)).toMatchObject({ code: 0, waitedS: 10 });
+});
+
+it('--wait-for-leases waits for the longest lease of a service, also for one without a lock', async () => {
+  const source = { backup: GOLDEN, directory: '' };
+  expect(await create('restore', source, '--wait-for-leases')).toMatchObject({ code: 0, waitedS: 600 });
+});
+
+it('restoreBackup and recoverCluster have the defaults of the commands', async () => {
+  const { backup, directory, result } = await run(newPath(), holding(61_000), released);
+  const options = { out: newPath(), members: [{ id: 'a', address }] };
+  const { account } = await recoverCluster({ ...options, survivors: [directory] });
+  const recovery = recoverCluster({ ...options, survivors: [directory], confirm: account.phrase });
+  await expect(recovery).rejects.toThrow('set `waitForLeases`');
+  await expect(restoreBackup({ ...options, backup })).rejects.toThrow('set `waitForLeases`');
+  await restoreBackup({ ...options, backup, waitForLeases: false });
+  expect((await run(join(options.out, 'a'), released)).result).toBeGreaterThan(result + 1e15);
+});
+
+it('another state machine gets neither a floor nor a wait', async () => {
   const backup = newPath();
   await VirtualCluster.play(async (cluster) => {
     writeFileSync(backup, await bytesOf((await cluster.bootstrap(['a'])).leader.backup()));
     await cluster.close();
   });
   const args = ['restore', backup, ...into(newPath())];
-  expect(await runCli([...args, '--token-floor', 'date'], testMachine())).toMatchObject({
+  expect(await runCli([...args, '--token-floor', '5'], testMachine())).toMatchObject({
     code: 2,
     err: expect.stringContaining('does not hold the locks'),
   });
