@@ -18,7 +18,7 @@ it('a node and a client warn once for each class whose methods a command loses, 
   class Price extends Amount {}
   const newRate = () =>
     new (class Rate {
-      get percent() {
+      percent() {
         return 1;
       }
     })();

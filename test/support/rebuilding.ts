@@ -1,4 +1,5 @@
-import { recoverCluster, restoreBackup } from '../../src/storage-api/index.ts';
+import { recoverPrepared } from '../../src/storage/offline/recover-cluster.ts';
+import { restorePrepared } from '../../src/storage/offline/restore-backup.ts';
 import { membersOf } from './replicas.ts';
 import type { SimulatedHosts } from './simulated-hosts.ts';
 
@@ -12,17 +13,18 @@ export function putFile({ disk }: Machine, path: string, bytes: Uint8Array): voi
 
 /**
  * Creates a new cluster of one in `${out}/${id}`, as an operator would: from the backup or, if that is null, from
- * the data directory of the stopped replica. Returns the platform of the operator's process.
+ * the data directory of the stopped replica. Returns the platform of the operator's process. Coordination gets no floor
+ * and no wait, so that its tests show what the state machine and a coordinator do by themselves.
  */
 export async function rebuild(world: SimulatedHosts, id: string, backup: Uint8Array | null, out = '/new') {
   const machine = world.machine(id);
   if (backup !== null) putFile(machine, `${out}.backup`, backup);
   const target = { out, members: membersOf([id]), platform: machine.platform() };
-  if (backup !== null) await world.settle(restoreBackup({ ...target, backup: `${out}.backup` }));
+  if (backup !== null) await world.settle(restorePrepared({ ...target, backup: `${out}.backup` }));
   else {
     const recovery = { ...target, survivors: ['/data'] };
-    const { account } = await world.settle(recoverCluster(recovery));
-    await world.settle(recoverCluster({ ...recovery, confirm: account.phrase }));
+    const { account } = await world.settle(recoverPrepared(recovery));
+    await world.settle(recoverPrepared({ ...recovery, confirm: account.phrase }));
   }
   return target.platform;
 }
