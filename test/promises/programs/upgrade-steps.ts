@@ -12,7 +12,7 @@ export interface UpgradeStep {
 /** The tests in this folder apply these edits before they run the programs. A release empties the list. */
 export const upgradeSteps: readonly UpgradeStep[] = [
   {
-    change: 'Client channels have one protocol version',
+    change: '`network.tcp.old-clients` is gone',
     file: 'scenarios/tcp-streams.yaml',
     before: ' old-clients: 50%,',
     after: '',
