@@ -147,7 +147,7 @@ groups:
         annotations:
           summary: Replica {{ $labels.replica }} cannot compare the states of group {{ $labels.group }}.
           description: >-
-            A member is down, behind or of an earlier release, or only the bytes of snapshots differ. See
+            A member is down or behind, or only the bytes of snapshots differ. See
             docs/reference/consistency.md.
 
       - alert: KontikiCertificateExpiring

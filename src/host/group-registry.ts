@@ -187,7 +187,7 @@ export class GroupRegistry {
    * Drops the record of a log that has been erased. The next snapshot makes that durable.
    *
    * The record of a log that is named after its group is kept. Such a log may have voted with the storage's
-   * incarnation, and without the record every release would give the group that incarnation again.
+   * incarnation, and without the record the host would give the group that incarnation again.
    */
   forget(record: LogRecord): void {
     if (record.log === record.group) return;

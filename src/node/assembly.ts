@@ -52,7 +52,7 @@ import { DiskSpace } from './storage/disk-space.ts';
 /** The default request timeout, in milliseconds. */
 export const REQUEST_TIMEOUT_MS = 10_000;
 /** The default limit on pending proposals. The same limit applies separately to pending reads. */
-export const PENDING_REQUESTS_MAX = 65_536;
+const PENDING_REQUESTS_MAX = 65_536;
 
 /**
  * The components of a `RaftNode`, wired together but not started. Components keep a reference to this object

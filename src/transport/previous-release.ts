@@ -1,5 +1,6 @@
 // Everything that this release does only for the members and clients of 0.11.0. Its own members and clients need none
-// of it, so the next release can delete this file together with the lines that import it.
+// of it, so the next release can delete this file together with the lines that import it, and with
+// `takesFirstRefused` in forwarded-proposals.ts.
 
 /**
  * A member of 0.11.0 counts the keep-alive frames that follow the welcome. After the first it opens the urgent lane, after the

@@ -3,7 +3,7 @@
  * an unsigned integer in groups of seven bits, the lowest first, and a set top bit means that another group
  * follows.
  *
- * The default codec cannot serve here. Its MessagePack must stay readable for the first release, so it
+ * The default codec cannot serve here. It keeps the format of msgpackr, so it
  * replaces unpaired surrogates, and refuses the key `__proto__` and some byte order marks. `apply` can create
  * all of those. V8's serializer writes different bytes for equal values.
  */

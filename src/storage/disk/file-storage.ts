@@ -68,7 +68,7 @@ function onLocalDisk(settings: FileStorageSettings): Storage {
  *
  * @throws StorageRefused (`wrong-options`).
  */
-export function fileStorageSettings(options: FileStorageOptions): FileStorageSettings {
+function fileStorageSettings(options: FileStorageOptions): FileStorageSettings {
   const problems = validateOptions(options, storageOptions).map((problem) => `- ${problem}`);
   if (problems.length > 0) {
     throw new StorageRefused('wrong-options', `invalid storage options:\n${problems.join('\n')}`);

@@ -6,7 +6,7 @@ import type { RecordSources } from './recovery/group-records.ts';
 /**
  * Erases the metadata of deleted logs, once their blocks and snapshots are gone.
  *
- * Every release refuses a log that has blocks or a floor (compaction point) but no hard state, or a watermark
+ * The storage refuses a log that has blocks or a floor (compaction point) but no hard state, or a watermark
  * that refers to a missing floor, and a standalone node then refuses the whole directory. So the watermark
  * goes first, then the floor, and the hard state last, each durably. After a crash the log still opens, with
  * entries missing, and its hard state keeps it in `groups` until the deletion has been repeated.

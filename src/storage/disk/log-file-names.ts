@@ -7,7 +7,7 @@ const EXACT: NameFolding = { ignoresCase: false, ignoresTrailingDots: false };
 /**
  * Names the floor file and the snapshot folder of each log, as `floor-<stem>` and `snapshots-<stem>`.
  *
- * The stem is normally the log's name, as every release expects. On some file systems, however, `Orders` and
+ * The stem is normally the log's name. On some file systems, however, `Orders` and
  * `orders` would then share their files. The log that comes second gets an escaped stem there, such as
  * `orders+0`. File systems preserve the case of names, so the directory listing shows which stem each log has,
  * even after the directory was copied to another file system. A log without files can take either.

@@ -238,7 +238,7 @@ describe('checkConsistency', () => {
     }),
   );
 
-  it('is unknown if a member does not answer, as an earlier release would not', () =>
+  it('is unknown if a member does not answer', () =>
     withLedgers(DigestedLedger, {}, async (cluster, leader) => {
       await cluster.settleAt('agreed');
       cluster.fate = (message) => (consistencyMessageIn(message) === null ? 1 : 0);

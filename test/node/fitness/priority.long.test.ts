@@ -156,7 +156,7 @@ describe('a leader with a low priority', () => {
       expect(cluster.transfers).toEqual([]);
     }));
 
-  it('stays if the other members report nothing, as earlier releases do', () =>
+  it('stays if the other members report nothing', () =>
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', { n1: 100, n2: 0, n3: 0 });
       await cluster.stop('n1');

@@ -31,16 +31,14 @@ function exchange(asker: Replica, peer: Replica): void {
 }
 
 describe('feature negotiation', () => {
-  it('treats a peer as supporting nothing until it reports, and again once it has restarted', () => {
+  it('has no report of a peer until that answers, and none once it has restarted', () => {
     const [a, b] = [replica('a'), replica('b')];
     b.negotiation.offer('timers', { min: 2, max: 3 });
-    expect(a.negotiation.supports(b.self, 'timers')).toBe(false);
+    expect(a.negotiation.reportOf(b.self)).toBeNull();
     exchange(a, b);
     expect(a.negotiation.reportOf(b.self)?.features.get('timers')).toEqual({ min: 2, max: 3 });
-    expect(a.negotiation.supports(b.self, 'timers')).toBe(true);
-    expect(a.negotiation.supports(b.self, 'other')).toBe(false);
     a.boots.push({ member: b.self, boot: 2, heardAt: 0, sinceRound: 0 });
-    expect(a.negotiation.supports(b.self, 'timers')).toBe(false);
+    expect(a.negotiation.reportOf(b.self)).toBeNull();
   });
 
   it('keeps the later of two reports that arrive out of order', () => {
@@ -50,7 +48,7 @@ describe('feature negotiation', () => {
     a.deliverTo(before);
     exchange(a, after);
     before.deliverTo(a);
-    expect(a.negotiation.supports(after.self, 'timers')).toBe(false);
+    expect(a.negotiation.reportOf(after.self)?.features.has('timers')).toBe(false);
   });
 
   it('ignores a report that answers a query of an earlier boot', () => {
@@ -73,7 +71,7 @@ describe('feature negotiation', () => {
     a.negotiation.send(b.self, 'checks', bytes);
     a.negotiation.send(b.self, 'unknown', bytes);
     a.deliverTo(b);
-    expect(a.negotiation.supports(b.self, 'checks')).toBe(reports);
+    expect(a.negotiation.reportOf(b.self) !== null).toBe(reports);
     expect(received).toEqual(Array(messages).fill(bytes));
   });
 

@@ -46,7 +46,7 @@ it.each([
 );
 
 it.each([
-  ['lacks a feature of 0.11.0', { release: null, fitness: null }, 'a release before 0.11.0', '0.11.0'],
+  ['lacks a feature of 0.11.0', { release: null, fitness: null }, 'older than 0.11.0', '0.11.0'],
   ['announces an older release', { release: { min: 9000, max: 10_002 } }, '0.10.2', '0.11.0'],
   ['is two releases ahead', { release: { min: 13_000, max: 14_000 } }, '0.14.0', '0.13.0'],
 ])('a member that %s is refused until it restarts with a nearer release', (_, changes, release, between) =>
@@ -55,7 +55,7 @@ it.each([
     const [{ id }, other] = followers;
     const refusals = refusalsOf(leader);
     await restartAs(cluster, id, changes);
-    const message = `${id} runs ${release} of Kontiki, which cannot share a cluster with this member's ${RELEASE}: ${REMEDY} ${between} first`;
+    const message = `${id} runs Kontiki ${release}, which cannot share a cluster with this member's ${RELEASE}: ${REMEDY} ${between} first`;
     expect(refusals).toEqual([message]);
     expect(await leader.propose(1)).toBe(1);
     // The refused member does not count toward a quorum.

@@ -144,7 +144,7 @@ it('a sole member with an empty storage refuses to open over a damaged state', (
     expect(changesOf(server)).toEqual([]);
   }));
 
-it('a state machine without `quarantine` is discarded, as in earlier releases', () =>
+it('a state machine without `quarantine` is discarded', () =>
   run({}, async (cluster, _leader, server) => {
     await cluster.add(3);
     await server.node.close();

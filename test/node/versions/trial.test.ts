@@ -209,7 +209,7 @@ describe.each([
   });
 });
 
-it('a member that gets no notice, like one of an earlier release, cannot depose a blocked leader', async () => {
+it('a member that gets no notice cannot depose a blocked leader', async () => {
   let heal = (): void => {};
   const { cluster, active } = await withTrials((cluster, id) => {
     heal();

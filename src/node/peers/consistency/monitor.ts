@@ -83,7 +83,7 @@ export class Monitor {
     const { own } = this.comparison;
     own.to = entry.index;
     if (isRefused) this.#onRefused(entry.index);
-    // A check entry is a no-op other than the one that starts a term. Every release accepts and ignores it.
+    // A check entry is a no-op other than the one that starts a term.
     else if (entry.kind === 'noop' && entry.term === this.#lastTerm)
       this.fingerprinter.onCheckEntry(own, this.peers);
     this.#lastTerm = entry.term;

@@ -96,11 +96,6 @@ export class Negotiation implements BootService {
     return report === undefined || this.#hasRestarted(report.from) ? null : report;
   }
 
-  /** Whether the peer has reported the feature in its current boot. */
-  supports(peer: MemberId, feature: string): boolean {
-    return this.reportOf(peer)?.features.has(feature) === true;
-  }
-
   /** @returns true if the envelope was an extension message, which no other component needs. */
   receive({ clusterId, group, from, to, message }: Envelope): boolean {
     if (message.kind === 'RepairRequest') return message.from === FORWARDING_PROBE_INDEX;

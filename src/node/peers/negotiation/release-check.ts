@@ -104,9 +104,7 @@ export class ReleaseCheck implements BootService {
 function whyIncompatible(peer: NodeId, features: Features): string | null {
   const announced = features.get(FEATURE);
   if (announced === undefined)
-    return features.has(FEATURE_OF_EVERY_MEMBER)
-      ? null
-      : explain(peer, `a release before ${PREVIOUS_RELEASE}`);
+    return features.has(FEATURE_OF_EVERY_MEMBER) ? null : explain(peer, `older than ${PREVIOUS_RELEASE}`);
   if (announced.max < numberOf(PREVIOUS_RELEASE)) return explain(peer, nameOf(announced.max));
   return announced.min > numberOf(RELEASE)
     ? explain(peer, nameOf(announced.max), nameOf(announced.min))
@@ -115,7 +113,7 @@ function whyIncompatible(peer: NodeId, features: Features): string | null {
 
 function explain(peer: NodeId, release: string, between: string = PREVIOUS_RELEASE): string {
   return (
-    `${peer} runs ${release} of Kontiki, which cannot share a cluster with this member's ${RELEASE}: ` +
+    `${peer} runs Kontiki ${release}, which cannot share a cluster with this member's ${RELEASE}: ` +
     `stop the cluster and upgrade all members together, or upgrade every member to ${between} first`
   );
 }
