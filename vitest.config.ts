@@ -62,7 +62,6 @@ export default defineConfig({
       ...engineFlags,
       '--disable-warning=KONTIKI_TESTED_LITTLE',
       '--disable-warning=KONTIKI_NONDETERMINISM',
-      '--disable-warning=KONTIKI_REPLICATE_UNSET',
     ],
     // Node loads the mutated copies of the build directly. Transforming each copy would take much longer.
     server: { deps: { external: [/\/\.kontiki\/mutant-/] } },

@@ -4,9 +4,8 @@ import { z } from 'zod';
 const Amount = z.int();
 
 export const machine = defineStateMachine({
-  replicate: 'writes',
   tables: { total: cell(0) },
   inputs: { add: Amount },
-  commands: { add: (db, amount) => db.total.set(db.total.get() + Amount.parse(amount)) },
+  commands: { add: (db, amount) => db.total.set(db.total.get() + amount) },
   queries: { total: (db) => db.total.get() },
 });

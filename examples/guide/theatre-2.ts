@@ -10,23 +10,20 @@ interface Ticket {
 const Order = z.object({ seat: z.string(), guest: z.string() });
 
 export const theatre = defineStateMachine({
-  replicate: 'writes',
   tables: {
     tickets: table((ticket: Ticket) => ticket.seat, { byGuest: (ticket) => ticket.guest }),
   },
   events: { released: stream<Ticket>() },
   inputs: { sell: Order, hold: Order },
   commands: {
-    sell(db, order, { timers }) {
-      const { seat, guest } = Order.parse(order);
+    sell(db, { seat, guest }, { timers }) {
       const ticket = db.tickets.get(seat);
       const isOwnHold = ticket?.state === 'held' && ticket.guest === guest;
       if (ticket && !isOwnHold) throw new CommandRefused(`${seat} is taken`);
       timers.cancel('release', seat);
       return db.tickets.put({ seat, guest, state: 'sold' });
     },
-    hold(db, order, { timers }) {
-      const { seat, guest } = Order.parse(order);
+    hold(db, { seat, guest }, { timers }) {
       if (db.tickets.get(seat)) throw new CommandRefused(`${seat} is taken`);
       timers.set('release', seat, 600_000);
       return db.tickets.put({ seat, guest, state: 'held' });

@@ -9,15 +9,13 @@ interface Ticket {
 const Order = z.object({ seat: z.string(), guest: z.string() });
 
 export const theatre = defineStateMachine({
-  replicate: 'writes',
   tables: {
     // The first function returns the key of a row. The others are indexes.
     tickets: table((ticket: Ticket) => ticket.seat, { byGuest: (ticket) => ticket.guest }),
   },
   inputs: { sell: Order },
   commands: {
-    sell(db, order) {
-      const { seat, guest } = Order.parse(order);
+    sell(db, { seat, guest }) {
       if (db.tickets.get(seat)) throw new CommandRefused(`${seat} is taken`);
       return db.tickets.put({ seat, guest });
     },

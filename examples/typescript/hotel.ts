@@ -25,7 +25,6 @@ const PRICE_PER_NIGHT = 80;
 const HOLD_MS = 10 * 60_000;
 
 const Id = z.int();
-const EmailId = z.string();
 const Stay = z.object({
   room: z.string().min(1).max(20),
   guest: z.string().min(1).max(200),
@@ -33,23 +32,11 @@ const Stay = z.object({
   nights: z.int().min(1).max(30),
 });
 
-/**
- * The schemas in `inputs` run in the caller, and a client with other code can skip them. So each command checks its input
- * again before it writes, which also drops the fields that the schema lacks.
- */
-function checked<Input>(schema: z.ZodType<Input>, input: Input): Input {
-  const result = schema.safeParse(input);
-  if (result.success) return result.data;
-  throw new CommandRefused(z.prettifyError(result.error), { reason: 'invalid-input' });
-}
-
 function notFound(id: number): never {
   throw new CommandRefused(`there is no booking ${id}`, { reason: 'not-found' });
 }
 
 export const hotel = defineStateMachine({
-  // Only the leader runs the handlers, and the log holds what they did. So a deploy cannot change an earlier booking.
-  replicate: 'writes',
   tables: {
     bookings: table((booking: Booking) => booking.id, { byRoom: (booking) => [booking.room, booking.from] }),
     outbox: table((email: Email) => email.id),
@@ -57,18 +44,17 @@ export const hotel = defineStateMachine({
     revenue: cell(0),
   },
   events: { expired: stream<Booking>() },
-  // Input comes from HTTP requests, so every handler that takes any has a schema.
+  // Input comes from HTTP requests, so every handler that takes any has a schema. The cluster runs it before the handler.
   inputs: {
     hold: Stay,
     confirm: Id,
     cancel: Id,
     booking: Id,
-    markSent: EmailId,
+    markSent: z.string(),
     unsent: z.string().nullable(),
   },
   commands: {
-    hold(db, input, { timers }) {
-      const { room, guest, from, nights } = checked(Stay, input);
+    hold(db, { room, guest, from, nights }, { timers }) {
       // Only the last booking that begins before this stay ends can overlap it.
       const [last] = db.bookings.list({
         index: 'byRoom',
@@ -91,8 +77,7 @@ export const hotel = defineStateMachine({
         state: 'held',
       });
     },
-    confirm(db, input, { timers }) {
-      const id = checked(Id, input);
+    confirm(db, id, { timers }) {
       const booking = db.bookings.get(id) ?? notFound(id);
       if (booking.state === 'confirmed')
         throw new CommandRefused(`booking ${id} is confirmed already`, { reason: 'confirmed' });
@@ -102,8 +87,7 @@ export const hotel = defineStateMachine({
       db.outbox.put({ id: randomUUID(), to: booking.guest, text: `Booking ${id} is confirmed.` });
       return db.bookings.put({ ...booking, state: 'confirmed' });
     },
-    cancel(db, input, { timers }) {
-      const id = checked(Id, input);
+    cancel(db, id, { timers }) {
       const booking = db.bookings.get(id) ?? notFound(id);
       const refund = booking.state === 'confirmed' ? booking.price : 0;
       timers.cancel('expire', String(id));
@@ -112,7 +96,7 @@ export const hotel = defineStateMachine({
       return { refund };
     },
     markSent(db, id) {
-      db.outbox.delete(checked(EmailId, id));
+      db.outbox.delete(id);
     },
   },
   timers: {

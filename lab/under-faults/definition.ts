@@ -3,7 +3,7 @@
 import { spellingHint } from '../../src/common/did-you-mean.ts';
 import { InvalidOptions } from '../../src/common/errors.ts';
 import { type Definition, planOfDefinition } from '../../src/definition/define.ts';
-import type { Plan } from '../../src/definition/plan.ts';
+import { type Plan, whyNoReplay } from '../../src/definition/plan.ts';
 import { formatValue, isOptions } from '../../src/raft/option-validation.ts';
 import { CallGenerators } from './calls/call-generators.ts';
 import { internalsOf, type UntypedStateMachine } from './instance/untyped-machine.ts';
@@ -57,17 +57,15 @@ export function generatorsOf(options: object): CallGenerators | undefined {
 }
 
 function modeProblems(plan: Plan, deployed: Plan): string[] {
-  const [logsWrites, loggedWrites] = [plan, deployed].map(({ options }) => options.replicate === 'writes');
-  const { max } = deployed.versions;
-  if (loggedWrites && !logsWrites)
-    return [
-      "stateMachine: expected `replicate: 'writes'`, because `previous` has it, and it cannot be undone",
-    ];
-  if (logsWrites && !loggedWrites && plan.versions.max === max)
-    return [
-      `stateMachine: only a new version can activate \`replicate: 'writes'\`. Add \`${max + 1}: {}\` to \`versions\``,
-    ];
-  return [];
+  if (deployed.replicate === 'commands') {
+    const why = whyNoReplay(plan, deployed.versions.max);
+    return why === null ? [] : [`stateMachine: after \`previous\`, ${why}`];
+  }
+  return plan.replicate === 'writes'
+    ? []
+    : [
+        "stateMachine: expected `replicate: 'writes'`, because `previous` has that mode, and it cannot be undone",
+      ];
 }
 
 function generatorProblems(option: string, generators: unknown, names: readonly string[]): string[] {

@@ -82,7 +82,7 @@ export function callOf(
   name: string,
   given: unknown,
   key?: string,
-  format: CallFormat = plan.options.replicate === 'writes' ? ORIGINAL_FORMAT : FORMAT,
+  format: CallFormat = plan.replicate === 'writes' ? ORIGINAL_FORMAT : FORMAT,
 ): Call {
   const original = copyOrRefusal(given);
   const isData = !(original instanceof CommandRefused);

@@ -127,7 +127,6 @@ export interface Handlers<Shared extends { readonly tables: object }, TimerName 
  *
  * ```ts
  * const counter = defineStateMachine({
- *   replicate: 'writes',
  *   tables: { total: cell(0) },
  *   commands: { add: (db, amount: number) => db.total.set(db.total.get() + amount) },
  *   queries: { total: (db) => db.total.get() },
@@ -148,7 +147,8 @@ export function defineStateMachine<
 >(options: {
   /**
    * What the log holds. With `'writes'`, only the leader runs handlers, so a deploy cannot change what they did. With
-   * `'commands'`, every replica runs them, also after a restart. Default: `'commands'`, with a warning.
+   * `'commands'`, every replica runs them, also after a restart. Default: `'writes'`. Data that
+   * was written with `'commands'` opens only if the code names this option.
    */
   readonly replicate?: 'writes' | 'commands';
   /** All of the state, from `table` and `cell`. */
@@ -159,9 +159,10 @@ export function defineStateMachine<
    */
   readonly commands: Commands;
   /** The handlers that read the state. Their `version` shows which migrations it has had. */
-  readonly queries: Queries;
+  readonly queries?: Queries;
   /**
-   * Schemas, by the name of a command or query. The handler gets their output. With `replicate: 'writes'`, the cluster runs them too, so no caller can skip one.
+   * Schemas, by the name of a command or query. The handler gets their output. The cluster runs them, so no caller can skip one,
+   * except with `replicate: 'commands'`.
    */
   readonly inputs?: Inputs;
   /** The handlers that `timers.set` schedules. They follow the rules of commands. */

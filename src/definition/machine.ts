@@ -18,7 +18,7 @@ import { ReplayedCommands } from './commands/replayed-commands.ts';
 import type { DefinedCall, Outcome } from './envelope.ts';
 import { Handlers } from './handlers.ts';
 import { EXPIRY_TIMER } from './idempotency.ts';
-import type { Plan } from './plan.ts';
+import { type Plan, whyNoReplay } from './plan.ts';
 import type { Slips } from './slips.ts';
 import { CELL, type Database } from './tables/database.ts';
 import { digestOf, restore, snapshotOf } from './tables/snapshot.ts';
@@ -55,7 +55,7 @@ const FOREIGN_LOG = 'the log was not written for a state machine from defineStat
 
 /**
  * The state machine of a definition. The manifest of the latest activation selects its mode, so the log decides how an
- * entry is applied. The option `replicate` only decides which manifest the next activation gets.
+ * entry is applied. The option `replicate` only decides which manifests this code accepts, and which one the next activation gets.
  */
 export class DefinedMachine implements StateMachine<DefinedCall, unknown, DefinedCall, unknown> {
   readonly [hooks]: StateMachineHooks & { readonly [definedKey]: MachineInternals };
@@ -63,7 +63,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   readonly #handlers: Handlers;
   readonly #database: Database;
   readonly #manifest: Store;
-  /** Null unless this code has `replicate: 'writes'`. */
+  /** Null if this code has `replicate: 'commands'`. */
   readonly #writes: LoggedWrites | null;
   /** Null before the first activation. */
   #mode: Mode | null = null;
@@ -79,7 +79,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   constructor(plan: Plan) {
     const handlers = new Handlers(plan);
     const { database } = handlers;
-    const writes = plan.options.replicate === 'writes' ? new LoggedWrites(handlers) : null;
+    const writes = plan.replicate === 'writes' ? new LoggedWrites(handlers) : null;
     this.#plan = plan;
     this.#version = plan.versions.min;
     this.#handlers = handlers;
@@ -163,6 +163,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
 
   #evaluationHooks(writes: LoggedWrites): EvaluationHooks {
     return {
+      writesSince: this.#plan.writesSince,
       isActive: () => this.#mode === writes,
       changeoverIndex: () => this.#changeoverIndex,
       draft: (context) => new TableDraft(this.#handlers, context),
@@ -213,7 +214,6 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     if (this.#isClaimed)
       problems.push('stateMachine: another node has used it; call `definition.create()` for each `open`');
     if (problems.length > 0) throw new InvalidOptions(problems);
-    if (this.#plan.options.replicate === undefined) warnOfUnsetMode();
     this.#isClaimed = true;
     this.#isBare = options.stateMachine === this;
     return () => {
@@ -223,12 +223,15 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
 
   /** @throws Error if this code cannot run under the manifest. */
   #modeOf(manifest: string, version: number): Mode {
-    if (manifest !== WRITES_MANIFEST)
-      return new ReplayedCommands(this.#handlers, commandsIn(manifest, version, this.#plan));
-    if (this.#writes !== null) return this.#writes;
-    throw new Error(
-      "the cluster has activated `replicate: 'writes'`, which cannot be undone, but this definition lacks that option",
-    );
+    if (manifest === WRITES_MANIFEST) {
+      if (this.#writes !== null) return this.#writes;
+      throw new Error(
+        "the cluster has activated `replicate: 'writes'`, which cannot be undone, but this definition has `replicate: 'commands'`",
+      );
+    }
+    const why = whyNoReplay(this.#plan, version);
+    if (why !== null) throw new Error(why);
+    return new ReplayedCommands(this.#handlers, commandsIn(manifest, version, this.#plan));
   }
 
   #prepare(version: number, manifest: string | undefined, index: Index): () => void {
@@ -261,16 +264,3 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
 }
 
 const ownApply = DefinedMachine.prototype.apply;
-
-let hasWarnedOfMode = false;
-
-function warnOfUnsetMode(): void {
-  if (hasWarnedOfMode) return;
-  hasWarnedOfMode = true;
-  process.emitWarning(
-    "defineStateMachine should say `replicate: 'writes'` or `replicate: 'commands'`. Without the option, every restart runs " +
-      'old commands with the current code, so an edited handler changes data that was already acknowledged. ' +
-      "'writes' prevents that, and 'commands' keeps it (docs/reference/definitions.md).",
-    { type: 'KontikiWarning', code: 'KONTIKI_REPLICATE_UNSET' },
-  );
-}

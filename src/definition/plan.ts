@@ -37,7 +37,7 @@ export interface Options {
   readonly replicate?: 'writes' | 'commands';
   readonly tables: Section<Declaration>;
   readonly commands: Section<Handler>;
-  readonly queries: Section<Handler>;
+  readonly queries?: Section<Handler>;
   readonly inputs?: Section<Schema>;
   readonly timers?: Section<Handler>;
   readonly events?: Section<StreamDeclaration<unknown>>;
@@ -47,6 +47,12 @@ export interface Options {
 }
 
 export interface Plan {
+  readonly replicate: 'writes' | 'commands';
+  /**
+   * This code replays the commands of no version from this one on. Code that names `'writes'` must have a later version than the
+   * data, which changes over. Code without the option replays nothing, because its author expects that handlers may change.
+   */
+  readonly writesSince: number;
   readonly tables: ReadonlyMap<string, Declaration>;
   /** A command belongs to the versions from `since` up to `until`, exclusive. */
   readonly commands: ReadonlyMap<
@@ -109,18 +115,35 @@ export function planOf(options: Options): Plan {
         { run, since: listing('commands', name) ?? min, until: listing('retired', name) ?? Infinity },
       ] as const,
   );
+  const max = min + steps.length;
   return {
+    replicate: options.replicate ?? 'writes',
+    writesSince: options.replicate === undefined ? 1 : { writes: max, commands: Infinity }[options.replicate],
     tables: new Map(Object.entries(options.tables)),
     commands: new Map(commands),
     queries: handlersOf(options.queries),
     inputs: new Map(Object.entries(options.inputs ?? {})),
     timers: handlersOf(options.timers),
     events: streamsOf(options),
-    versions: { min, max: min + steps.length },
+    versions: { min, max },
     migrations: new Map(steps.map(([version, { migrate }]) => [version, migrate])),
     idempotencyMs: options.idempotencyMs ?? DAY_MS,
     options,
   };
+}
+
+/** Returns why this code must not run on data that replays the commands of this version, or null if it may. */
+export function whyNoReplay({ writesSince, options }: Plan, version: number): string | null {
+  if (version < writesSince) return null;
+  const cause =
+    options.replicate === undefined
+      ? 'this definition omits `replicate`'
+      : 'this definition has no later version that changes over to writes';
+  return (
+    `the data has the mode \`replicate: 'commands'\` in version ${version}, but ${cause}, so an edited handler could change ` +
+    "acknowledged rows. No data is lost. To keep that mode, write `replicate: 'commands'`. To change over, write " +
+    `\`replicate: 'writes'\` with the version \`${version + 1}: {}\`, and change no handler (docs/reference/definitions.md#change-over-to-writes)`
+  );
 }
 
 /** Returns names such as `users.email`. */
@@ -186,7 +209,7 @@ const optionTable: OptionTable<Options> = {
   replicate: expecting("'writes' or 'commands'", (value) => value === 'writes' || value === 'commands'),
   tables: required(sectionOf(aDeclaration)),
   commands: required(sectionOf(aHandler)),
-  queries: required(sectionOf(aHandler)),
+  queries: sectionOf(aHandler),
   inputs: sectionOf(expecting('a Standard Schema', isSchema)),
   timers: sectionOf(aHandler),
   events: sectionOf(expecting('stream()', (value) => Object(value).kind === 'stream')),
@@ -200,7 +223,7 @@ const optionTable: OptionTable<Options> = {
 
 /** Commands, queries and streams become the properties of one object. */
 function nameProblems(options: Options): string[] {
-  const { commands, queries, events = {}, inputs = {} } = options;
+  const { commands, queries = {}, events = {}, inputs = {} } = options;
   const callable = [...Object.keys(commands), ...Object.keys(queries)];
   return [
     ...repeatedIn([...callable, ...Object.keys(events)]).map(
@@ -243,7 +266,7 @@ function versionProblems({ commands, versions = {}, minVersion = 1 }: Options): 
 
 /** In a replay, a new unique index would refuse commands that were acknowledged. */
 function modeProblems(options: Options): string[] {
-  if (options.replicate === 'writes') return [];
+  if (options.replicate !== 'commands') return [];
   return uniqueIndexesOf(options).map(
     (name) => `tables: the unique index ${name} needs \`replicate: 'writes'\``,
   );

@@ -178,6 +178,7 @@ describe('the mistakes of hand-written state machines', () => {
 describe('an error that is no refusal', () => {
   const release = (add) =>
     defineStateMachine({
+      replicate: 'commands',
       tables: { total: cell(0) },
       commands: { add },
       queries: { total: (db) => db.total.get(), reset: (db) => db.total.set(0) },

@@ -42,6 +42,7 @@ const made = {
 };
 
 const definition = defineStateMachine({
+  replicate: 'commands',
   tables: { rows: table((row) => row.id, { text: (row) => row.text }), Total: cell(0), empty: cell(1) },
   events: { seen: stream() },
   commands: {

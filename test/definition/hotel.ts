@@ -17,6 +17,7 @@ const Stay = z.object({
 });
 
 export const hotel = defineStateMachine({
+  replicate: 'commands',
   tables: {
     bookings: table((booking: Booking) => booking.id, { stay: ({ room, nights }) => [room, nights] }),
     lastId: cell(0),

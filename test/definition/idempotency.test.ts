@@ -7,6 +7,7 @@ import { LoneReplica, refusalOf } from './lone-replica.ts';
 const LIFETIME_MS = 5000;
 let serial = 0;
 const options = {
+  replicate: 'commands',
   tables: { total: cell(0) },
   events: { added: stream() },
   inputs: { order: z.object({ id: z.int().default(() => (serial += 1)), a: z.int(), b: z.int() }) },

@@ -8,6 +8,7 @@ import { LoneReplica, refusalOf } from './lone-replica.ts';
 
 const nested = (levels: number): unknown => (levels === 0 ? 0 : [nested(levels - 1)]);
 const store = defineStateMachine({
+  replicate: 'commands',
   tables: { rows: table((row) => row.id, { value: (row) => row.value }), value: cell(null) },
   events: { seen: stream() },
   commands: {
@@ -55,6 +56,7 @@ it.each([
 it('a field with a symbol as its name is dropped from an input, a row and an event', async () => {
   const tagged = () => ({ id: 1, [Symbol('tag')]: 2 });
   const tagging = defineStateMachine({
+    replicate: 'commands',
     tables: { rows: table((row) => row.id) },
     events: { seen: stream() },
     commands: { tag: (db, input, { emit }) => [input, db.rows.put(tagged()), emit('seen', tagged())] },
@@ -67,6 +69,7 @@ it('a cluster runs 1,000 commands with names of 64 characters, and one more is r
   const names = Array.from({ length: 1001 }, (_, at) => `c${at}`.padEnd(64, '_'));
   const define = (count: number) =>
     defineStateMachine({
+      replicate: 'commands',
       tables: {},
       commands: Object.fromEntries(names.slice(0, count).map((name) => [name, () => name])),
       queries: {},

@@ -4,7 +4,8 @@ import { z } from 'zod';
 import { VERSION_MAX } from '../../src/storage/library-format.ts';
 import { LoneReplica, refusalOf } from './lone-replica.ts';
 
-const define = (options = {}) => defineStateMachine({ tables: {}, commands: {}, queries: {}, ...options });
+const define = (options = {}) =>
+  defineStateMachine({ replicate: 'commands', tables: {}, commands: {}, queries: {}, ...options });
 const throwing = (error: unknown) => () => {
   throw error;
 };

@@ -6,6 +6,7 @@ import { withCluster } from './cluster.ts';
 import { LoneReplica, refusalOf } from './lone-replica.ts';
 
 const store = defineStateMachine({
+  replicate: 'commands',
   tables: { rows: table((row) => row.id, { byValue: (row) => row.value }), count: cell(0) },
   commands: {
     count: (db) => db.count.set(db.count.get() + 1),
@@ -113,6 +114,7 @@ describe('an index that throws', () => {
     }
   }
   const users = defineStateMachine({
+    replicate: 'commands',
     tables: { users: table((user) => user.id, { email: (user) => user.email.toLowerCase() }) },
     commands: { add, size: (db) => db.users.size },
     queries: {},

@@ -46,6 +46,7 @@ function modelStep({ rows, count }, step) {
 }
 
 const store = defineStateMachine({
+  replicate: 'commands',
   tables: { rows: table((row) => row.key, { tag: (row) => row.tag }), count: cell(0) },
   commands: {
     run(db, { steps, isRefused }) {

@@ -4,6 +4,7 @@ import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { deploy, failedStart, withCluster } from './cluster.ts';
 
 const first = {
+  replicate: 'commands',
   tables: { notes: table((note) => note.id), total: cell(0) },
   commands: {
     add: (db, amount) => db.total.set(db.total.get() + amount),
@@ -225,6 +226,7 @@ it('a version retires a command and empties a table, and then their code can go'
     await retiring.bind(cluster.leader).note('a', { idempotencyKey: 'k' });
     await snapshotAll(cluster);
     const slim = defineStateMachine({
+      replicate: 'commands',
       tables: { total: cell(0) },
       commands: { add: first.commands.add },
       timers: { forget() {} },

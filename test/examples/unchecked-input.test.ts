@@ -1,4 +1,4 @@
-// A schema in `inputs` runs in the caller. These tests call the examples as a client that has no schemas.
+// The leader runs the schemas in `inputs`. These tests call the examples as a client that has no schemas.
 import { defineStateMachine, RaftNode } from 'kontiki';
 import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
@@ -11,12 +11,10 @@ import { hotel } from '../../examples/typescript/hotel.ts';
 
 const nothing = () => {};
 const withoutSchemas = defineStateMachine({
-  replicate: 'writes',
   tables: {},
   commands: Object.fromEntries(
     ['hold', 'confirm', 'cancel', 'markSent', 'sell', 'add'].map((name) => [name, nothing]),
   ),
-  queries: {},
 });
 
 async function open(stateMachine) {
@@ -28,7 +26,6 @@ async function open(stateMachine) {
     stateMachine,
     forwardProposals: true,
   });
-  node.on('handler-failed', nothing);
   onTestFinished(() => node.close());
   return node;
 }
@@ -67,9 +64,11 @@ it.each([
   ['sell', { seat: 7, guest: 'Eve' }, theatre],
   ['sell', { seat: 7, guest: 'Eve' }, theatre2],
   ['hold', { seat: 'a1', guest: 7 }, theatre2],
-])("the guide's %s(%j) fails", async (command, input, definition) => {
+])("the guide's %s(%j) is refused", async (command, input, definition) => {
   const node = await open(definition.create());
-  await expect(withoutSchemas.bind(node)[command](input)).rejects.toMatchObject({ reason: 'handler-failed' });
+  await expect(withoutSchemas.bind(node)[command](input)).rejects.toMatchObject({
+    details: { reason: 'invalid-input' },
+  });
 });
 
 it.each([[null], [{ name: {}, by: 1 }], [{ name: 'apples', by: 1n }]])(

@@ -133,7 +133,7 @@ export class PlainModel {
 
   query(envelope: Envelope): Outcome {
     const { name, input } = fieldsOf(envelope);
-    return outcomeOf(() => this.#options.queries[name]?.(this.db, input));
+    return outcomeOf(() => this.#options.queries?.[name]?.(this.db, input));
   }
 
   async migrate(to: number): Promise<void> {

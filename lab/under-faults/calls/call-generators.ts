@@ -62,7 +62,7 @@ export class CallGenerators {
       },
     };
     const plans = deployed?.[section].has(name) ? [plan, deployed] : [plan];
-    const leadersConvert = [plan, deployed ?? plan].every(({ options }) => options.replicate === 'writes');
+    const leadersConvert = [plan, deployed ?? plan].every(({ replicate }) => replicate === 'writes');
     const callFor = (given: unknown, isOldCaller: boolean): unknown => {
       const [current, previous] = plans.map((one) => callOrRefusal(one, name, given, FORMAT));
       const isAwaited = current instanceof Promise || previous instanceof Promise;

@@ -8,16 +8,8 @@ export function changeoverWarnings(plan: Plan, active: number): string[] {
   const unchecked = uniqueIndexesOf(plan.options).map(
     (name) => `the unique index ${name} refuses no row until \`replicate: 'writes'\` is active`,
   );
-  return [changeoverAdvice(plan, active), ...unchecked];
-}
-
-function changeoverAdvice({ versions }: Plan, active: number): string {
-  const next = active + 1;
-  const step =
-    versions.max >= next
-      ? 'Deploy this code'
-      : `Add the empty version \`${next}: {}\` to \`versions\`, deploy it`;
-  return `\`replicate: 'writes'\` is not active yet, so change no handler. ${step} to every member, and run \`kontiki upgrade ${next}\``;
+  const advice = `\`replicate: 'writes'\` is not active yet, so change no handler. Deploy this code to every member, and run \`kontiki upgrade ${active + 1}\``;
+  return [advice, ...unchecked];
 }
 
 export function tableWarnings({ plan, database }: Handlers): string[] {

@@ -7,8 +7,10 @@ import type { Index } from '../../raft/log/entry.ts';
 import type { ContentPart, Stamp } from '../../storage/library-format.ts';
 import type { Timers } from './timed-hooks.ts';
 
-/** Present if the code has `replicate: 'writes'`, even before the cluster has activated that mode. */
+/** Present unless the code has `replicate: 'commands'`, even before the cluster has changed over to writes. */
 export interface EvaluationHooks {
+  /** This code stops at a state that replays the commands of this version, or of a later one. */
+  readonly writesSince: number;
   /** Whether the applied state is in this mode, so that the next entry holds writes and not a call. */
   isActive(): boolean;
   /** The index of the activation that ended the other mode, or 0 if the log has had no such change. */

@@ -1,6 +1,5 @@
-import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { moduleWith, started } from '../../service/support.ts';
+import { started } from '../../service/support.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { bug, shop } from './shop.ts';
 
@@ -34,19 +33,19 @@ it('a standalone service has replaced its old commands once it has started', asy
 });
 
 it.each([
-  ['', 1],
-  ["replicate: 'commands',", 0],
-  ["replicate: 'writes',", 0],
-])('two nodes of a definition with {%s} warn of its mode %i times', (option, count) => {
-  const program = moduleWith(`
-    import { defineStateMachine, RaftNode } from 'kontiki';
-    import { memoryStorage } from 'kontiki/storage';
-    import { memoryNetwork } from 'kontiki/transport';
-    const definition = defineStateMachine({ ${option} tables: {}, commands: {}, queries: {} });
-    for (const id of ['a', 'b']) {
-      const place = { id, bootstrap: { members: [{ id, address: id }] }, transport: memoryNetwork().transport(id) };
-      await (await RaftNode.open({ ...place, storage: memoryStorage(), stateMachine: definition.create() })).close();
-    }`);
-  const { status, stderr } = spawnSync(process.execPath, [program], { encoding: 'utf8' });
-  expect([status, stderr.split('KONTIKI_REPLICATE_UNSET').length - 1]).toEqual([0, count]);
-});
+  { replicate: undefined, versions: { 2: {} }, allowStandalone: false },
+  { replicate: undefined, versions: {}, allowStandalone: true },
+  { replicate: 'writes', versions: {}, allowStandalone: false },
+])(
+  'a standalone service with replayed commands refuses to start with %j, and keeps its data',
+  async ({ allowStandalone, ...options }) => {
+    const directory = temporaryFolder();
+    const start = (machine) => started({ directory, thread: 'main', module: { machine }, allowStandalone });
+    const replayed = shop({ replicate: 'commands' });
+    const first = await start(replayed);
+    await replayed.bind(first.machine()).add(5);
+    await first.close();
+    await expect(start(shop(options))).rejects.toThrow("To keep that mode, write `replicate: 'commands'`");
+    expect(await replayed.bind((await start(replayed)).machine()).total()).toBe(5);
+  },
+);

@@ -64,8 +64,7 @@ it('before the changeover, a unique index refuses nothing, and the status says s
   }));
 
 it('a unique index needs replicated writes, and a synchronous function', () => {
-  for (const replicate of ['commands', undefined])
-    expect(() => shop({ tables, replicate })).toThrow("items.email needs `replicate: 'writes'`");
+  expect(() => shop({ tables, replicate: 'commands' })).toThrow("items.email needs `replicate: 'writes'`");
   expect(() => unique('email')).toThrow('unique((row) => row.email)');
   const items = table((item) => item.id, { email: unique(async (item) => item.email) });
   expect(() => shop({ tables: { items } })).toThrow('must be synchronous');

@@ -88,7 +88,7 @@ it('a membership change can build on an earlier one', async () => {
 });
 
 it('the latest version is active from the start, unless the script deploys it', async () => {
-  const base = { tables: { unused: cell(0) }, queries: {} };
+  const base = { replicate: 'commands', tables: { unused: cell(0) }, queries: {} };
   const previous = defineStateMachine({ ...base, commands: { one: () => 1 } });
   const next = defineStateMachine({
     ...base,

@@ -13,6 +13,7 @@ const limits = { seed: 1, runs: 1, timeMs: 600_000 };
 const add = (db, amount) => db.total.set(db.total.get() + amount);
 const counter = (options = {}) =>
   defineStateMachine({
+    replicate: 'commands',
     tables: { total: cell(0), rows: table((row) => row.id) },
     commands: { add },
     queries: { total: (db) => db.total.get() },

@@ -14,7 +14,12 @@ import { countOf, equals, SlowCluster } from './slow-cluster.ts';
 
 const APPLY_MS = 20;
 const timeoutMs = 5000;
-const definition = defineStateMachine({ tables: {}, commands: { work() {} }, queries: {} });
+const definition = defineStateMachine({
+  replicate: 'commands',
+  tables: {},
+  commands: { work() {} },
+  queries: {},
+});
 
 /** Makes the state machine wait for `work` before it applies a command. */
 function slowed(machine, work: (command: unknown) => Promise<void>) {

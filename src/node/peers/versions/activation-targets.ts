@@ -83,9 +83,7 @@ export class ActivationTargets {
 
   /** The obstacle that the next deploy must remove before a restored cluster can change over, if any. */
   get whyNoChangeover(): string | null {
-    const { support, active, hasFailedTrial, failedTrial } = this.#versions;
-    if (support.stateMachine.max === active.stateMachine)
-      return `\`versions\` lacks the empty version \`${active.stateMachine + 1}: {}\` for that`;
+    const { hasFailedTrial, failedTrial } = this.#versions;
     return hasFailedTrial ? failedTrial.message : null;
   }
 

@@ -12,6 +12,8 @@ const STATE_MACHINE = 'state-machine';
 
 const STAMPS = 'stamps';
 
+const WRITES_SINCE = 'writes-since';
+
 /** Follows the name of a member whose manifest differs from that of a leader with this option. */
 export const LACKS_WRITES = "lacks `replicate: 'writes'`, so deploy the same code to every member";
 
@@ -28,6 +30,15 @@ export function offerSupport(negotiation: Negotiation, support: Support, migrati
 export function offerManifests(negotiation: Negotiation, support: Support, defined: DefinedHooks): void {
   for (let version = support.stateMachine.min; version <= support.stateMachine.max; version += 1)
     negotiation.offer(manifestFeature(defined, version));
+  const since = defined.evaluation?.writesSince;
+  if (since !== undefined) negotiation.offer(WRITES_SINCE, { min: since, max: since });
+}
+
+/** Returns why a server with this report would stop in a cluster that replays the commands of this version, or null. */
+export function whyCannotReplay(features: Features, version: number): string | null {
+  return version < (features.get(WRITES_SINCE)?.min ?? Infinity)
+    ? null
+    : `cannot replay this cluster's commands: give its definition \`replicate: 'commands'\`, or \`'writes'\` with version ${version + 1}`;
 }
 
 export function manifestFeature(defined: DefinedHooks, version: number): string {

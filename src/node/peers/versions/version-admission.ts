@@ -10,7 +10,13 @@ import { type BootService, Change } from '../../base/service.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
 import { OldEntries, type OldEntriesParts } from './old-entries.ts';
-import { LACKS_WRITES, manifestFeature, supportIn, supportInFormat } from './reported-support.ts';
+import {
+  LACKS_WRITES,
+  manifestFeature,
+  supportIn,
+  supportInFormat,
+  whyCannotReplay,
+} from './reported-support.ts';
 import type { VersionAgreement } from './version-agreement.ts';
 
 /** Why a server cannot be added now. */
@@ -144,11 +150,14 @@ export class VersionAdmission implements BootService {
   /** An activation that this leader has appended has its mode, even before it is applied. */
   #whyOtherMode({ features }: PeerReport, version: number): string | null {
     const { defined, active } = this.#parts.versions;
-    if (defined?.evaluation === undefined) return null;
-    const isRequired = defined.evaluation.isActive() || version > active.stateMachine;
+    if (defined === undefined) return null;
+    const { evaluation } = defined;
+    const hasWrites = evaluation !== undefined && (evaluation.isActive() || version > active.stateMachine);
+    const isNew = evaluation !== undefined && active.index === 0;
+    if (!hasWrites) return isNew ? null : whyCannotReplay(features, version);
     // All versions of such code have the same manifest.
     const hasMode = features.has(manifestFeature(defined, supportIn(features).stateMachine.max));
-    return isRequired && !hasMode ? LACKS_WRITES : null;
+    return hasMode ? null : LACKS_WRITES;
   }
 
   #obstacleInLog({ id }: MemberId, min = 1): AdmissionObstacle | null {

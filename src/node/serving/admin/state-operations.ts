@@ -46,7 +46,7 @@ function withHooks<Result>(
     if (evaluation?.isActive()) return work(evaluation);
     const step = evaluation
       ? '`kontiki status` shows the next step'
-      : `The code of ${settings.id} lacks that option`;
+      : `The code of ${settings.id} has \`replicate: 'commands'\``;
     throw new CommandRefused(
       `this needs \`replicate: 'writes'\`, which is not active. ${step} (docs/reference/definitions.md)`,
       { reason: 'not-active' },
