@@ -56,7 +56,7 @@ it('a restored service keeps a backup from before the restore, warns, and replac
   const [folder, out] = [temporaryFolder(), join(temporaryFolder(), 'data')];
   const [file, former] = [join(folder, 'backup'), readFileSync(GOLDEN)];
   writeFileSync(file, former);
-  await commandsFor(await endpointsOf('local')).ok('restore', file, '--out', out);
+  await commandsFor(await endpointsOf('local')).ok('restore', file, '--out', out, '--no-wait-for-leases');
   const restored = await started({ ...program, directory: join(out, 'local') });
   await restored.backup(file);
   await restored.backup(file);
