@@ -7,7 +7,7 @@ import { nodeStoragePlatform } from '../src/storage/disk/storage-platform.ts';
 import { tcpSettings } from '../src/transport/tcp-settings.ts';
 
 const members = [{ id: 'a', address: 'a' }];
-const stateMachine = { apply: () => 0, query: () => 0 };
+const idle = () => ({ apply: () => 0, query: () => 0 });
 const replica = () => ({ id: 'a', storage: memoryStorage(), transport: memoryNetwork().transport('a') });
 
 /** Returns a real platform whose source of randomness records its calls. */
@@ -19,7 +19,12 @@ function observedPlatform() {
 describe('the option `platform`', () => {
   it('is used by a node', async () => {
     const { platform, calls } = observedPlatform();
-    const node = await RaftNode.open({ ...replica(), stateMachine, bootstrap: { members }, platform });
+    const node = await RaftNode.open({
+      ...replica(),
+      stateMachine: idle(),
+      bootstrap: { members },
+      platform,
+    });
     await node.waitForLeader();
     await node.close();
     expect(calls.some(({ mock }) => mock.calls.length > 0)).toBe(true);
@@ -28,7 +33,7 @@ describe('the option `platform`', () => {
   it('is used by a host', async () => {
     const { platform, calls } = observedPlatform();
     const host = await RaftHost.open({ ...replica(), platform });
-    await (await host.open('orders', { stateMachine, bootstrap: { members } })).waitForLeader();
+    await (await host.open('orders', { stateMachine: idle(), bootstrap: { members } })).waitForLeader();
     await host.close();
     expect(calls.some(({ mock }) => mock.calls.length > 0)).toBe(true);
   });
@@ -52,7 +57,7 @@ describe('the option `platform`', () => {
     expect(() => fileStorage({ directory: 'data', ...invalid })).toThrow(named);
     expect(() => tcpTransport({ listen: '127.0.0.1:0', ...invalid })).toThrow(named);
     expect(() => connect({ members, ...invalid })).toThrow(named);
-    const opening = RaftNode.open({ ...replica(), stateMachine, bootstrap: { members }, ...invalid });
+    const opening = RaftNode.open({ ...replica(), stateMachine: idle(), bootstrap: { members }, ...invalid });
     await expect(opening).rejects.toThrow(named);
   });
 });

@@ -41,6 +41,8 @@ export type ProposalDroppedReason =
   | 'too-large'
   /** The command would grow the store of `coordination()`, and a member has no memory for that. */
   | 'short-of-memory'
+  /** The replica has the data of a cluster of one, although its options list other servers. */
+  | 'isolated'
   /** The replica's codec cannot decode the client's command, or encode it again. */
   | 'undecodable';
 
@@ -67,7 +69,7 @@ export type ReadFailedReason =
   | 'behind'
   /** The replica cannot catch up, because its disk is nearly full. */
   | 'disk-nearly-full'
-  /** The replica's state has diverged from the majority's. */
+  /** The replica's state has diverged from the majority's, or is that of a cluster of one although its options list other servers. */
   | 'isolated'
   /** The client lost its connection to the replica while it was closing, or while a long query may have run. */
   | 'connection-lost';

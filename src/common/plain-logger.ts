@@ -1,5 +1,9 @@
 import type { Clock } from '../platform/clock.ts';
+import { isPromiseLike } from '../platform/promise-like.ts';
+import { messageOf } from '../platform/thrown-value.ts';
 import { emitWarning } from '../platform/warning.ts';
+import { andThen, type Check } from '../raft/option-validation.ts';
+import { withMethods } from './option-checks.ts';
 
 /** The methods of a logger that Kontiki calls outside a replica. A pino logger has them. An error is in `fields.err`. */
 export interface PlainLogger {
@@ -10,13 +14,50 @@ export interface PlainLogger {
 
 export const LOGGER_FAILED = 'KONTIKI_LOGGER_FAILED';
 
-/** Writes a line. A logger that throws, as pino does on a frozen error, must not stop the work that it reports on. */
+const WINSTON_ADAPTER =
+  'const adapt = (w) => ({ child: (fields) => adapt(w.child(fields)), ' +
+  "...Object.fromEntries(['info', 'warn', 'error'].map((level) => [level, (fields, message) => w[level](message, fields)])) })";
+
+/** Returns the check of a `logger` option. A winston logger has the methods, but takes the message first, and so would lose it. */
+export function aLogger(...methods: string[]): Check {
+  return andThen(withMethods(...methods), (name, logger) =>
+    Array.isArray(Object(logger).transports)
+      ? [
+          `${name}: expected pino's order of arguments, (fields, message), but found a winston logger. Pass adapt(logger), with ${WINSTON_ADAPTER}`,
+        ]
+      : [],
+  );
+}
+
+/** Writes a line. A logger that fails must not stop the work that it reports on. */
 export function log(logger: PlainLogger, level: keyof PlainLogger, fields: object, message: string): void {
-  try {
-    logger[level](fields, message);
-  } catch {
+  const onFailed = (): void =>
     emitWarning(`the logger threw when it was given this line: ${message}`, LOGGER_FAILED);
+  const write = (given: object): void => {
+    const result: unknown = logger[level](given, message);
+    if (isPromiseLike(result)) result.then(undefined, onFailed);
+  };
+  try {
+    write(fields);
+  } catch {
+    try {
+      // Pino throws on some values, such as a frozen error.
+      write('err' in fields ? { ...fields, err: messageOf(fields.err) } : fields);
+    } catch {
+      onFailed();
+    }
   }
+}
+
+/** A logger whose methods never throw. `fatal` is for the error that stops a replica. */
+export interface GuardedLogger extends PlainLogger {
+  fatal(fields: object, message: string): void;
+}
+
+export function guardedLogger(logger: PlainLogger & Partial<GuardedLogger>): GuardedLogger {
+  const method = (level: keyof GuardedLogger) => (fields: object, message: string) =>
+    log(logger, (logger[level] === undefined ? 'error' : level) as keyof PlainLogger, fields, message);
+  return { info: method('info'), warn: method('warn'), error: method('error'), fatal: method('fatal') };
 }
 
 /** Returns a logger whose lines are process warnings, for problems that must show although the user has set no logger. */

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import type { PlainLogger } from '../common/plain-logger.ts';
+import { aLogger, type PlainLogger } from '../common/plain-logger.ts';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import type { CoordinatorMetrics } from '../metrics/coordinator-metrics.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -89,11 +89,10 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
     if (Buffer.byteLength(checkedText('owner', owner)) > LIMITS.ownerBytes)
       invalid(`owner: expected at most ${LIMITS.ownerBytes} bytes`);
     const { logger } = options;
-    if (
-      logger !== undefined &&
-      [logger?.info, logger?.warn, logger?.error].some((one) => typeof one !== 'function')
-    )
-      invalid('logger: expected an object with the methods info, warn and error');
+    for (const problem of logger === undefined
+      ? []
+      : aLogger('info', 'warn', 'error')('logger', logger, options))
+      invalid(problem);
     this.#connection = new Connection(cluster, platform?.clock ?? nodeClock(), watchersMax, owner, logger);
     this.#keeper = new LeaseKeeper(this.#connection, clockDriftMaxRatio);
     const runner = new LockRunner(this.#keeper, ttlMs);

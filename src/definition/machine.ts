@@ -72,7 +72,6 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   #changeoverIndex: Index = 0;
   /** The version of the state, for queries. */
   #version: number;
-  #isClaimed = false;
   /** Whether the node has this very object as its state machine, and not a wrapper. */
   #isBare = false;
 
@@ -99,7 +98,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       [definedKey]: {
         plan,
         database,
-        claim: (options) => this.#claim(options),
+        checkOptions: (options) => this.#checkOptions(options),
         manifestOf: (version) => (writes === null ? manifestOf(plan, version) : WRITES_MANIFEST),
         prepare: (version, manifest, index) => this.#prepare(version, manifest, index),
         checkTimer: (name) => this.#replayed?.checkTimer(name),
@@ -206,19 +205,12 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       : changeoverWarnings(this.#plan, this.#version);
   }
 
-  /** A second node would apply the log again, to tables that already have its effects. */
-  #claim(options: { readonly stateMachine: object }): () => void {
+  #checkOptions(options: { readonly stateMachine: object }): void {
     // The lab wraps this state machine, and its codec wraps the default one.
     const codecs = options.stateMachine === this ? CODECS.filter((name) => Reflect.get(options, name)) : [];
     const problems = codecs.map((name) => `${name}: a definition has a fixed encoding; leave this unset`);
-    if (this.#isClaimed)
-      problems.push('stateMachine: another node has used it; call `definition.create()` for each `open`');
     if (problems.length > 0) throw new InvalidOptions(problems);
-    this.#isClaimed = true;
     this.#isBare = options.stateMachine === this;
-    return () => {
-      this.#isClaimed = this.#database.filled().length > 0;
-    };
   }
 
   /** @throws Error if this code cannot run under the manifest. */

@@ -7,7 +7,6 @@ import { STOPPED_REPLICAS } from '../metrics/stopped-replicas.ts';
 import type { AdminCallEvent, AdminRefusedEvent } from '../node/base/admin-events.ts';
 import { channels } from '../node/base/channels.ts';
 import { unsettledAfter } from '../node/base/unsettled.ts';
-import { LONE_VOTER } from '../node/cluster/lone-voter.ts';
 import { HOSTING, type Hosting } from '../node/hosting.ts';
 import type { RaftNodeOptions } from '../node/options.ts';
 import { RaftNode } from '../node/raft-node.ts';
@@ -76,7 +75,6 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   readonly #platform: Required<NonNullable<RaftHostOptions['platform']>>;
   readonly #customPlatform: RaftHostOptions['platform'];
   readonly #reporter: EventReporter;
-  #hasWarnedOfLoneVoter = false;
   readonly #turns: SharedTurns;
   readonly #endpoint: SharedEndpoint;
   readonly #storage: SharedStorage;
@@ -306,7 +304,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       backlog: this.#turns,
       admin: this.#admin,
       isStopHandled: this.#isStopHandled(group),
-      onLoneVoter: (warning) => this.#warnOfLoneVoter(group, warning),
+      isOwned: HOST_OWNER in this.#options,
       onClosing,
       onStopped: ({ error, leftBehind }) => {
         phase = 'stopped';
@@ -340,13 +338,6 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       // resulting error would suggest that one of them has failed.
       throw this.#closing === null ? error : new Closed();
     }
-  }
-
-  /** All groups usually share one mistake, so a host warns only of the first. A service has a check of its own. */
-  #warnOfLoneVoter(group: GroupId, warning: string): void {
-    if (this.#hasWarnedOfLoneVoter || HOST_OWNER in this.#options) return;
-    this.#hasWarnedOfLoneVoter = true;
-    this.#reporter.warn(LONE_VOTER, `in group ${group}, and perhaps in others, ${warning}`);
   }
 
   async #close(): Promise<void> {

@@ -1,6 +1,7 @@
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { logCodec, userCodec } from '../common/codec/command-codec.ts';
 import { type RequestHooks, requestHooks } from '../common/memory-hooks.ts';
+import { copyPlain } from '../common/plain-copy.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { Slices } from '../platform/slices.ts';
@@ -8,11 +9,12 @@ import { heapOf } from '../platform/system/node-heap.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import { selfIsSoleVoter } from '../raft/membership/membership.ts';
 import type { RaftOptions } from '../raft/options.ts';
-import type { DefinedHooks } from './base/defined-hooks.ts';
+import { type DefinedHooks, definedHooksOf } from './base/defined-hooks.ts';
 import type { Emit } from './base/events.ts';
 import { Instruments } from './base/instruments.ts';
 import { Change } from './base/service.ts';
 import { hooks, type StateMachine } from './base/state-machine.ts';
+import { LoneVoter } from './cluster/lone-voter.ts';
 import { OwnAddress } from './cluster/own-address.ts';
 import { customPlatformOf, hostingOf } from './hosting.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
@@ -90,6 +92,9 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly standstill: Standstill = new Standstill(this, () => this.subscriptions.update());
   readonly watches: NodeWatches;
   readonly leaderTasks: LeaderTasks;
+  readonly lone: LoneVoter;
+  /** Returns a result or an answer as a local caller gets it. */
+  readonly forCaller: <Value>(value: Value) => Value;
   readonly #blocking: BlockingWatch;
 
   constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {
@@ -114,6 +119,12 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.clock = clock;
     this.codec = codec;
     this.plugin = pluginOf(stateMachine[hooks]);
+    // A service has a check of its own, which also covers members that ran standalone for long.
+    this.lone = new LoneVoter(hosting?.isOwned === true ? [] : (entry.bootstrap ?? entry.join ?? []));
+    // Kontiki's own state machines return nothing that they keep.
+    const isOwn = this.plugin !== undefined || definedHooksOf(stateMachine[hooks]) !== undefined;
+    this.forCaller = isOwn ? (value) => value : copyPlain;
+    this.pending.forCaller = this.forCaller;
     this.requestHeap = requestHeapOf(heapOf(customPlatformOf(options)));
     this.commandHeap = options.codec === undefined ? this.requestHeap : null;
     this.requestHooks = Reflect.get(stateMachine[hooks] ?? {}, requestHooks);
@@ -231,6 +242,11 @@ export class NodeParts<Command, Result, Query, Answer> {
       upcoming: () => this.applier.upcoming(),
       announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
     });
+  }
+
+  /** Explains why this replica serves no call, or is null if it does. */
+  get whyUnserved(): string | null {
+    return this.consistency.isolation ?? this.lone.refusal;
   }
 
   #createMigrationSlot({ evaluation }: DefinedHooks): void {

@@ -18,8 +18,8 @@ export interface Hosting {
   readonly admin: AdminService | null;
   /** True if the host's owner handles the node's stop, which then leaves the exit code alone. */
   readonly isStopHandled: boolean;
-  /** Receives the warning of `describeLoneVoter`. */
-  onLoneVoter(warning: string): void;
+  /** True if the host belongs to a service. */
+  readonly isOwned: boolean;
   /** Called each time the program closes the node. A leader then still has to transfer its leadership. */
   onClosing(): void;
   /** Called when the node has stopped, before the program's listeners. */

@@ -10,6 +10,7 @@ import {
   validateMethods,
   withMethods,
 } from '../common/option-checks.ts';
+import { aLogger } from '../common/plain-logger.ts';
 import { type ReadConsistency, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
@@ -165,7 +166,7 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
   readonly applyStallMs?: number | undefined;
   /**
    * If true, this replica gives up leadership and stops serving when its state differs from a majority's (see
-   * docs/reference/consistency.md). Default: true if the state machine has a `digest()` hook, and false otherwise.
+   * docs/reference/consistency.md). Default: true.
    */
   readonly isolateDiverged?: boolean | undefined;
   /** A pino logger. The node logs its events to a child of this logger. Default: no logging. */
@@ -201,7 +202,7 @@ export const serverOptions: OptionTable<ServerOptions> = {
   storage: required(withMethods('open')),
   transport: required(withMethods('open', 'send', 'setPeers', 'setIdentity', 'stats', 'close')),
   serveAdmin: (_name, _value, options) => validateServeAdmin(options),
-  logger: withMethods('child'),
+  logger: aLogger('child'),
   platform: aPlatform,
 };
 
@@ -346,6 +347,11 @@ function validateStateMachine(name: string, stateMachine: unknown): string[] {
     ...['snapshot', 'restore']
       .filter((method) => methods[method] !== undefined)
       .flatMap((method) => aFunction(`${name}.${method}`, methods[method], methods)),
+    ...(methods.snapshot !== undefined && methods.restore === undefined
+      ? [
+          `${name}: has snapshot(), but no restore(), so it could not restart after its first snapshot. Add restore(chunks)`,
+        ]
+      : []),
     ...validateVersioning({ stateMachine }),
   ];
 }

@@ -14,7 +14,6 @@ import { labHooks } from '../platform/lab-hooks.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
-import { currentConfiguration } from '../raft/membership/membership.ts';
 import { formatValue, isOptions } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
@@ -23,7 +22,6 @@ import { definedHooksOf } from './base/defined-hooks.ts';
 import type { EventName, RaftNodeEvents } from './base/events.ts';
 import { hooks } from './base/state-machine.ts';
 import { changedAddressCheck } from './cluster/address-checks.ts';
-import { describeLoneVoter, LONE_VOTER } from './cluster/lone-voter.ts';
 import { customPlatformOf, hostingOf } from './hosting.ts';
 import { type RaftNodeOptions, resolveRaftOptions } from './options.ts';
 import type { ActivationOptions } from './peers/versions/activation-request.ts';
@@ -38,6 +36,7 @@ import type { Leadership, WhileLeaderOptions } from './serving/leader-tasks.ts';
 import { subscribeLocally } from './serving/subscriptions/local-subscription.ts';
 import { streamBackup } from './state/snapshots/backup.ts';
 import { streamUnstoredBackup } from './state/snapshots/unstored-backup.ts';
+import { StateMachineClaim } from './state/state-machine-claim.ts';
 import { validateVersion } from './state/support.ts';
 import { EventReporter } from './status/event-reporter.ts';
 import { countEvent, metricsOf, newCounters } from './status/metrics.ts';
@@ -88,18 +87,20 @@ export class RaftNode<Command, Result, Query, Answer>
     const raft = resolveRaftOptions(options);
     const lab = labHooks();
     if (lab !== undefined && hostingOf(options) === undefined) await lab.admit(options, false);
-    const release = definedHooksOf(options.stateMachine[hooks])?.claim(options);
+    const claim = new StateMachineClaim(options.stateMachine);
     let node: RaftNode<Command, Result, Query, Answer>;
     try {
+      definedHooksOf(options.stateMachine[hooks])?.checkOptions(options);
       node = new RaftNode(lab?.withObserver(options) ?? options, raft);
-      await node.#parts.lifecycle.open();
+      await node.#parts.lifecycle.open((isRestored) => claim.onStateOpened(isRestored));
     } catch (error) {
-      release?.();
+      claim.onOpenFailed();
       throw error;
     }
+    node.#reporter.internal.once('stopped', () => claim.onStopped());
     node.#clients?.updateTopology(node.#parts.replica.running?.state ?? null);
     node.#admin?.attach(node.group, { node, parts: node.#parts });
-    node.#warnIfAlone();
+    node.#clients?.refuseAll(node.#parts.whyUnserved);
     lab?.onOpened(node);
     return node;
   }
@@ -126,17 +127,6 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#clients = clients;
     if (clients !== null) options.transport.serveClients?.(this.group, (channel) => clients.accept(channel));
     this.#admin = hosting?.admin ?? AdminService.serve(options, this.#parts.clock, this.#parts.emit);
-  }
-
-  #warnIfAlone(): void {
-    const { replica, settings } = this.#parts;
-    if (replica.lastState === null) return;
-    const listed = settings.bootstrap ?? settings.join ?? [];
-    const warning = describeLoneVoter(this.id, currentConfiguration(replica.lastState), listed);
-    if (warning === null) return;
-    const hosting = hostingOf(this.#options);
-    if (hosting === undefined) this.#reporter.warn(LONE_VOTER, warning);
-    else hosting.onLoneVoter(warning);
   }
 
   /** The id of this replica's cluster, or null before it has one. It never changes once an entry is applied. */
@@ -474,9 +464,9 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#clients?.updateTopology(this.#parts.replica.running?.state ?? null);
     this.#parts.leaderTasks.update();
     this.#parts.subscriptions.update();
-    const { replica, consistency } = this.#parts;
-    if (name === 'consistency-changed' || name === 'directory-lost')
-      this.#clients?.refuseAll(replica.lost?.report ?? consistency.isolation);
+    const { replica } = this.#parts;
+    if (name === 'consistency-changed' || name === 'directory-lost' || name === 'configuration-changed')
+      this.#clients?.refuseAll(replica.lost?.report ?? this.#parts.whyUnserved);
     if (name === 'state-rebuilt' || name === 'damage-repaired') void replica.running?.quarantines.refresh();
     if (name === 'stopped') this.#admin?.detach(this.group);
     countEvent(this.#counters, name, event);

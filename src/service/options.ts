@@ -1,6 +1,7 @@
 import type { ResourceLimits } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import { aPositiveInteger, withMethods } from '../common/option-checks.ts';
+import { aLogger } from '../common/plain-logger.ts';
 import type { Anything } from '../common/requests/read-options.ts';
 import type { CoordinatorOptions } from '../coordination/index.ts';
 import type { Definition } from '../definition/define.ts';
@@ -242,7 +243,7 @@ export const serviceOptions: OptionTable<ServiceOptions> = {
   thread: expecting("'worker' or 'main'", (value) => value === 'worker' || value === 'main'),
   onGroupFailure: expecting("'stop' or 'isolate'", (value) => value === 'stop' || value === 'isolate'),
   resourceLimits: anObject,
-  logger: withMethods('info', 'warn', 'error'),
+  logger: aLogger('info', 'warn', 'error'),
   waitUntilReady: aBoolean,
   waitForDirectoryMs: aPositiveInteger,
   probeTimeoutMs: aPositiveInteger,

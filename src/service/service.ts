@@ -7,7 +7,7 @@ import type {
 } from '../adapters/metrics-source.ts';
 import { Client, ROUTE_READER, type Route, STREAMS_READER } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
-import { log } from '../common/plain-logger.ts';
+import { guardedLogger, type PlainLogger } from '../common/plain-logger.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
 import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
@@ -133,7 +133,7 @@ export class Service<Value = unknown, Module = unknown>
   readonly jobs: Coordinator['jobs'];
   readonly #settings: MemberSettings;
   readonly #options: ServiceOptions;
-  readonly #logger: NonNullable<ServiceOptions['logger']>;
+  readonly #logger: PlainLogger;
   readonly #platform: ServicePlatform;
   readonly #clock: Clock;
   readonly #member: Role;
@@ -205,9 +205,9 @@ export class Service<Value = unknown, Module = unknown>
     this.id = settings.id;
     this.#settings = settings;
     this.#options = options;
-    this.#logger = options.logger ?? defaultLogger();
+    this.#logger = guardedLogger(options.logger ?? defaultLogger());
     // A member checks its module on the thread that loads it.
-    if (settings.role === 'client') checkNames(module, (message) => log(this.#logger, 'warn', {}, message));
+    if (settings.role === 'client') checkNames(module, (message) => this.#logger.warn({}, message));
     this.#member =
       settings.role === 'client'
         ? new RemoteMembers(platform, { settings, module, clients: this.#clients, logger: this.#logger })
@@ -280,7 +280,7 @@ export class Service<Value = unknown, Module = unknown>
     this.#backups ??= new InstanceBackups(settings, {
       groups: [...this.#clients.keys()],
       allMembers: () => this.#reachAllMembers(settings),
-      warn: (message) => log(this.#logger, 'warn', {}, message),
+      warn: (message) => this.#logger.warn({}, message),
       memberFor: async (name, limits) => {
         const group = this.#clients.has(name as ServiceGroup) ? (name as ServiceGroup) : 'default';
         const [client, route] = [this.#clients.get(group) as AnyClient, this.#routes.get(group) as Route];
@@ -353,7 +353,7 @@ export class Service<Value = unknown, Module = unknown>
   #createMemberThread(): MemberThread {
     return new MemberThread(this.#platform, {
       onReport: (report) => {
-        if (report.kind === 'log') log(this.#logger, report.level, unpackErrors(report.fields), report.text);
+        if (report.kind === 'log') this.#logger[report.level](unpackErrors(report.fields), report.text);
         else {
           const { group, name } = report;
           const event = unpackErrors(report.event);
@@ -385,6 +385,7 @@ export class Service<Value = unknown, Module = unknown>
     if (groups.includes('machine') && !this.#clients.has('machine')) this.#connect('machine', codecs);
     if (settings.members === null && options.allowStandalone !== true && !settings.isTemporary) {
       this.#logger.warn(
+        {},
         `Kontiki runs as one standalone member, ${this.id}=${address}, with its data in ${settings.directory}. ` +
           'Its locks exclude no other instance. Set KONTIKI_ENDPOINTS to form a cluster',
       );
@@ -399,7 +400,7 @@ export class Service<Value = unknown, Module = unknown>
       if (this.#options.onGroupFailure === 'isolate' && (await this.#ask('obstacles'))?.length === 0) return;
       if (this.#clock.now() - warnedAt >= WARNING_INTERVAL_MS) {
         warnedAt = this.#clock.now();
-        this.#logger.warn(`${this.id} is waiting to become ready: ${reason}`);
+        this.#logger.warn({}, `${this.id} is waiting to become ready: ${reason}`);
       }
       await sleep(this.#clock, this.#member.pollIntervalMs);
     }
@@ -417,7 +418,7 @@ export class Service<Value = unknown, Module = unknown>
       write(this.#settings.directory, connection);
     } catch (error) {
       if (this.#closing === null)
-        this.#logger.warn(`the command line will need --endpoints for this member: ${messageOf(error)}`);
+        this.#logger.warn({}, `the command line will need --endpoints for this member: ${messageOf(error)}`);
     }
   }
 

@@ -1,6 +1,7 @@
 import { Closed } from '../common/errors.ts';
 import { assertOptions, withMethods } from '../common/option-checks.ts';
 import type { PlainLogger } from '../common/plain-logger.ts';
+import { aLogger } from '../common/plain-logger.ts';
 import { copyData } from '../definition/data.ts';
 import { nextShared } from '../definition/watches/shared-value.ts';
 import type { Watch, WatchOptions } from '../definition/watches/watch.ts';
@@ -42,7 +43,7 @@ const CHUNK_BYTES_MAX = 64 * 1024;
 const streamOptions: OptionTable<EventStreamOptions> = {
   signal: withMethods('addEventListener'),
   timeoutMs: unchecked,
-  logger: withMethods('info', 'warn', 'error'),
+  logger: aLogger('info', 'warn', 'error'),
 };
 
 /**

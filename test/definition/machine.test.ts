@@ -105,15 +105,6 @@ it('bind says what it takes', () => {
     expect(() => define().bind(target)).toThrow('bind: expected a node');
 });
 
-it('a state machine that has applied entries stays used if its node then fails to open', async () => {
-  const replica = new LoneReplica(define());
-  const claim = () => replica.internals.claim({ stateMachine: replica.machine });
-  const release = claim();
-  await replica.activate(1);
-  release();
-  expect(claim).toThrow('another node has used it');
-});
-
 describe('a call with an idempotency key', () => {
   const recordsOf = (replica: LoneReplica): number => replica.internals.database.store('#calls').size;
 

@@ -34,7 +34,7 @@ describe('the result of create()', () => {
     const node = await open(options);
     await store.bind(node).count();
     await node.close();
-    await expect(open(options)).rejects.toThrow('another node has used it');
+    await expect(open(options)).rejects.toThrow('another node has used this object');
     expect(await store.bind(await open({ ...options, stateMachine: store.create() })).count()).toBe(2);
   });
 

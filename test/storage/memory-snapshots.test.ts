@@ -25,7 +25,7 @@ it('memoryStorage keeps the bytes of a snapshot whose state machine reuses one b
       transport: memoryNetwork().transport('a'),
       // Reads then begin and end inside the stored chunks.
       raft: { snapshotChunkBytes: 1024 },
-      stateMachine,
+      stateMachine: { ...stateMachine },
     });
   const first = await open();
   await first.ready();

@@ -25,7 +25,7 @@ export class Divergence {
 
   constructor(run: SimulatedRun, stateMachineOf: StateMachineOf) {
     const { cluster, scenario } = run;
-    const { digest = false, isolate = digest } = scenario.cluster.hooks ?? {};
+    const { isolate = true } = scenario.cluster.hooks ?? {};
     this.#run = run;
     this.#stateMachineOf = stateMachineOf;
     this.#timeoutMs = 2 * scenario.cluster.electionTimeout.toMs;

@@ -40,7 +40,7 @@ export function withConsistency(random: SimulatedRandom, document: ScenarioDocum
   if (cluster.replicas === 1 || !random.chance(CONSISTENCY_PER_MILLE)) return document;
   const hooks = {
     ...(!('hooks' in cluster) && random.chance(600) ? { digest: true } : {}),
-    ...(random.chance(500) ? { isolate: random.chance(800) } : {}),
+    ...(random.chance(500) ? { isolate: random.chance(400) } : {}),
   };
   const comparing = spread(random, duration, divergence(random, document));
   const steps = [...timeline, ...comparing, ...copyCorruption(random, document, comparing)];

@@ -35,7 +35,7 @@ export const hooks = section({
     .default('explicit')
     .describe('The option `versionActivation`.'),
   digest: flag().default(false).describe('Whether the state machine has a `digest()` hook.'),
-  isolate: flag().optional().describe('The option `isolateDiverged`. Default: the value of `digest`.'),
+  isolate: flag().optional().describe('The option `isolateDiverged`. Default: true.'),
   migration,
   stamps: flag()
     .optional()

@@ -15,13 +15,8 @@ const REMEDY = Symbol.for('kontiki.remedy');
  * and not each replica's code.
  */
 export interface DefinedHooks {
-  /**
-   * Reserves the state machine for the node with these options. Returns the function to call if that node
-   * fails to open.
-   *
-   * @throws InvalidOptions if another node has used the state machine, or the options do not suit it.
-   */
-  claim(options: { readonly stateMachine: object }): () => void;
+  /** Called before a node with these options opens. @throws InvalidOptions if they do not suit the state machine. */
+  checkOptions(options: { readonly stateMachine: object }): void;
   manifestOf(version: number): string;
   /**
    * Called at an activation, before `migrate`. Returns the function that stores the manifest after `migrate`.

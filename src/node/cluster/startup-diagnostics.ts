@@ -4,7 +4,6 @@ import { isRaftMessage } from '../../raft/admission.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import { logIsEmpty } from '../../raft/membership/bootstrap.ts';
 import type { BootstrapMember, Envelope } from '../../raft/message.ts';
-import { REGISTRY } from '../../storage/log-records.ts';
 import type { Transport } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import type { Bootstrapping } from './bootstrapping.ts';
@@ -49,7 +48,6 @@ export class StartupDiagnostics {
     this.#settings = settings;
     this.#parts = parts;
     this.peers = new PeerReports(settings.group, settings.clock, settings.transport);
-    warnOfOtherGroups(boot);
   }
 
   /**
@@ -149,20 +147,4 @@ export class StartupDiagnostics {
   isQuarantined(): boolean {
     return this.#boot.instance.identity.putAside !== undefined && logIsEmpty(this.#boot.core.state);
   }
-}
-
-const NAMED_GROUPS_MAX = 5;
-
-/** A storage may serve several groups in turn, but a node that finds only other groups in it probably has a misspelled `group`. */
-function warnOfOtherGroups({ instance, core: { state } }: Boot): void {
-  if (!logIsEmpty(state)) return;
-  const others = (instance.groups ?? []).filter((name) => name !== state.group && name !== REGISTRY);
-  if (others.length === 0) return;
-  const names =
-    others.slice(0, NAMED_GROUPS_MAX).join(', ') + (others.length > NAMED_GROUPS_MAX ? ' and more' : '');
-  process.emitWarning(
-    `replica ${state.self.id} starts group ${state.group} empty, but its storage has the data of ${names}. ` +
-      'If the option `group` is wrong, correct it and restart; that data is unchanged.',
-    { type: 'KontikiWarning', code: 'KONTIKI_OTHER_GROUP' },
-  );
 }

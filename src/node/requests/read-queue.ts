@@ -30,6 +30,7 @@ import { whyReadsWait } from './why-no-leader.ts';
 interface ReadQueueParts {
   readonly clock: Clock;
   readonly instruments: Instruments;
+  readonly forCaller: <Value>(value: Value) => Value;
   readonly settings?: { readonly observer: Observer | null };
   readonly replica: Pick<
     ReplicaHandle,
@@ -69,6 +70,7 @@ export class ReadQueue<Query, Answer> {
   readonly #limits: ReadLimits;
   readonly #stateMachine: Queried<Query, Answer>;
   readonly #passesContext: boolean;
+  readonly #forCaller: ReadQueueParts['forCaller'];
   readonly #defined: DefinedHooks | undefined;
   readonly #applier: ReadQueueParts['applier'];
   readonly #replica: ReadQueueParts['replica'];
@@ -120,6 +122,7 @@ export class ReadQueue<Query, Answer> {
     this.#stateMachine = stateMachine;
     this.#passesContext = takesQueryContext(stateMachine);
     this.#defined = definedHooksOf(stateMachine[hooks]);
+    this.#forCaller = parts.forCaller;
     this.#applier = parts.applier;
     this.#replica = parts.replica;
     this.#instruments = instruments;
@@ -495,12 +498,22 @@ export class ReadQueue<Query, Answer> {
         this.#delayed.delete(read);
         read.recipient?.onPending();
         answer.then(
-          (value) => request.succeed(value),
+          (value) => this.#succeed(read, value),
           (error: unknown) => read.failInQuery(error),
         );
       } else {
-        request.succeed(answer);
+        this.#succeed(read, answer);
       }
+    } catch (error) {
+      read.failInQuery(error);
+    }
+  }
+
+  /** A client's answer is encoded at once, so it needs no copy. */
+  #succeed(read: QueuedRead<Query, Answer>, answer: Answer): void {
+    const isShared = read.recipient !== undefined || read.query instanceof Inspection;
+    try {
+      read.request.succeed(isShared ? answer : this.#forCaller(answer));
     } catch (error) {
       read.failInQuery(error);
     }

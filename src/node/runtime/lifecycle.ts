@@ -10,6 +10,8 @@ import type { ElectionTimeouts } from '../../transport/node-hooks.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { unsettledAfter } from '../base/unsettled.ts';
 import { startupProblems } from '../cluster/address-checks.ts';
+import type { LoneVoter } from '../cluster/lone-voter.ts';
+import { otherGroupProblems } from '../cluster/other-group.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import { LostDirectory } from '../storage/lost-directory.ts';
 import { RecurringDamage } from '../storage/recurring-damage.ts';
@@ -24,6 +26,7 @@ import { RunningBoot } from './running-boot.ts';
 const CLOSE_WITHIN_MS = 10_000;
 
 interface LifecycleParts extends ReplicaParts {
+  readonly lone: LoneVoter;
   readonly replica: Replica;
   readonly pending: PendingRequests;
   readonly subscriptions: { update(): void; whenEnded(): Promise<void> | undefined };
@@ -53,9 +56,9 @@ export class Lifecycle {
     );
   }
 
-  async open(): Promise<void> {
+  async open(onStateOpened: (isRestored: boolean) => void): Promise<void> {
     try {
-      await this.#openFirstBoot();
+      await this.#openFirstBoot(onStateOpened);
     } catch (error) {
       const closing = this.#closeStateMachine();
       if (closing !== undefined) await unsettledAfter(this.#settings.clock, CLOSE_WITHIN_MS, { closing });
@@ -63,11 +66,12 @@ export class Lifecycle {
     }
   }
 
-  async #openFirstBoot(): Promise<void> {
+  async #openFirstBoot(onStateOpened: (isRestored: boolean) => void): Promise<void> {
     const { transport, storage } = this.#settings;
     const boot = await openBoot(storage, this.#settings, this.#parts.applier, null);
     try {
-      const problems = startupProblems(this.#settings, boot.core.state);
+      onStateOpened(boot.restoredFrom !== null);
+      const problems = [...otherGroupProblems(boot), ...startupProblems(this.#settings, boot.core.state)];
       if (problems.length > 0) throw new InvalidOptions(problems);
       const received = new ReceivedEntries();
       const local: LocalEndpoint & ElectionTimeouts = {
@@ -101,6 +105,7 @@ export class Lifecycle {
   }
 
   #begin(boot: Boot): void {
+    this.#parts.lone.onBoot(boot.core.state);
     this.#replica.attach(new RunningBoot(boot, this.#parts, this.#actionsFor(boot), this.#damage));
   }
 

@@ -1,5 +1,12 @@
 import { AsyncResource } from 'node:async_hooks';
-import { Closed, type LeaderAddress, NotLeader, Removed } from '../../common/errors.ts';
+import {
+  Closed,
+  type LeaderAddress,
+  NotLeader,
+  ProposalDropped,
+  ReadFailed,
+  Removed,
+} from '../../common/errors.ts';
 import { ClockWatch } from '../../platform/clock-watch.ts';
 import type { Effect, ReadGrantedEffect } from '../../raft/effect.ts';
 import type { RaftEvent } from '../../raft/event.ts';
@@ -51,6 +58,7 @@ const STATE_MACHINE_EFFECTS: readonly Effect['kind'][] = ['apply', 'read-granted
 
 /** The components that the replica's event loop drives. */
 export interface ReplicaParts extends RunningBootParts {
+  readonly lone: { readonly refusal: string | null };
   readonly settings: ReplicaSettings;
   readonly reads: ReadQueue<unknown, unknown>;
   readonly membership: MembershipRequests;
@@ -151,10 +159,21 @@ export class Replica implements ReplicaHandle {
    * @param kind - If given, the refusal is counted in the metrics for this kind of request.
    */
   refuseWhenStopped(kind?: RequestKind): void {
-    if (this.stopped === undefined && !this.isClosing) return;
-    const closed = new Closed(this.stopped ?? null);
-    if (kind !== undefined) this.#parts.instruments.requestRefused(kind, closed);
-    throw closed;
+    const refusal =
+      this.stopped !== undefined || this.isClosing
+        ? new Closed(this.stopped ?? null)
+        : kind && this.#refusalIfAlone(kind);
+    if (!refusal) return;
+    if (kind !== undefined) this.#parts.instruments.requestRefused(kind, refusal);
+    throw refusal;
+  }
+
+  #refusalIfAlone(kind: RequestKind): Error | null {
+    const why = this.#parts.lone.refusal;
+    if (why === null) return null;
+    return kind === 'read'
+      ? new ReadFailed(why, { reason: 'isolated' })
+      : new ProposalDropped(why, { reason: 'isolated' });
   }
 
   /**

@@ -31,6 +31,7 @@ export interface WhileLeaderOptions {
 }
 
 interface LeaderTaskParts {
+  readonly whyUnserved: string | null;
   readonly clock: Clock;
   readonly replica: Pick<Replica, 'running' | 'stopped' | 'isClosing' | 'refuseWhenStopped'>;
   readonly reads: Pick<ReadQueue<unknown, unknown>, 'barrier'>;
@@ -145,7 +146,8 @@ export class LeaderTasks implements BootService {
   /** A leader that is transferring leadership does not count, because its successor can start at any moment. */
   get #leadingTerm(): Term | null {
     const state = this.#parts.replica.running?.state;
-    const leads = state?.role === 'leader' && state.leadershipTransfer === null && !state.stall.isolated;
+    const leads =
+      state?.role === 'leader' && state.leadershipTransfer === null && this.#parts.whyUnserved === null;
     return leads && !this.#isCutOff ? state.hardState.term : null;
   }
 

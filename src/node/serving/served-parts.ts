@@ -15,4 +15,5 @@ export interface AnyNodeParts extends ReplicaParts {
   readonly sessions: NodeSessions<unknown, unknown>;
   readonly subscriptions: SubscriptionHub;
   readonly watches: NodeWatches;
+  readonly whyUnserved: string | null;
 }

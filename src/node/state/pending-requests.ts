@@ -35,6 +35,8 @@ const CACHED_OUTCOMES_MAX = 10_000;
  * still unknown.
  */
 export class PendingRequests {
+  /** See `NodeParts.forCaller`. */
+  forCaller = (value: unknown): unknown => value;
   readonly #byIndex = new RenewedMap<Index, Registered>();
   /**
    * Callers still waiting for an entry at an index where this replica has since proposed another entry, in a
@@ -118,8 +120,13 @@ export class PendingRequests {
    *
    * @param refusal - The error with which the state machine refused the command. If set, there is no result.
    */
-  onApplied(entry: Entry, result: unknown, refusal: Error | null = null): void {
+  onApplied(entry: Entry, returned: unknown, refusal: Error | null = null): void {
     this.#lastAppliedIndex = entry.index;
+    // The copy is made now, because a later command may change what `apply` has returned. A session decodes its own.
+    const isCopied = entry.kind === 'command' && (this.#recent !== null || this.#byIndex.has(entry.index));
+    const result = isCopied && refusal === null ? this.forCaller(returned) : returned;
+    if (isCopied && refusal !== null && 'details' in refusal)
+      Reflect.set(refusal, 'details', this.forCaller(refusal.details));
     this.#recent?.set(entry.index, { term: entry.term, result, refusal });
     this.#recent?.delete(entry.index - CACHED_OUTCOMES_MAX);
     if (entry.term > this.#lastAppliedTerm) {

@@ -1,4 +1,4 @@
-import type { Logger } from 'pino';
+import type { PlainLogger } from '../../common/plain-logger.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { type AdminCallEvent, describeAdminCall, describeCaller } from '../base/admin-events.ts';
 
@@ -9,7 +9,7 @@ const IMPORTS_MAX = 100;
  * Returns the listener that logs admin calls. A correction or an import changes data without a handler, so it is a warning,
  * which a service logs by default. An import has thousands of batches, and gets one warning from each leader.
  */
-export function adminLog(logger: Logger): (event: AdminCallEvent) => void {
+export function adminLog(logger: PlainLogger): (event: AdminCallEvent) => void {
   const imports = new Set<string>();
   const beginsImport = ({ caller, group }: AdminCallEvent, table: unknown, offset: unknown): boolean => {
     const id = `${caller.address} ${group} ${formatValue(table)}`;

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
+import { guardedLogger } from '../../common/plain-logger.ts';
 import { isWorkerThread } from '../../platform/system/node-machine.ts';
-import { emitWarning } from '../../platform/warning.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
 import { logEvents } from './logging.ts';
 import { type NamedEvent, onUnhandledEvent } from './unhandled-events.ts';
@@ -44,7 +44,7 @@ export class EventReporter {
     this.#settings = settings;
     // The log of a simulation must not depend on the thread that runs it.
     if (settings.logger !== undefined)
-      logEvents(this.internal, settings.logger, isWorkerThread && !settings.hasCustomPlatform);
+      logEvents(this.internal, guardedLogger(settings.logger), isWorkerThread && !settings.hasCustomPlatform);
   }
 
   /**
@@ -61,13 +61,6 @@ export class EventReporter {
       this.#call(this.internal.rawListeners(name), event);
     }
     this.#call(listeners, event);
-  }
-
-  /** Reports a doubt about the options, which has no event because the program cannot listen yet. */
-  warn(code: string, message: string): void {
-    const { logger, hasCustomPlatform } = this.#settings;
-    if (logger !== undefined) logger.warn({ code }, message);
-    else if (!hasCustomPlatform) emitWarning(message, code);
   }
 
   #call(listeners: readonly unknown[], event: object): void {

@@ -1,7 +1,6 @@
 import type { EventEmitter } from 'node:events';
-import type { Logger } from 'pino';
 import { Removed, Retired } from '../../common/errors.ts';
-import { messageOf } from '../../platform/thrown-value.ts';
+import type { GuardedLogger } from '../../common/plain-logger.ts';
 import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
@@ -17,7 +16,11 @@ import { adminLog } from './admin-log.ts';
  * Writes a node's events to a pino logger. Events that need an operator's attention are logged at `warn` or
  * above, and the rest at `info`.
  */
-export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, isInWorker = false): void {
+export function logEvents(
+  node: EventEmitter<RaftNodeEvents>,
+  logger: GuardedLogger,
+  isInWorker = false,
+): void {
   node.on('role-changed', (event) =>
     logger.info(event, `${event.role} of term ${event.term}: ${event.reason}`),
   );
@@ -57,17 +60,10 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, is
     logger.info({ index, term, size, digest }, 'snapshot taken'),
   );
   node.on('snapshot-failed', ({ error, ...event }) =>
-    logError(
-      logger,
-      'error',
-      { err: error, ...event },
-      'the snapshot failed; the next one is tried when it is due',
-    ),
+    logger.error({ err: error, ...event }, 'the snapshot failed; the next one is tried when it is due'),
   );
   node.on('snapshot-damaged', ({ error, ...event }) =>
-    logError(
-      logger,
-      'error',
+    logger.error(
       { err: error, ...event },
       event.isReplaced
         ? 'the latest snapshot is damaged; taking a new one'
@@ -102,19 +98,15 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, is
   node.on('definition-warning', ({ message }) => logger.warn({}, message));
   node.on('handler-slow', ({ message, ...event }) => logger.warn(event, message));
   node.on('handler-failed', ({ handler, error }) =>
-    logError(logger, 'error', { err: error.cause ?? error, handler }, error.message),
+    logger.error({ err: error.cause ?? error, handler }, error.message),
   );
   node.on('timer-refused', ({ error, name, ...event }) =>
-    logError(
-      logger,
-      'warn',
+    logger.warn(
       { err: error, timer: name, ...event },
       'the state machine refused a timer, which does not fire again',
     ),
   );
-  node.on('activation-failed', ({ version, error }) =>
-    logError(logger, 'error', { err: error, version }, error.message),
-  );
+  node.on('activation-failed', ({ version, error }) => logger.error({ err: error, version }, error.message));
   node.on('leadership-transfer-begun', (event) =>
     logger.info(event, `transferring leadership to ${event.to}: ${event.reason}`),
   );
@@ -131,11 +123,9 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, is
       `${describeImpairment(event.stalled)}, and no other voter is fit to take over as leader`,
     ),
   );
-  node.on('storage-failed', ({ error }) =>
-    logError(logger, 'error', { err: error }, 'the storage failed; reopening it'),
-  );
+  node.on('storage-failed', ({ error }) => logger.error({ err: error }, 'the storage failed; reopening it'));
   node.on('storage-reopen-failed', ({ error, retryInMs }) =>
-    logError(logger, 'error', { err: error, retryInMs }, 'failed to reopen the storage; retrying'),
+    logger.error({ err: error, retryInMs }, 'failed to reopen the storage; retrying'),
   );
   node.on('storage-reopened', (event) => logger.info(event, 'the storage is open again'));
   node.on('peer-refused', ({ peer, message }) => logger.error({ peer }, message));
@@ -167,9 +157,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, is
     logger.warn(event, `the log is repaired; the missing entries came from ${from}`);
   });
   node.on('result-not-kept', ({ error, index }) =>
-    logError(
-      logger,
-      'warn',
+    logger.warn(
       { err: error, index },
       "a command's result cannot be stored in its session, so a retry will not return it",
     ),
@@ -189,7 +177,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, is
     ),
   );
   node.on('digest-failed', ({ error, index }) =>
-    logError(logger, 'error', { err: error, index }, 'digest() failed, so the state cannot be compared'),
+    logger.error({ err: error, index }, 'digest() failed, so the state cannot be compared'),
   );
   node.on('admin-call', adminLog(logger));
   node.on('admin-refused', ({ message, ...event }) =>
@@ -206,30 +194,16 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger, is
         `closed, but the ${leftBehind.join(' and the ')} did not shut down; see docs/guide/troubleshooting.md for how to end the process`,
       );
     }
-    if (error === null) logger.info('closed');
+    if (error === null) logger.info({}, 'closed');
     // Removal is expected: either an operator requested it, or a server that rejoined with an empty disk
     // replaced this one.
-    else if (error instanceof Removed) logger.info(`stopped: ${error.message}`);
-    else if (error instanceof Retired) logger.warn(`stopped: ${error.message}`);
-    else logError(logger, 'fatal', { err: error }, 'stopped');
+    else if (error instanceof Removed) logger.info({}, `stopped: ${error.message}`);
+    else if (error instanceof Retired) logger.warn({}, `stopped: ${error.message}`);
+    else logger.fatal({ err: error }, 'stopped');
   });
 }
 
-/** Logs a thrown value. Pino throws on some values, such as a frozen error, and these are logged as text. */
-function logError(
-  logger: Logger,
-  level: 'warn' | 'error' | 'fatal',
-  fields: { readonly err: unknown; readonly [name: string]: unknown },
-  message: string,
-): void {
-  try {
-    logger[level](fields, message);
-  } catch {
-    logger[level]({ ...fields, err: messageOf(fields.err) }, message);
-  }
-}
-
-function logTransport(event: TransportEvent, logger: Logger): void {
+function logTransport(event: TransportEvent, logger: GuardedLogger): void {
   switch (event.kind) {
     case 'connected':
       logger.info(event, `transport: connected to ${event.peer}`);

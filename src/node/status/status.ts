@@ -27,6 +27,7 @@ export function statusOf({
   disk,
   taker,
   consistency,
+  whyUnserved,
   settings,
 }: AnyNodeParts): NodeStatus {
   // Call `staleness()` first, because it also brings the Raft core's clock up to date, and other status
@@ -44,7 +45,7 @@ export function statusOf({
   const notReady = whyNotReady(
     replica,
     stalenessMs,
-    consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
+    whyUnserved ?? applier.unfinishedReplay ?? versions.whyWaiting,
   );
   return {
     id: settings.id,

@@ -1,6 +1,6 @@
 import type { Route } from '../../client/client.ts';
 import { clientSettings } from '../../client/options.ts';
-import { log } from '../../common/plain-logger.ts';
+import type { PlainLogger } from '../../common/plain-logger.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
 import type { Metrics } from '../../metrics/catalogue.ts';
 import { earliestExpiries } from '../../metrics/certificate-expiries.ts';
@@ -10,7 +10,7 @@ import type { CertificateStatus } from '../../transport/contract.ts';
 import { type Certificates, certificatesOf } from '../../transport/tcp/tls/tls-options.ts';
 import { groupsOf, tlsOf } from '../inputs/module.ts';
 import type { Opened } from '../messages.ts';
-import type { MemberModule, ServiceGroup, ServiceOptions } from '../options.ts';
+import type { MemberModule, ServiceGroup } from '../options.ts';
 import type { ServicePlatform } from '../platform.ts';
 import type { MemberSettings } from '../settings.ts';
 import type { AnyClient, AnyClientSettings, Role } from './role.ts';
@@ -19,7 +19,7 @@ interface ClientInstance {
   readonly settings: MemberSettings;
   readonly module: MemberModule;
   readonly clients: ReadonlyMap<ServiceGroup, AnyClient>;
-  readonly logger: NonNullable<ServiceOptions['logger']>;
+  readonly logger: PlainLogger;
 }
 
 const RELOAD_INTERVAL_MS = 60_000;
@@ -123,7 +123,7 @@ export class RemoteMembers implements Role {
     const message =
       `the client ${settings.id} now uses cluster ${clusterId}, which has replaced ${former}, ` +
       'for example in a restore. Its locks and leases have ended, and the data may be older';
-    log(logger, 'warn', { clusterId }, message);
+    logger.warn({ clusterId }, message);
   }
 }
 

@@ -75,7 +75,7 @@ it('a member restarts with a list that could not create a cluster', async () => 
   const first = await open({ ...bootstrap('a:1'), storage });
   await first.ready();
   await first.close();
-  await (await open({ ...bootstrap('a:0', 'b'), storage })).ready();
+  await (await open({ ...bootstrap('a:0', 'b'), storage })).waitForLeader();
 });
 
 it('a wildcard is accepted beside an address of this machine', () => {

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { fileStorage, memoryStorage } from '../../../src/storage/index.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { until } from '../../support/waiting.ts';
@@ -42,27 +42,10 @@ it('the first initial member can create the cluster with the same directory once
   await right.ready();
 });
 
-it('a storage keeps the log of one group while a node uses it for another group, which warns', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const alone = { storage: fileStorage({ directory }), bootstrap: { members: members.slice(0, 1) } };
-  const totals = [];
-  for (const group of ['counters', 'others', 'counters']) {
-    const node = await open('n1', group, alone);
-    await node.waitForLeader();
-    totals.push(await node.propose(7));
-    await node.close();
-  }
-  expect(totals).toEqual([7, 7, 14]);
-  expect(warn.mock.calls).toMatchObject([
-    [expect.stringMatching(/group others empty.* data of counters\./), { code: 'KONTIKI_OTHER_GROUP' }],
-  ]);
-});
-
 it.each([
   ['folders', (id: string) => fileStorage({ directory: join(directory, id) })],
   ['memory', () => memoryStorage()],
-])('a cluster that is started once with a misspelled group loses no data: %s', async (_where, storageOf) => {
+])('a misspelled group is refused at every start, and loses no data: %s', async (_where, storageOf) => {
   const all = members.map(({ id }) => ({ id, storage: storageOf(id) }));
   const start = (group: string, some = all) =>
     Promise.all(some.map(({ id, storage }) => open(id, group, { storage, forwardProposals: true })));
@@ -71,16 +54,10 @@ it.each([
   await Promise.all(first.map((node) => node.read('total')));
   await nodes.close();
 
-  const wrong = await start('countres');
-  const errors: unknown[] = [];
-  for (const node of wrong) node.on('stopped', ({ error }) => errors.push(error));
-  await until(() => errors.length > 0);
-  expect(errors[0]).toMatchObject({
-    code: 'KONTIKI_STORAGE_REFUSED',
-    reason: 'wrong-options',
-    message: expect.stringMatching(/serves group countres and .* also contains the log of counters/),
-  });
-  await nodes.close();
+  for (const { id, storage } of [...all, ...all])
+    await expect(open(id, 'countres', { storage })).rejects.toThrow(
+      'has the data of counters, and none of countres',
+    );
 
   // Restart without the bootstrap node, which would be the last to wipe its data.
   const others = await start('counters', all.slice(1));

@@ -371,6 +371,7 @@ describe('changeMembership', () => {
   const openSingleNode = async () => {
     const node = await RaftNode.open({
       ...good,
+      stateMachine: { ...good.stateMachine },
       storage: memoryStorage(),
       transport: Object.assign(memoryNetwork().transport('n1'), {
         addressMistake: (address: string) =>

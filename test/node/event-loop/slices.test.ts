@@ -73,7 +73,7 @@ function replica(options = {}) {
         platform: { clock, random: nodeRandom() },
         raft: { snapshotChunkBytes: 1024 },
         requestTimeoutMs: 24 * HOUR_MS,
-        stateMachine,
+        stateMachine: { ...stateMachine },
         ...options,
       });
       onTestFinished(() => node.close());

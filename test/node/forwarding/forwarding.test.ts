@@ -27,7 +27,10 @@ function withCluster(
 ): () => Promise<void> {
   return () => {
     return VirtualCluster.play(async (cluster) => {
-      const { leader, followers } = await cluster.bootstrap(ids, { forwardProposals: true, ...options });
+      const { leader, followers } = await cluster.bootstrap(ids, () => ({
+        forwardProposals: true,
+        ...options,
+      }));
       const [follower, ...others] = followers as [Node, ...Node[]];
       await run({ cluster, leader, follower, others });
     });
@@ -99,11 +102,13 @@ describe('a command proposed on a follower', () => {
       },
       three,
       {
-        stateMachine: Object.assign(new Total(), {
-          apply() {
-            throw new CommandRefused('too much', { most: 9 });
-          },
-        }),
+        get stateMachine() {
+          return Object.assign(new Total(), {
+            apply() {
+              throw new CommandRefused('too much', { most: 9 });
+            },
+          });
+        },
       },
     ),
   );

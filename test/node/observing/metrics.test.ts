@@ -127,7 +127,10 @@ describe('the metrics of a cluster', () => {
       },
       query: () => 0,
     };
-    const { leader } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady, stateMachine }));
+    const { leader } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({
+      raft: steady,
+      stateMachine: { ...stateMachine },
+    }));
     const stopped = next(leader, 'stopped');
     await leader.propose(13).catch(() => {});
     await stopped;

@@ -54,7 +54,9 @@ it('a snapshot for which the state machine throws undefined causes a process war
   const snapshot = () => {
     throw undefined;
   };
-  const node = await open({ stateMachine: { apply: () => 1, query: () => null, snapshot } });
+  const node = await open({
+    stateMachine: { apply: () => 1, query: () => null, snapshot, restore: async () => {} },
+  });
   await node.propose('good');
   await node.snapshot().catch(() => {});
   expect(warnings).toEqual([
@@ -89,6 +91,7 @@ it('a failed snapshot causes a warning, because the log grows until one succeeds
   const stateMachine = {
     apply: () => null,
     query: () => null,
+    async restore() {},
     snapshot() {
       throw new Error('no state');
     },

@@ -17,6 +17,7 @@ export function setUp(pendingMax = 10) {
   const core = { boot: 1 as number | null, staleness: 40 as number | null, isQuiescent: false };
   const queue = new ReadQueue<string, string>(
     {
+      forCaller: (value) => value,
       clock,
       instruments: new Instruments({ id: 'n1', group: 'default' }, clock),
       applier: {

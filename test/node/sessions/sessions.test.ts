@@ -62,7 +62,6 @@ describe('a client session, which deduplicates retried commands,', () => {
       /(b)/.exec('abc'),
       Object.assign(new Error('no'), { code: 1 }),
     ];
-    // The approximations that 0.1.0-1 returned to a retry.
     const approximations = [{ x: 1 }, { a: 1 }, ['b', 'b'], new Error('no')];
     const results = [...kept, ...lossyResults, cycle, Symbol('x')];
     const node = await RaftNode.open<number, unknown, never, never>({
@@ -77,8 +76,10 @@ describe('a client session, which deduplicates retried commands,', () => {
       await node.waitForLeader();
       const session = await node.session();
       for (const [which, result] of results.entries()) {
-        expect(await node.propose(which)).toBe(result);
-        expect(await session.propose(which)).toStrictEqual(result);
+        // The copy of an array has only its items.
+        const copy = Array.isArray(result) ? [...result] : result;
+        expect(await node.propose(which)).toStrictEqual(copy);
+        expect(await session.propose(which)).toStrictEqual(copy);
         const resume = { ...session.token, unanswered: [session.lastSequence] };
         const again = (await node.session({ resume })).retry(which);
         if (which < kept.length) expect(await again).toStrictEqual(result);
@@ -396,7 +397,7 @@ describe('snapshots of a replica that has client sessions', () => {
     await session.propose(3);
     await before.snapshot();
     await before.close();
-    const after = await nodes.open({ ...alone, storage, stateMachine });
+    const after = await nodes.open({ ...alone, storage, stateMachine: { ...stateMachine } });
     expect(restored).toBe(300 * chunk.length);
     expect(largestChunk).toBeLessThanOrEqual(256 * 1024);
     expect(after.status().sessions).toBe(1);

@@ -21,6 +21,7 @@ async function bank(changes: object = {}) {
       },
       query: () => paid,
       snapshot: () => [Buffer.from(paid.join())],
+      restore: async () => {},
     },
     ...changes,
   });

@@ -282,7 +282,7 @@ describe('snapshots sent by the leader', () => {
     const restarted = await nodes.open({
       id: 'n3',
       bootstrap: { members },
-      stateMachine: withoutRestore,
+      stateMachine: { ...withoutRestore },
       storage,
     });
     const { error } = await next(restarted, 'stopped');

@@ -72,7 +72,7 @@ export class Consistency {
     this.#source = new StateSource(parts, this.#channel, () =>
       this.#repair.isRunning ? 'it is being repaired itself' : this.#missingMethod(),
     );
-    this.#mayIsolate = isolateDiverged ?? this.monitor.fingerprinter.kind === 'digest';
+    this.#mayIsolate = isolateDiverged ?? true;
   }
 
   get status(): ConsistencyStatus {

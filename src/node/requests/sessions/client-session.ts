@@ -7,6 +7,7 @@ import {
   ProposalDropped,
   SessionExpired,
 } from '../../../common/errors.ts';
+import { copyPlain } from '../../../common/plain-copy.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
 import { refusalError, type SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { SessionId, Unstamped } from '../../../common/sessions/session-record.ts';
@@ -243,7 +244,7 @@ export class ClientSession<Command, Result> {
       why = messageOf(error);
     }
     if (outcome.kind === 'executed' && outcome.answer.kind === 'result')
-      return outcome.answer.value as Result;
+      return copyPlain(outcome.answer.value) as Result;
     throw new SessionExpired('result-dropped', `the stored result cannot be decoded: ${why}`, false);
   }
 

@@ -20,7 +20,7 @@ export interface HubParts {
   readonly clock: Clock;
   readonly replica: Pick<Replica, 'stopped' | 'isClosing' | 'leader' | 'running' | 'lastState'>;
   readonly reads: Pick<ReadQueue<unknown, unknown>, 'barrier'>;
-  readonly consistency: { readonly isolation: string | null };
+  readonly whyUnserved: string | null;
   readonly standstill: { readonly isStuck: boolean; readonly isMigrating: boolean };
   readonly timed: { readonly events: { history(stream: string): EventHistory | null } };
 }
@@ -226,7 +226,7 @@ export class SubscriptionHub {
   };
 
   #isolation(): ReadFailed | null {
-    const { isolation } = this.parts.consistency;
+    const isolation = this.parts.whyUnserved;
     return isolation === null ? null : new ReadFailed(isolation, { reason: 'isolated' });
   }
 

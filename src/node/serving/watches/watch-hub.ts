@@ -17,7 +17,7 @@ import { type HubParts, SUBSCRIPTIONS_MAX, type SubscriptionHub } from '../subsc
 import { RerunSchedule } from './rerun-schedule.ts';
 import { WatchedQuery, Watcher, type WatchOutlet } from './watched-query.ts';
 
-export interface WatchHubParts extends Pick<HubParts, 'clock' | 'replica' | 'consistency' | 'standstill'> {
+export interface WatchHubParts extends Pick<HubParts, 'clock' | 'replica' | 'whyUnserved' | 'standstill'> {
   readonly reads: Pick<ReadQueue<unknown, unknown>, 'uncountedBarrier' | 'whenReadable'>;
   readonly applier: { readonly readableIndex: number | null };
   readonly versions: { readonly defined: DefinedHooks | undefined };
@@ -325,11 +325,9 @@ export class WatchHub {
   }
 
   #obstacle(): Error | null {
-    const { replica, consistency } = this.#parts;
+    const { replica, whyUnserved } = this.#parts;
     if (replica.stopped !== undefined) return new Closed(replica.stopped);
-    return consistency.isolation === null
-      ? null
-      : new ReadFailed(consistency.isolation, { reason: 'isolated' });
+    return whyUnserved === null ? null : new ReadFailed(whyUnserved, { reason: 'isolated' });
   }
 
   /**

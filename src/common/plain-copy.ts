@@ -1,0 +1,54 @@
+import { types } from 'node:util';
+
+/**
+ * Returns a deep copy of plain objects, arrays, maps, sets, dates and bytes. It keeps cycles and shared parts. Any other object,
+ * such as an instance of a class, is not copied, because only its class knows how to do that.
+ */
+export function copyPlain<Value>(value: Value): Value {
+  if (typeof value !== 'object' || value === null) return value;
+  const copies = new Map<object, object>();
+  const copyOf = (part: unknown): unknown => {
+    if (typeof part !== 'object' || part === null) return part;
+    const copy = copies.get(part) ?? shallowCopy(part);
+    if (copy !== part) copies.set(part, copy);
+    return copy;
+  };
+  const root = copyOf(value);
+  // The loop also visits the copies that it adds, so a deep value needs no stack.
+  for (const [original, copy] of copies) fill(copy, original, copyOf);
+  return root as Value;
+}
+
+/** Returns the object itself if it is not plain. The copy of a map or a set is still empty. */
+function shallowCopy(value: object): object {
+  switch (Object.getPrototypeOf(value)?.constructor?.name ?? null) {
+    case 'Object':
+      return { ...value };
+    case null:
+      return Object.assign(Object.create(null), value);
+    case 'Array':
+      return Array.isArray(value) ? value.slice() : value;
+    case 'Map':
+      return types.isMap(value) ? new Map() : value;
+    case 'Set':
+      return types.isSet(value) ? new Set() : value;
+    case 'Date':
+      return types.isDate(value) ? new Date(value.getTime()) : value;
+    case 'Buffer':
+      return types.isUint8Array(value) ? Buffer.from(value) : value;
+    default:
+      return types.isTypedArray(value) ? value.slice() : value;
+  }
+}
+
+function fill(copy: object, original: object, copyOf: (part: unknown) => unknown): void {
+  if (copy instanceof Map)
+    for (const [key, item] of original as Map<unknown, unknown>) copy.set(copyOf(key), copyOf(item));
+  else if (copy instanceof Set) for (const item of original as Set<unknown>) copy.add(copyOf(item));
+  else if (!ArrayBuffer.isView(copy)) replaceParts(copy as Record<string | number, unknown>, copyOf);
+}
+
+function replaceParts(copy: Record<string | number, unknown>, copyOf: (part: unknown) => unknown): void {
+  for (const name of Array.isArray(copy) ? copy.keys() : Object.keys(copy))
+    if (typeof copy[name] === 'object') copy[name] = copyOf(copy[name]);
+}

@@ -1,0 +1,61 @@
+import { expect, it } from 'vitest';
+import { copyPlain } from '../../../src/common/plain-copy.ts';
+import { CommandRefused } from '../../../src/index.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
+
+function seats() {
+  const state = { prices: [] };
+  return {
+    apply(price) {
+      if (price < 0) throw new CommandRefused('too low', state);
+      state.prices.push(price);
+      return state;
+    },
+    query: (isLater) => (isLater ? Promise.resolve(state) : state),
+  };
+}
+
+it.each(['leader', 'follower'])('a caller on the %s cannot change the state through what it gets', (role) => {
+  const cluster = new VirtualCluster(seats);
+  cluster.options = { forwardProposals: true };
+  return cluster.play(async () => {
+    await cluster.startAll();
+    const node = cluster[role];
+    const results = await Promise.all([node.propose(1), node.propose(2)]);
+    expect(results).toEqual([{ prices: [1] }, { prices: [1, 2] }]);
+    const details = await node.propose(-1).catch((error) => error.details);
+    for (const got of [...results, details, await node.read(false), await node.read(true)])
+      got.prices.push(99);
+    for (const one of cluster.nodes) expect(await one.read(false)).toEqual({ prices: [1, 2] });
+    await cluster.close();
+  });
+});
+
+it('a copy keeps types, cycles and instances, and shares no plain data', () => {
+  class Money {}
+  const row = JSON.parse('{"__proto__": {"a": 1}}');
+  const value = {
+    map: new Map([['row', row]]),
+    set: new Set([row]),
+    list: [new Date(5), Buffer.of(1), Uint8Array.of(2), Object.create(null)],
+    money: new Money(),
+  };
+  row.owner = value;
+  const copy = copyPlain(value);
+  expect(copy).toStrictEqual(value);
+  const copied = copy.map.get('row');
+  expect([copied === row, copied.owner === copy, copy.set.has(copied), copy.money === value.money]).toEqual([
+    false,
+    true,
+    true,
+    true,
+  ]);
+  expect(Object.values(copied)[0]).not.toBe(Object.values(row)[0]);
+  expect(copy.list.filter((item) => value.list.includes(item))).toEqual([]);
+});
+
+it('a list of 100,000 links is copied', () => {
+  let list = null;
+  for (let left = 100_000; left > 0; left -= 1) list = { next: list };
+  expect(copyPlain(list).next === list.next).toBe(false);
+});
