@@ -4,7 +4,7 @@ import type { Index } from '../raft/log/entry.ts';
 import type { Stamp } from '../storage/library-format.ts';
 import { copyData } from './data.ts';
 import { invalidDelay, invalidValue } from './refusals.ts';
-import type { Slips } from './slips.ts';
+import { describeTimestamp, looksLikeTimestamp, type Slips } from './slips.ts';
 import type { StreamDeclaration } from './tables/declarations.ts';
 import { KEY_BYTES_MAX } from './tables/sort-key.ts';
 
@@ -28,8 +28,8 @@ export interface HandlerMeta<TimerName extends string = never, Streams = Record<
     /**
      * Calls the timer's handler with `id` once. It replaces a pending call with that id.
      *
-     * @param when - The least delay in milliseconds, which does not pass while all members are down. Or, with
-     *   `replicate: 'writes'`, a date that the leader's wall clock must reach.
+     * @param when - The least delay in milliseconds, which does not pass while all members are down. Or a date that the
+     *   leader's wall clock must reach, except with `replicate: 'commands'`. A timestamp as a number fails the call.
      */
     set(timer: TimerName, id: string, when: number | Date): void;
     cancel(timer: TimerName, id: string): void;
@@ -82,6 +82,13 @@ export function handlerMeta(
   slips: Slips,
 ): AnyHandlerMeta {
   const nameOf = (timer: string, id: string): string => timerNameOf(isTimer, timer, id);
+  const onTimestamp = (timer: string, { setDate }: CallMeta): void => {
+    if (setDate === undefined) slips.onTimestamp(timer);
+    else
+      throw new TypeError(
+        `${describeTimestamp(timer)}. To wait for that moment, pass \`new Date(timestamp)\``,
+      );
+  };
   return Object.freeze<AnyHandlerMeta>({
     get index() {
       return current().index;
@@ -108,7 +115,7 @@ export function handlerMeta(
         const name = nameOf(timer, id);
         const meta = current();
         if (typeof when === 'number' && Math.abs(when) <= DELAY_MS_MAX) {
-          slips.checkDelay(timer, when, meta.setDate !== undefined);
+          if (looksLikeTimestamp(when)) onTimestamp(timer, meta);
           meta.timers.set(name, when);
         } else if (meta.setDate === undefined) throw invalidDelay(timer);
         else if (types.isDate(when) && !Number.isNaN(when.getTime())) meta.setDate(name, when.getTime());

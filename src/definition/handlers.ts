@@ -28,17 +28,16 @@ export class Handlers {
   readonly plan: Plan;
   readonly database: Database;
   readonly idempotent: IdempotentCalls;
-  readonly slips: Slips;
+  readonly slips = new Slips();
   readonly inputs: InputChecks;
   /** The node's `meta` while a handler runs. */
   #current: TimedMeta | null = null;
   readonly #meta: AnyHandlerMeta;
   readonly #prepared = new WeakMap<Envelope, CheckedInput>();
 
-  /** @param slips - A draft shares those of the applied tables. */
-  constructor(plan: Plan, slips = new Slips()) {
+  constructor(plan: Plan) {
+    const { slips } = this;
     this.plan = plan;
-    this.slips = slips;
     this.inputs = new InputChecks(plan);
     this.database = new Database(plan.tables, plan.treeEntriesMax);
     this.database.onLateLoop = (table) => slips.onLateLoop(table);
@@ -145,6 +144,10 @@ export class Handlers {
       for (let version = from + 1; version <= to; version += 1) {
         const migrate = plan.migrations.get(version);
         await (migrate && database.runMigration((tables) => migrate(tables, meta)));
+      }
+      for (const check of database.shared.deferredChecks) {
+        check();
+        await database.pause();
       }
     } finally {
       isRunning = false;

@@ -3,11 +3,11 @@ import type { TimedMeta } from '../node/base/state-machine.ts';
 import { TIME_STEP_MS } from '../storage/time-record.ts';
 import { type Outcome, refusalOutcome, settle } from './envelope.ts';
 import { invalidValue, keyReused } from './refusals.ts';
-import { CELL, type Database } from './tables/database.ts';
+import type { Database } from './tables/database.ts';
 import type { ExpiryQueue } from './tables/expiry-queue.ts';
 import { decodeItemAt } from './tables/row-reader.ts';
 import { type Encoded, ROW_BYTES_MAX } from './tables/row-writer.ts';
-import type { Store } from './tables/store.ts';
+import { CELL, type Store } from './tables/store.ts';
 
 /** The name of the timer that deletes expired records. */
 export const EXPIRY_TIMER = '#expiry';

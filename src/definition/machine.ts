@@ -17,12 +17,11 @@ import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
 import type { DefinedCall, Outcome } from './envelope.ts';
 import { Handlers } from './handlers.ts';
-import { EXPIRY_TIMER } from './idempotency.ts';
 import { type Plan, whyNoReplay } from './plan.ts';
 import type { Slips } from './slips.ts';
-import { CELL, type Database } from './tables/database.ts';
+import type { Database } from './tables/database.ts';
 import { digestOf, restore, snapshotOf } from './tables/snapshot.ts';
-import type { Store } from './tables/store.ts';
+import { CELL, type Store } from './tables/store.ts';
 import { TableDraft } from './writes/draft.ts';
 import { isEntryOf, WRITES_MANIFEST } from './writes/entry.ts';
 import { LoggedWrites } from './writes/logged-writes.ts';
@@ -173,8 +172,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       migrationProgress: () => writes.migrations.progress,
       triedRows: () => writes.migrations.triedRows,
       storePart: (part) => writes.migrations.store(part),
-      cleanupTimer: () =>
-        this.#mode === writes && writes.migrations.partsBytes > 0 ? EXPIRY_TIMER : undefined,
+      hasParts: () => this.#mode === writes && writes.migrations.partsBytes > 0,
+      areCursorsBehind: (releases) => this.#mode === writes && this.#database.cursors.isBehind(releases),
       limitMigrations(bytesMax) {
         writes.migrations.bytesMax = bytesMax;
       },
@@ -199,10 +198,11 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   }
 
   #stateWarnings(): string[] {
-    if (this.#writes === null) return [];
-    return this.#replayed === null
-      ? tableWarnings(this.#handlers)
-      : changeoverWarnings(this.#plan, this.#version);
+    const awaitsChangeover = this.#writes !== null && this.#replayed !== null;
+    return [
+      ...(awaitsChangeover ? changeoverWarnings(this.#plan, this.#version) : []),
+      ...tableWarnings(this.#handlers),
+    ];
   }
 
   #checkOptions(options: { readonly stateMachine: object }): void {

@@ -4,6 +4,18 @@ const TIMESTAMP_MS = { from: 1e12, to: 1e13 };
 /** A multiple of one of these is a delay that was meant to be endless. */
 const ROUND_MS = [365 * DAY_MS, 365.25 * DAY_MS, 1e11, 2 ** 32];
 
+export function looksLikeTimestamp(delayMs: number): boolean {
+  return (
+    delayMs >= TIMESTAMP_MS.from &&
+    delayMs < TIMESTAMP_MS.to &&
+    ROUND_MS.every((unitMs) => delayMs % unitMs !== 0)
+  );
+}
+
+export function describeTimestamp(timer: string): string {
+  return `the timer ${timer} got a number that looks like a timestamp. A number is a delay, and this one lasts for decades`;
+}
+
 /**
  * Collects the warnings about handlers and migrations that have succeeded, but have hardly done what was meant. They are not replicated, and
  * last until the replica restarts, as it does for the deploy of a fix.
@@ -16,14 +28,11 @@ export class Slips implements Iterable<string> {
     this.#onAdded = listener;
   }
 
-  checkDelay(timer: string, delayMs: number, takesDates: boolean): void {
-    if (delayMs < TIMESTAMP_MS.from || delayMs >= TIMESTAMP_MS.to || this.#warnings.has(timer)) return;
-    if (ROUND_MS.some((unitMs) => delayMs % unitMs === 0)) return;
-    const remedy = takesDates
-      ? 'To wait for that moment, pass `new Date(timestamp)`'
-      : "Subtract `stamp.time`, or pass `new Date(timestamp)` once `replicate: 'writes'` is active";
-    const warning = `the timer ${timer} got a number that looks like a timestamp. A number is a delay, so it waits for decades. ${remedy}`;
-    this.#add(timer, warning);
+  /** A replayed handler cannot be failed for this, because old entries must replay as they first did. */
+  onTimestamp(timer: string): void {
+    const remedy =
+      "Subtract `stamp.time`, or pass `new Date(timestamp)` once `replicate: 'writes'` is active";
+    if (!this.#warnings.has(timer)) this.#add(timer, `${describeTimestamp(timer)}. ${remedy}`);
   }
 
   onLateLoop(table: string): void {

@@ -91,20 +91,6 @@ it.each([
   expect(refusalOf(() => db.rows.list(range))).toEqual({ reason: 'invalid-value', field });
 });
 
-it('an index warns once of a key such as a date, and not of a row that it means to leave out', async () => {
-  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warnings.mockRestore());
-  const replica = await LoneReplica.start(store);
-  for (const value of [undefined, null, false, ['a', null]]) replica.call('put', { id: 1, value });
-  expect(warnings).not.toHaveBeenCalled();
-  for (const value of [['a', false], ['a', new Date(1)], true]) {
-    replica.call('put', { id: 1, value });
-    expect(warnings.mock.calls).toMatchObject([
-      [expect.stringContaining('rows.byValue'), { code: 'KONTIKI_INDEX_KEY_INVALID' }],
-    ]);
-  }
-});
-
 describe('an index that throws', () => {
   function add(db, onError?: string): void {
     try {

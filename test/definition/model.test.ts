@@ -77,14 +77,17 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'clear' }) },
 );
 const command = fc.record({ steps: fc.array(step, { maxLength: 12 }), isRefused: fc.boolean() });
-const range = fc.record({
-  index: maybe(fc.constant('tag')),
-  prefix: maybe(fc.array(part, { maxLength: 1 })),
-  from: maybe(key),
-  to: maybe(key),
-  reverse: fc.boolean(),
-  limit: maybe(fc.nat(5)),
-});
+const range = fc.record(
+  {
+    index: maybe(fc.constant('tag')),
+    prefix: fc.array(part, { maxLength: 1 }),
+    from: key,
+    to: key,
+    reverse: fc.boolean(),
+    limit: maybe(fc.nat(5)),
+  },
+  { requiredKeys: ['index', 'reverse', 'limit'] },
+);
 
 function expectModel({ db }: LoneReplica, { rows, count }, ranges): void {
   expect([db.rows.size, db.count.get()]).toEqual([rows.length, count]);

@@ -142,7 +142,7 @@ describe.each(['writes', 'commands'])('with replicate: %s', (replicate) => {
     expect(await outcomeOf(migrate)).toEqual(replicate === 'writes' ? [null, ROWS, ROWS] : refused);
   });
 
-  it('a delay that looks like a timestamp warns once for each timer, and an endless one does not', () => {
+  it('a delay that looks like a timestamp fails its call, or warns once if that is replayed, and an endless one passes', () => {
     const definition = define({ timers: { ring() {} } });
     return withCluster(definition, async (cluster) => {
       const api = definition.bind(cluster.leader);
@@ -160,11 +160,11 @@ describe.each(['writes', 'commands'])('with replicate: %s', (replicate) => {
         2 ** 50,
       ])
         await api.later(['bump', 'far', delayMs]);
-      for (const id of ['a', 'b']) await api.later(['ring', id, Date.UTC(2027, 0, 1)]);
+      const text = /the timer ring got a number that looks like a timestamp.*`new Date/;
+      const calls = Promise.all(['a', 'b'].map((id) => api.later(['ring', id, Date.UTC(2027, 0, 1)])));
+      await (replicate === 'writes' ? expect(calls).rejects.toThrow(text) : calls);
       await cluster.sleep(3000);
-      expect(events).toEqual([
-        expect.stringMatching(/^the timer ring got a number that looks like a timestamp.*`new Date/),
-      ]);
+      expect(events).toEqual(replicate === 'writes' ? [] : [expect.stringMatching(text)]);
       expect(cluster.leader.status().definition.warnings).toEqual(events);
     });
   });

@@ -109,6 +109,17 @@ function latest(db: ReadonlyTables<typeof tables>, author: string): Note | undef
   return db.notes.list({ index: 'day', prefix: [author], to: [author, 5], reverse: true, limit: 1 })[0];
 }
 
+void function bounds(db: ReadonlyTables<typeof tables>, id: number | undefined, cursor?: string): void {
+  db.notes.list({ ...(id !== undefined && { to: id }), limit: id });
+  db.notes.page({ limit: 1, cursor });
+  // @ts-expect-error An undefined bound would select every row.
+  db.notes.list({ to: id });
+  // @ts-expect-error The same holds for a prefix.
+  db.notes.count({ index: 'author', prefix: undefined });
+  // @ts-expect-error A misspelled bound is still an error.
+  db.notes.page({ limit: 1, form: 1 });
+};
+
 function add(db: Tables<typeof tables>, note: Note, meta: HandlerMeta<'forget', typeof events>): number {
   meta.timers.set('forget', String(note.id), 1);
   latest(db, '');

@@ -9,6 +9,7 @@ import * as sqlite from 'kontiki/sqlite';
 import * as storage from 'kontiki/storage';
 import * as transport from 'kontiki/transport';
 import { onTestFinished, type TestContext } from 'vitest';
+import { definedHooksOf } from '../../src/node/base/defined-hooks.ts';
 import { builtRelease, noHistory, previousRelease, type ReleaseName } from '../../tools/releases.ts';
 
 export const current = {
@@ -26,6 +27,27 @@ export const current = {
 
 /** The exports of one build. A release gets the types of the current code, although it lacks later additions. */
 export type Library = typeof current;
+
+/**
+ * This build, whose definitions act as if a member had not reported its release. They then store no secret for their cursors,
+ * which is random, so their digests and snapshots can be compared byte for byte with those of a release.
+ */
+export const withoutCursorSecret: Library = {
+  ...current,
+  defineStateMachine(options) {
+    const definition = main.defineStateMachine(options);
+    const create = (): ReturnType<typeof definition.create> => {
+      const machine = definition.create();
+      const evaluation = definedHooksOf(machine[main.hooks])?.evaluation;
+      if (evaluation === undefined) return machine;
+      const { draft } = evaluation;
+      evaluation.draft = (context) => draft({ ...context, releases: () => 'unknown' });
+      evaluation.areCursorsBehind = () => false;
+      return machine;
+    };
+    return { ...definition, create };
+  },
+};
 
 const FOLDERS = 'client coordination level sqlite . storage transport raft-api service'.split(' ');
 

@@ -216,6 +216,8 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
   protected compareTables(after: string): void {
     const tables = this.internals.database.tables as PlainModel['db'];
     for (const [name, declared] of this.internals.plan.tables) {
+      // See `carelessTables`.
+      if (name === 'bookmark') continue;
       const indexes = declared.kind === 'cell' ? [] : Object.keys(declared.indexes);
       const read = (db: PlainModel['db']): unknown =>
         declared.kind === 'cell'

@@ -210,11 +210,14 @@ export class PlainModel {
         store([...others(keyOf(row)[0]), row]);
       },
       count: (range: Range) => list(range).length,
-      // The ledger writes nothing between two pages, so a position can serve as the cursor.
-      page: ({ limit, cursor, ...range }: Range & { limit: number; cursor?: number | null }) => {
-        const all = list(range);
-        const end = (cursor ?? 0) + limit;
-        return { rows: all.slice(end - limit, end), cursor: end < all.length ? end : null };
+      page: ({ limit, cursor, ...range }: Range & { limit: number; cursor?: unknown[] | null }) => {
+        const positionOf = (row: unknown): unknown[] => [...keyOf(row, range.index), ...keyOf(row)];
+        const direction = range.reverse ? -1 : 1;
+        const rest = list(range).filter((row) => !cursor || compare(positionOf(row), cursor) === direction);
+        return {
+          rows: rest.slice(0, limit),
+          cursor: rest.length > limit ? positionOf(rest[limit - 1]) : null,
+        };
       },
       delete: (key: unknown) => store(others(key)),
       clear,
@@ -226,10 +229,12 @@ export class PlainModel {
   }
 }
 
-/** The ledger's keys have parts of equal types, and only ASCII text. */
+/** The ledger's keys have only ASCII text. */
 function compare(a: readonly unknown[], b: readonly unknown[]): number {
   const at = a.findIndex((part, position) => part !== b[position]);
-  return at < 0 ? 0 : (a[at] as number) < (b[at] as number) ? -1 : 1;
+  if (at < 0) return 0;
+  if (typeof a[at] !== typeof b[at]) return typeof a[at] === 'number' ? -1 : 1;
+  return (a[at] as number) < (b[at] as number) ? -1 : 1;
 }
 
 interface CallFields {

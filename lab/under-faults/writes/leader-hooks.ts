@@ -75,6 +75,7 @@ function wrapDraft(
     dates: draft.dates,
     reset: () => draft.reset(),
     digest: () => draft.digest(),
+    cleanupTimer: () => draft.cleanupTimer(),
     correct: (call, index) => forNode(draft.correct(call, index), TIMER_OPERATION),
     // The test has awaited every asynchronous schema when it made the call (call-generators.ts).
     mayAwaitSchemas: false,

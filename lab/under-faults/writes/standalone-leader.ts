@@ -58,6 +58,8 @@ export class StandaloneLeader {
       },
       lagMs: () => 0,
       shortage: () => null,
+      releases: () => 'unknown',
+      newSecret: () => '',
     });
   }
 

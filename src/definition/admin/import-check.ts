@@ -1,6 +1,7 @@
 // Tries the rows of an import on the functions of a table's key and indexes, which only a member has. It writes nothing.
 import type { OperatorCall } from '../../node/base/evaluation.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
+import { hasInvalidType } from '../tables/indexes.ts';
 import { operatorRows } from '../tables/row-heap.ts';
 import { sortKey } from '../tables/sort-key.ts';
 import type { Keys } from '../tables/store.ts';
@@ -59,9 +60,8 @@ function keyIn({ indexes }: Keys, index: string, row: object): unknown {
  * `Number(row.paidAt)` gives NaN both for a date as text and for an absent date, and only the first is a mistake.
  */
 function isInvalid(key: unknown, row: object, keyOf: KeyOf): boolean {
-  const parts = [key].flat().filter((part) => (part ?? false) !== false);
-  if (parts.some((part) => typeof part !== 'string' && typeof part !== 'number')) return true;
-  return parts.some(Number.isNaN) && (readsOnlyValues(row, keyOf) || needsDates(row, keyOf));
+  if (hasInvalidType(key)) return true;
+  return [key].flat().some(Number.isNaN) && (readsOnlyValues(row, keyOf) || needsDates(row, keyOf));
 }
 
 /** Returns whether the index reads no field that is null, absent or `false`. */

@@ -1,36 +1,132 @@
-// A cursor is the position of a page's last row, in base64url:
+// A cursor is the position of a page's last row, which is its sort key in the table or index. In an index, that key ends with the
+// row's own, so rows with equal keys have different positions. A cursor needs no state on a member, and outlives its row. It is
+// one of these forms in base64url:
 //
-//     a big-endian hash of 4 bytes, then the row's sort key in the table or index
+//     1, plain       a big-endian hash of 4 bytes, then the sort key
+//     2, encrypted   `Siv` of the sort key's big-endian length in 4 bytes, the key, and zeros up to a power of two from 64 on
 //
-// A cursor needs no state on a member, and outlives its row. In an index, the sort key ends with the row's own, so rows with equal
-// keys have different positions. Users keep cursors in links and rows, so later releases must read this form.
+// Users keep cursors in links and rows, so later releases must read both.
+import type { Releases } from '../../node/base/evaluation.ts';
+import { Siv } from '../../platform/bytes/siv.ts';
 import { invalidValue } from '../refusals.ts';
 import { finish, hashKey } from './hash.ts';
+import { decodeRow } from './row-reader.ts';
+import type { Encoded } from './row-writer.ts';
+import { PREFIX_END } from './sort-key.ts';
+import type { Store } from './store.ts';
 
 interface Order {
   readonly table: string;
   readonly index: string | undefined;
 }
 
-const HASH_BYTES = 4;
+/**
+ * Anyone can compute a plain cursor, and so search for the hidden key of a row by bisection. A cluster therefore reads that form
+ * only if it may have issued it.
+ */
+type Forms = 'encrypted' | 'encrypted, reads plain' | 'plain, reads encrypted';
+type SecretRow = readonly [secret: string, forms: Forms];
 
-export function encodeCursor({ table, index = '' }: Order, key: string): string {
-  const bytes = Buffer.allocUnsafe(HASH_BYTES + key.length);
-  bytes.writeInt32BE(finish(hashKey(`${table}.${index}.${key}`)));
-  bytes.write(key, HASH_BYTES, 'latin1');
-  return bytes.toString('base64url');
+/** A `SecretRow`, with what is derived from it. */
+interface Secret {
+  readonly row: Encoded;
+  readonly secret: string;
+  readonly forms: Forms;
+  readonly siv: Siv;
 }
 
+const HEAD_BYTES = 4;
+const PADDED_BYTES_MIN = 64;
+
 /**
- * Returns the sort key. The hash exposes a cursor that was cut short, or that belongs to another order. Either would
- * silently skip or repeat rows.
- *
- * @throws CommandRefused
+ * Issues and reads the cursors of one state machine. Their secret and their form are a row of an internal table, so they are
+ * equal on every member and after a restore. Without that row, cursors are plain. Only a leader's draft writes it, so
+ * `replicate: 'commands'` never has one, and replays as it first did. Release 0.11.0 keeps the row like that of any unknown table.
  */
-export function decodeCursor(order: Order, cursor: unknown): string {
-  const key =
-    typeof cursor === 'string' ? Buffer.from(cursor, 'base64url').toString('latin1', HASH_BYTES) : '';
-  if (encodeCursor(order, key) === cursor) return key;
-  const source = order.index === undefined ? 'table' : 'index';
-  throw invalidValue(`${order.table}.cursor`, `is not the cursor of a page of this ${source}`);
+export class Cursors {
+  readonly #store: Store;
+  readonly #hasRows: () => boolean;
+  #cached: Secret | null = null;
+
+  /** @param hasRows - Whether any table of the user has a row. */
+  constructor(store: Store, hasRows: () => boolean) {
+    this.#store = store;
+    this.#hasRows = hasRows;
+  }
+
+  encode(order: Order, key: string): string {
+    const current = this.#read();
+    if (current === null || current.forms === 'plain, reads encrypted') return plainCursor(order, key);
+    const padded = Buffer.alloc(
+      Math.max(PADDED_BYTES_MIN, 2 ** (32 - Math.clz32(HEAD_BYTES + key.length - 1))),
+    );
+    padded.write(key, padded.writeUInt32BE(key.length), 'latin1');
+    return current.siv.encrypt(contextOf(order), padded).toString('base64url');
+  }
+
+  /**
+   * Returns the sort key. Both forms expose a cursor that was cut short, or that belongs to another order. Either would
+   * silently skip or repeat rows.
+   *
+   * @throws CommandRefused
+   */
+  decode(order: Order, cursor: unknown): string {
+    const current = this.#read();
+    const bytes = Buffer.from(typeof cursor === 'string' ? cursor : '', 'base64url');
+    const padded = current?.siv.decrypt(contextOf(order), bytes);
+    if (padded && bytes.toString('base64url') === cursor)
+      return padded.toString('latin1', HEAD_BYTES, HEAD_BYTES + padded.readUInt32BE());
+    const key = bytes.toString('latin1', HEAD_BYTES);
+    if (current?.forms !== 'encrypted' && plainCursor(order, key) === cursor) return key;
+    const source = order.index === undefined ? 'table' : 'index';
+    throw invalidValue(`${order.table}.cursor`, `is not the cursor of a page of this ${source}`);
+  }
+
+  /** Whether `follow` should not wait for the next command. Empty tables have no cursors, so they can wait. */
+  isBehind(releases: Releases): boolean {
+    return this.#nextForms(releases) !== null && this.#hasRows();
+  }
+
+  /** Makes cursors encrypted once every member can read that form, and plain again if a member goes back. The secret stays. */
+  follow(releases: Releases, newSecret: () => string): void {
+    const forms = this.#nextForms(releases);
+    if (forms !== null)
+      this.#store.put([this.#current()?.secret ?? newSecret(), forms] satisfies SecretRow, null);
+  }
+
+  /** Returns null if the row needs no change. */
+  #nextForms(releases: Releases): Forms | null {
+    const forms = this.#current()?.forms;
+    const isPlain = forms === undefined || forms === 'plain, reads encrypted';
+    if (releases === 'some-previous' && !isPlain) return 'plain, reads encrypted';
+    if (releases !== 'all-current' || !isPlain) return null;
+    return forms === undefined && !this.#hasRows() ? 'encrypted' : 'encrypted, reads plain';
+  }
+
+  /** A watched page runs again when the form changes. */
+  #read(): Secret | null {
+    this.#store.noteRange(undefined, '', PREFIX_END);
+    return this.#current();
+  }
+
+  #current(): Secret | null {
+    const row = this.#store.content.rows.first('', PREFIX_END);
+    if (row === undefined) return null;
+    if (row !== this.#cached?.row) {
+      const [secret, forms] = decodeRow(row) as SecretRow;
+      this.#cached = { row, secret, forms, siv: new Siv(secret) };
+    }
+    return this.#cached;
+  }
+}
+
+function contextOf({ table, index = '' }: Order): string {
+  return `${table}.${index}`;
+}
+
+function plainCursor(order: Order, key: string): string {
+  const bytes = Buffer.allocUnsafe(HEAD_BYTES + key.length);
+  bytes.writeInt32BE(finish(hashKey(`${contextOf(order)}.${key}`)));
+  bytes.write(key, HEAD_BYTES, 'latin1');
+  return bytes.toString('base64url');
 }

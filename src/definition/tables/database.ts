@@ -1,6 +1,7 @@
 import type { Waits } from '../../node/base/defined-hooks.ts';
 import { copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
+import { Cursors } from './cursor.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
 import type { Undo } from './indexes.ts';
 import { type AnyRange, count, list, page } from './ranges.ts';
@@ -8,7 +9,7 @@ import { Readers, ReadLog, ReadSet } from './readers.ts';
 import { asRow, type RowHeapMax } from './row-heap.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
-import { type Keys, type Shared, Store } from './store.ts';
+import { CELL, type Keys, type Shared, Store } from './store.ts';
 import { parkedLoop, TrialLoops } from './trial-loops.ts';
 
 export type Declaration =
@@ -25,9 +26,6 @@ const WITHOUT_NODE: Waits = {
   },
 };
 
-/** A cell is a table whose only row is a list of its value. */
-export const CELL: Keys = { key: () => 0, indexes: {} };
-
 /** All tables of one state machine. It decides when they may change, and takes changes back. */
 export class Database {
   /** The first argument of every handler. */
@@ -38,12 +36,12 @@ export class Database {
   /** Called when a loop over a table begins after its migration has ended. */
   onLateLoop = (_table: string): void => {};
   readonly shared: Shared;
+  readonly cursors: Cursors;
   rowHeapMax: RowHeapMax = () => Number.POSITIVE_INFINITY;
   readonly #stores = new Map<string, Store>();
   /** All watched queries. A restore or an activation can change any result. */
   readonly allReaders = new Readers();
   readonly #cells: Store[] = [];
-  #mode: 'reading' | 'command' | 'migration' | 'trial' = 'reading';
   /** Present while a trial runs one `migrate`. */
   #loops: TrialLoops | null = null;
   /** Stands for the latest call of `Database.migrate`. */
@@ -52,6 +50,8 @@ export class Database {
 
   constructor(declared: ReadonlyMap<string, Declaration>, treeEntriesMax?: number) {
     this.shared = {
+      mode: 'reading',
+      deferredChecks: [],
       trustsLog: false,
       journal: null,
       rowsRead: 0,
@@ -60,6 +60,9 @@ export class Database {
       isTorn: false,
       treeEntriesMax,
     };
+    this.cursors = new Cursors(this.add('#cursors', CELL), () =>
+      this.filled().some(({ isInternal }) => !isInternal),
+    );
     const handles = [...declared].map(([name, one]) => [
       name,
       one.kind === 'cell' ? this.#cell(this.add(name, CELL), one.initial) : this.#table(this.add(name, one)),
@@ -145,7 +148,7 @@ export class Database {
     const undo = outer ?? [];
     const kept = undo.length;
     this.#undo = undo;
-    this.#mode = 'command';
+    this.shared.mode = 'command';
     try {
       return work();
     } catch (error) {
@@ -153,7 +156,7 @@ export class Database {
       throw error;
     } finally {
       this.#undo = outer;
-      if (outer === null) this.#mode = 'reading';
+      if (outer === null) this.shared.mode = 'reading';
     }
   }
 
@@ -176,12 +179,13 @@ export class Database {
     const run = { isOver: false };
     let isKept = false;
     this.#run = run;
-    this.#mode = isTrial ? 'trial' : 'migration';
+    this.shared.mode = isTrial ? 'trial' : 'migration';
     try {
       await work().finally(() => this.throwIfWriteFailed());
       isKept = !isTrial;
     } finally {
-      this.#mode = 'reading';
+      this.shared.mode = 'reading';
+      this.shared.deferredChecks.length = 0;
       run.isOver = true;
       if (!isKept) for (const [store, content] of copies) store.content = content;
       this.shared.isTorn = false;
@@ -193,7 +197,7 @@ export class Database {
    * the log must replay as it first did.
    */
   runMigration(migrate: Migrate): unknown {
-    return this.#mode === 'trial' || this.watchesEveryMigration
+    return this.shared.mode === 'trial' || this.watchesEveryMigration
       ? this.#watchingLoops(migrate)
       : migrate(this.#tablesOfMigration(null));
   }
@@ -247,7 +251,7 @@ export class Database {
   #undoFor(store: Store): Undo | null {
     // A journal takes in a late write. Without one, every replica would repeat that write, and find its migration over.
     if (this.shared.journal === null) this.#loops?.onWrite(store.name);
-    if (this.#mode !== 'reading') return this.#undo;
+    if (this.shared.mode !== 'reading') return this.#undo;
     throw new TypeError(`only a running command, timer or migration may change ${store.name}`);
   }
 
@@ -267,7 +271,7 @@ export class Database {
         return rows;
       },
       page: (range?: AnyRange) => {
-        const found = page(store, range ?? {});
+        const found = page(store, range ?? {}, this.cursors);
         this.shared.rowsRead += found.rows.length;
         return found;
       },
@@ -301,7 +305,7 @@ export class Database {
   }
 
   async *#rowsOf(store: Store): AsyncGenerator<unknown> {
-    if (this.#mode !== 'migration' && this.#mode !== 'trial')
+    if (this.shared.mode !== 'migration' && this.shared.mode !== 'trial')
       throw new TypeError(`only a migration may use for await on ${store.name}`);
     for (const row of store.content.rows.clone().values('', PREFIX_END)) {
       this.shared.rowsRead += 1;

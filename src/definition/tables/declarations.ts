@@ -13,14 +13,14 @@ type Prefix<Of> = Of extends readonly [...infer Head, unknown]
     ? readonly [Of]
     : never;
 
-/** Selects rows by their keys, or by their keys in an index. All given conditions must hold. */
+/** Selects rows by their keys, or by their keys in an index. All given conditions must hold. For no bound, leave it out: `undefined` is an error. */
 export interface TableRange<Of> {
   /** The leading parts of the key. It matches whole parts, and not the beginning of a string. */
-  readonly prefix?: Prefix<Of> | undefined;
+  readonly prefix?: Prefix<Of>;
   /** The lowest key, inclusive. */
-  readonly from?: Of | Prefix<Of> | undefined;
+  readonly from?: Of | Prefix<Of>;
   /** The end of the range, exclusive. */
-  readonly to?: Of | Prefix<Of> | undefined;
+  readonly to?: Of | Prefix<Of>;
   /** If true, the rows come in descending order. */
   readonly reverse?: boolean | undefined;
   /** The most rows to return. Default: all. */
@@ -34,6 +34,14 @@ interface PageRange<Of> extends TableRange<Of> {
   readonly cursor?: string | null | undefined;
 }
 
+/**
+ * Makes a bound that may be undefined a type error, also without `exactOptionalPropertyTypes`. `Given` is the type of the argument.
+ * The second alternative is always `never`, and lets the compiler infer that type without accepting a misspelled field.
+ */
+type WithoutUndefinedBounds<Range, Given> =
+  | (Range & { readonly [Field in keyof Given as Field & ('prefix' | 'from' | 'to')]: NonNullable<unknown> })
+  | ([Given] extends [never] ? Given : never);
+
 /** A table as a query sees it. Every row that it returns is a copy. */
 export interface ReadonlyTable<Row, RowKey, IndexKeys> {
   /** The number of rows. */
@@ -43,22 +51,32 @@ export interface ReadonlyTable<Row, RowKey, IndexKeys> {
   /**
    * Returns rows in the order of their keys. It reads them all in one go, so give a large table a `limit`.
    */
-  list(range?: TableRange<RowKey> & { readonly index?: undefined }): Row[];
+  list<Given = unknown>(
+    range?: WithoutUndefinedBounds<TableRange<RowKey> & { readonly index?: undefined }, Given>,
+  ): Row[];
   /** Returns rows in the order of an index, and then of their own keys. */
-  list<Name extends keyof IndexKeys>(range: { readonly index: Name } & TableRange<IndexKeys[Name]>): Row[];
+  list<Name extends keyof IndexKeys, Given = unknown>(
+    range: WithoutUndefinedBounds<{ readonly index: Name } & TableRange<IndexKeys[Name]>, Given>,
+  ): Row[];
   /**
    * Returns the next `limit` rows of a range. The cursor is safe in a URL, and null on the last page. It stays valid on every
-   * member, also after its row has been deleted.
+   * member, also after its row has been deleted. It is encrypted, except with `replicate: 'commands'`.
    *
    * @throws CommandRefused if the cursor is malformed, or belongs to another table or index.
    */
-  page(range: PageRange<RowKey> & { readonly index?: undefined }): { rows: Row[]; cursor: string | null };
-  page<Name extends keyof IndexKeys>(
-    range: { readonly index: Name } & PageRange<IndexKeys[Name]>,
+  page<Given = unknown>(
+    range: WithoutUndefinedBounds<PageRange<RowKey> & { readonly index?: undefined }, Given>,
+  ): { rows: Row[]; cursor: string | null };
+  page<Name extends keyof IndexKeys, Given = unknown>(
+    range: WithoutUndefinedBounds<{ readonly index: Name } & PageRange<IndexKeys[Name]>, Given>,
   ): { rows: Row[]; cursor: string | null };
   /** Returns the number of rows that `list` would, without decoding any. */
-  count(range?: TableRange<RowKey> & { readonly index?: undefined }): number;
-  count<Name extends keyof IndexKeys>(range: { readonly index: Name } & TableRange<IndexKeys[Name]>): number;
+  count<Given = unknown>(
+    range?: WithoutUndefinedBounds<TableRange<RowKey> & { readonly index?: undefined }, Given>,
+  ): number;
+  count<Name extends keyof IndexKeys, Given = unknown>(
+    range: WithoutUndefinedBounds<{ readonly index: Name } & TableRange<IndexKeys[Name]>, Given>,
+  ): number;
 }
 
 /** A table as a command, timer or migration sees it. */
@@ -184,7 +202,7 @@ type InferReturned<Row, Returned> = [Returned] extends [never] ? ((row: Row) => 
 /**
  * Declares a table, which holds plain objects in the order of their keys.
  *
- * @param key - Returns the key of a row. It cannot change once the table has rows.
+ * @param key - Returns the key of a row. To change it once the table has rows, migrate them.
  */
 export function table<
   Row extends object,
@@ -198,7 +216,7 @@ export function table<
  * table((booking: Booking) => booking.id, { byRoom: (booking) => [booking.room, booking.from] })
  * ```
  *
- * @param key - Returns the key of a row. It cannot change once the table has rows.
+ * @param key - Returns the key of a row. To change it once the table has rows, migrate them.
  * @param indexes - Each function returns the key of a row in one index. Several rows may have the same one, unless the index
  *   is `unique`. A row for which it returns no key, such as `null` or `undefined`, is left out of the index.
  * @typeParam Returned - Only chooses the advice in a type error, as `ReturnedByIndex` does. Leave both out.

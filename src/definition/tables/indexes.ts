@@ -38,7 +38,7 @@ export interface IndexContext {
   writeFailure: Error | null;
 }
 
-/** An index lists a row from the log under this prefix if it fails for that row. The prefix is beyond all ranges. */
+/** An index lists a stored row under this prefix if it fails for that row. The prefix is beyond all ranges. */
 const UNINDEXED = '\x04';
 const UNINDEXED_END = '\x05';
 
@@ -83,6 +83,7 @@ export class TableIndex {
     const isLogged = trustsLog && journal === null;
     const from = oldRow === undefined ? null : this.#entryOf(oldRow, key, trustsLog);
     const to = row === undefined ? null : this.#entryOf(row, key, isLogged);
+    if (journal !== null) this.#checkType(to);
     this.#onWrite(from);
     if (to !== from) this.#onWrite(to);
     if (from !== null && from !== to) {
@@ -113,6 +114,14 @@ export class TableIndex {
     this.#users.onReplaced();
   }
 
+  /** Only the leader checks. An index that throws has failed before, so an entry beyond all ranges has an invalid type. */
+  #checkType(entry: string | null): void {
+    if (entry?.startsWith(UNINDEXED))
+      this.#fail(
+        'returned a key that is not a string, a number or a list of those. Convert a date or a boolean with Number()',
+      );
+  }
+
   #onWrite(entry: string | null): void {
     if (entry === null) return;
     if (entry >= UNINDEXED) this.#users.onReplaced();
@@ -128,7 +137,7 @@ export class TableIndex {
 
   /**
    * An index needs no version, so one replica may have it while another does not. Applying must therefore never
-   * cause a refusal: its keys have no limit, and a row without a valid one is left out.
+   * cause a refusal: its keys have no limit, and a row without a valid one is in no range.
    */
   #entryOf(row: unknown, rowKey: string, isLogged: boolean): string | null {
     let key: unknown;
@@ -140,9 +149,7 @@ export class TableIndex {
       this.#fail(`threw: ${messageOf(cause)}. ${remedy}`, { cause });
     }
     const text = sortKey(key, rowKey);
-    // A falsy key causes no warning, because an index such as `row.isOpen && row.id` means to leave rows out.
-    if (text === null && key) warnOfInvalidKey(`${this.#table}.${this.name}`, key);
-    return text;
+    return text === null && hasInvalidType(key) ? UNINDEXED + rowKey : text;
   }
 
   #fail(problem: string, options?: ErrorOptions): never {
@@ -175,19 +182,14 @@ function swap(tree: Tree, key: string, value: Encoded | undefined, undo: Undo | 
   return before;
 }
 
-const warnedIndexes = new Set<string>();
-
-/** A part that is null or undefined causes no warning, because it comes from an optional field. */
-function warnOfInvalidKey(index: string, key: unknown): void {
+/**
+ * An index such as `row.isOpen && row.id` means to leave rows out. So does a part that is null, undefined or NaN, because it comes
+ * from an optional field.
+ */
+export function hasInvalidType(key: unknown): boolean {
   const parts: readonly unknown[] = Array.isArray(key) ? key : [key];
-  const isInvalid = parts.some(
-    (part) => part !== null && !['string', 'number', 'undefined'].includes(typeof part),
-  );
-  if (!isInvalid || warnedIndexes.has(index)) return;
-  warnedIndexes.add(index);
-  process.emitWarning(
-    `the index ${index} leaves out a row, because its key is not a string, a number or a list of those. ` +
-      'Convert a date or a boolean with Number()',
-    { type: 'KontikiWarning', code: 'KONTIKI_INDEX_KEY_INVALID' },
+  return (
+    key !== false &&
+    parts.some((part) => part !== null && !['string', 'number', 'undefined'].includes(typeof part))
   );
 }

@@ -1,7 +1,8 @@
 // Reads the rows in a range of a table or of one of its indexes.
 import { fieldOf, invalidValue } from '../refusals.ts';
-import { decodeCursor, encodeCursor } from './cursor.ts';
+import type { Cursors } from './cursor.ts';
 import type { TableRange } from './declarations.ts';
+import { textAsPrefix, undefinedBound } from './mistakes.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
 import type { Store } from './store.ts';
@@ -30,6 +31,7 @@ export function list(store: Store, range: AnyRange): unknown[] {
     if (rows.length === limit) break;
     rows.push(decodeRow(row));
   }
+  if (rows.length === 0) checkEmpty(store, range);
   return rows;
 }
 
@@ -39,27 +41,38 @@ export function count(store: Store, range: AnyRange): number {
   const { low, high } = boundsOf(store, range);
   // Finding the row at a limit would cost more than the count.
   store.noteRange(range.index, low, high);
-  return Math.min(limit, store.treeOf(range.index).count(low, high));
+  const found = store.treeOf(range.index).count(low, high);
+  if (found === 0) checkEmpty(store, range);
+  return Math.min(limit, found);
 }
 
-export function page(store: Store, range: AnyRange): { rows: unknown[]; cursor: string | null } {
+export function page(
+  store: Store,
+  range: AnyRange,
+  cursors: Cursors,
+): { rows: unknown[]; cursor: string | null } {
   checkFields(store, 'page', range);
   const { index, reverse, limit = 0, cursor = null } = range;
   if (!Number.isInteger(limit) || limit < 1)
     throw invalidValue(`${store.name}.limit`, 'must be a positive integer');
   const order = { table: store.name, index };
   const whole = boundsOf(store, range);
-  const { low, high } = cursor === null ? whole : after(whole, decodeCursor(order, cursor), reverse);
+  const { low, high } = cursor === null ? whole : after(whole, cursors.decode(order, cursor), reverse);
   // The row after the page decides whether there is a cursor.
   noteRead(store, range, { low, high }, limit + 1);
   const rows: unknown[] = [];
   let lastKey = '';
   for (const [key, row] of store.treeOf(index).entries(low, high, reverse)) {
-    if (rows.length === limit) return { rows, cursor: encodeCursor(order, lastKey) };
+    if (rows.length === limit) return { rows, cursor: cursors.encode(order, lastKey) };
     rows.push(decodeRow(row));
     lastKey = key;
   }
+  if (rows.length === 0) checkEmpty(store, range);
   return { rows, cursor: null };
+}
+
+function checkEmpty(store: Store, { index, prefix }: AnyRange): void {
+  if (prefix !== undefined) store.checks.onEmptyPrefix(index, prefix);
 }
 
 /** Records the part of a range that holds its first `limit` rows, because no write beyond that part changes them. */
@@ -98,17 +111,28 @@ function checkFields({ name }: Store, method: keyof typeof FIELDS, range: unknow
       );
 }
 
+function checkBounds({ name }: Store, range: AnyRange): void {
+  if (range.prefix === undefined && 'prefix' in range) throw undefinedBound(name, 'prefix');
+  if (range.from === undefined && 'from' in range) throw undefinedBound(name, 'from');
+  if (range.to === undefined && 'to' in range) throw undefinedBound(name, 'to');
+  if (typeof range.prefix === 'string') throw textAsPrefix(name);
+}
+
 function limitOf({ name }: Store, { limit = Infinity }: AnyRange): number {
   if ((Number.isInteger(limit) || limit === Infinity) && limit >= 0) return limit;
   throw invalidValue(`${name}.limit`, 'must be an integer that is not negative');
 }
 
-function boundsOf(store: Store, { prefix, from, to }: AnyRange): Bounds {
+function boundsOf(store: Store, range: AnyRange): Bounds {
+  if (store.isStrict) checkBounds(store, range);
+  const { prefix, from, to } = range;
   const start = prefix === undefined ? '' : store.sortKeyOf(prefix, 'prefix');
   const end = start + PREFIX_END;
   const low = from === undefined ? start : store.sortKeyOf(from, 'from');
   const high = to === undefined ? end : store.sortKeyOf(to, 'to');
-  return intersection({ low: start, high: end }, { low, high });
+  const bounds = intersection({ low: start, high: end }, { low, high });
+  if (range.index === undefined) store.checks.onRange(bounds.low, bounds.high);
+  return bounds;
 }
 
 function intersection(a: Bounds, b: Bounds): Bounds {

@@ -143,7 +143,6 @@ class RestoredTable {
   #addUnder(key: string, row: unknown): void {
     const store = this.#store;
     this.#loader.add(key, encodeRow(row) as Encoded, row);
-    store.keyCheck.check(key, row);
     this.#key = null;
     this.#left -= 1;
     if (this.isComplete && store.content.hash !== this.#hash)

@@ -3,8 +3,17 @@ import { invalidValue } from '../refusals.ts';
 import { EntrySorter } from './entry-sorter.ts';
 import { ExpiryQueue } from './expiry-queue.ts';
 import { finish, hashKey, mix } from './hash.ts';
-import { hasUnindexedRow, type IndexContent, type IndexContext, TableIndex, type Undo } from './indexes.ts';
-import { KeyCheck } from './key-check.ts';
+import {
+  hasUnindexedRow,
+  type IndexContent,
+  type IndexContext,
+  type RowChange,
+  TableIndex,
+  type Undo,
+} from './indexes.ts';
+import { type CheckContext, KeyChecks } from './key-checks.ts';
+import { MisplacedRows } from './misplaced-rows.ts';
+import { unreadableIndex } from './mistakes.ts';
 import { Readers, type ReadLog } from './readers.ts';
 import { decodeRow } from './row-reader.ts';
 import { type Encoded, encodeRow, hashOf, ROW_BYTES_MAX } from './row-writer.ts';
@@ -19,6 +28,9 @@ export interface Keys {
   readonly expiryOf?: (row: Encoded) => number;
 }
 
+/** A cell is a table whose only row is a list of its value. */
+export const CELL: Keys = { key: () => 0, indexes: {} };
+
 /** All that a table holds. */
 export interface Content {
   /** Maps sort keys to encoded rows. */
@@ -26,6 +38,8 @@ export interface Content {
   readonly indexes: readonly IndexContent[];
   /** Null unless the table has `expiryOf`. */
   readonly expiries: ExpiryQueue | null;
+  /** Null until the table has such a row. */
+  misplaced: MisplacedRows | null;
   /**
    * The sum of the rows' hashes, as a signed 32-bit integer. It does not depend on the order of the writes.
    */
@@ -47,7 +61,7 @@ export interface TableLoader {
 }
 
 /** The state that the tables of one database share. */
-export interface Shared extends IndexContext {
+export interface Shared extends IndexContext, CheckContext {
   /** Gets every write, while handlers or migrations run on the leader. */
   journal: { push(write: Write): void } | null;
   rowsRead: number;
@@ -67,17 +81,22 @@ const EXPIRY_BYTES = 24;
 /** Holds the rows of one table or cell, and keeps its indexes and its hash in step with them. */
 export class Store {
   readonly name: string;
-  readonly keyCheck: KeyCheck;
+  readonly isInternal: boolean;
+  readonly checks: KeyChecks;
   content: Content;
   readonly #keys: Keys;
+  /** False for a cell, and for a table that is internal or that this code does not declare. */
+  readonly #hasUsersKeys: boolean;
   readonly #indexes: readonly TableIndex[];
   readonly #shared: Shared;
   readonly #readers = new Readers();
 
   constructor(name: string, keys: Keys, shared: Shared) {
     this.#shared = shared;
-    this.keyCheck = new KeyCheck((row) => keys.key(row));
     this.name = name;
+    this.isInternal = name.startsWith('#');
+    this.#hasUsersKeys = !this.isInternal && keys !== CELL;
+    this.checks = new KeyChecks(this, shared);
     this.#keys = keys;
     this.#indexes = Object.keys(keys.indexes).map(
       (index) => new TableIndex({ table: name, name: index }, keys.indexes, shared),
@@ -89,8 +108,13 @@ export class Store {
     return this.content.rows.size;
   }
 
-  get isInternal(): boolean {
-    return this.name.startsWith('#');
+  /**
+   * Whether the mistakes of mistakes.ts are errors now. A replayed handler must run as it first did, and as it does on a replica
+   * of another release. A query is never replayed.
+   */
+  get isStrict(): boolean {
+    const { trustsLog, journal, mode } = this.#shared;
+    return this.#hasUsersKeys && (trustsLog || journal !== null || mode === 'reading');
   }
 
   /** An estimate. The indexes share the strings of the rows. */
@@ -99,9 +123,10 @@ export class Store {
     return rows.keyBytes + rows.valueBytes + ROW_OVERHEAD_BYTES * rows.size + this.indexBytes;
   }
 
-  /** The part of `memoryBytes` that the indexes and the expiries take. */
+  /** The part of `memoryBytes` that is not the rows themselves. */
   get indexBytes(): number {
     let bytes = this.content.expiries === null ? 0 : EXPIRY_BYTES * this.size;
+    bytes += this.content.misplaced?.memoryBytes ?? 0;
     for (const { entries } of this.content.indexes) bytes += entries.keyBytes + STRING_BYTES * entries.size;
     return bytes;
   }
@@ -113,9 +138,15 @@ export class Store {
 
   /** Returns a copy that later writes do not affect, in a time that does not depend on the number of rows. */
   freeze(): Content {
-    const { rows, indexes, expiries, hash } = this.content;
+    const { rows, indexes, expiries, misplaced, hash } = this.content;
     const copies = indexes.map(({ entries, duplicates }) => ({ entries: entries.clone(), duplicates }));
-    return { rows: rows.clone(), indexes: copies, expiries: expiries?.clone() ?? null, hash };
+    return {
+      rows: rows.clone(),
+      indexes: copies,
+      expiries: expiries?.clone() ?? null,
+      misplaced: misplaced?.clone() ?? null,
+      hash,
+    };
   }
 
   /** @throws CommandRefused if `key` is not a key. */
@@ -130,6 +161,7 @@ export class Store {
     const row = this.content.rows.get(text);
     this.#shared.reads?.addKey(this.#readers, text);
     this.#shared.rowsRead += 1;
+    if (row === undefined) this.checks.onMiss(key, text);
     return row === undefined ? undefined : decodeRow(row);
   }
 
@@ -156,10 +188,7 @@ export class Store {
     // This is no refusal, because other replicas may run code that has the index.
     if (content === undefined) throw new TypeError(`the table ${this.name} has no index ${String(index)}`);
     // A list would silently lack that row.
-    if (this.#shared.trustsLog && !this.isInternal && hasUnindexedRow(content))
-      throw new TypeError(
-        `the index ${this.name}.${index} cannot be read, because it fails for a stored row`,
-      );
+    if (this.isStrict && hasUnindexedRow(content)) throw new TypeError(unreadableIndex(this.name, index));
     return content.entries;
   }
 
@@ -168,13 +197,17 @@ export class Store {
    *
    * @param row - A result of `asRow` or of decoding. Its key is then the one that a restore computes.
    * @throws CommandRefused if the row or its key is too large, its key is invalid, or a unique index has its key.
+   * @throws TypeError if the row would repeat or replace another by mistake.
    */
   put(row: unknown, undo: Undo | null): void {
     const encoded = this.encode(row);
-    const key = this.keyOf(row);
+    const given = this.#keys.key(row as never);
+    const key = this.#storedKeyOf(given);
     // Only the leader checks, because a replica's code must not decide whether it takes a row.
-    if (this.#shared.journal !== null)
+    if (this.#shared.journal !== null && this.#hasUsersKeys) {
+      this.checks.onPut(given, key);
       for (const [at, index] of this.#indexes.entries()) index.checkUnique(this.#indexAt(at), row, key);
+    }
     this.write(key, encoded, undo);
   }
 
@@ -187,9 +220,7 @@ export class Store {
 
   /** Returns the sort key of a row. @throws CommandRefused if that is invalid or too large. */
   keyOf(row: unknown): string {
-    const key = this.sortKeyOf(this.#keys.key(row as never));
-    if (key.length <= KEY_BYTES_MAX) return key;
-    throw invalidValue(`${this.name}.key`, `has more than ${KEY_BYTES_MAX} bytes`);
+    return this.#storedKeyOf(this.#keys.key(row as never));
   }
 
   /** Returns the functions that fill this table, which must be empty, from a snapshot. No query may run until they have finished. */
@@ -198,7 +229,7 @@ export class Store {
     const { expiryOf } = this.#keys;
     const indexes = this.#indexes.map((index, at) => ({ index, at, sorter: new EntrySorter() }));
     return {
-      add(key, encoded, row) {
+      add: (key, encoded, row) => {
         content.rows.swap(key, encoded);
         content.hash = (content.hash + hashRow(hashKey(key), encoded)) | 0;
         if (expiryOf !== undefined) content.expiries?.add(expiryOf(encoded), key);
@@ -206,6 +237,7 @@ export class Store {
           const entry = index.restoredEntryOf(row, key);
           if (entry !== null) sorter.add({ entry, row: encoded, keyLength: key.length });
         }
+        if (this.#shared.trustsLog && this.#hasUsersKeys) this.#noteIfMisplaced(key, row);
       },
       *fillIndexes() {
         for (const { index, at, sorter } of indexes)
@@ -218,7 +250,10 @@ export class Store {
   }
 
   delete(key: unknown, undo: Undo | null): boolean {
-    return this.write(this.sortKeyOf(key), undefined, undo);
+    const text = this.sortKeyOf(key);
+    const hadRow = this.write(text, undefined, undo);
+    if (!hadRow) this.checks.onMiss(key, text);
+    return hadRow;
   }
 
   clear(undo: Undo | null): void {
@@ -242,7 +277,7 @@ export class Store {
     const { treeEntriesMax } = this.#shared;
     const indexes = this.#indexes.map(() => ({ entries: new Tree(treeEntriesMax), duplicates: 0 }));
     const expiries = this.#keys.expiryOf === undefined ? null : new ExpiryQueue(treeEntriesMax);
-    return { rows: new Tree(treeEntriesMax), indexes, expiries, hash: 0 };
+    return { rows: new Tree(treeEntriesMax), indexes, expiries, misplaced: null, hash: 0 };
   }
 
   /** Stores or deletes a row under a sort key, and returns whether that key had a row. */
@@ -271,7 +306,12 @@ export class Store {
       content.hash = hash;
     });
     this.#shared.journal?.push({ store: this, key, row: encoded });
-    if (indexes.length > 0) this.#reindex(key, before, encoded, undo);
+    content.misplaced?.delete(key, undo);
+    // The leader that wrote a row from the log may have had another key function.
+    const isLogged = this.#hasUsersKeys && this.#shared.trustsLog && this.#shared.journal === null;
+    const row = encoded !== undefined && (isLogged || indexes.length > 0) ? decodeRow(encoded) : undefined;
+    if (indexes.length > 0) this.#reindex({ key, oldRow: before && decodeRow(before), row, encoded }, undo);
+    if (isLogged && row !== undefined) this.#noteIfMisplaced(key, row);
     if (expiries !== null) {
       this.#requeue(expiries, key, before, encoded);
       undo?.push(() => this.#requeue(expiries, key, encoded, before));
@@ -280,8 +320,7 @@ export class Store {
   }
 
   /** The functions of the indexes get the same decoded row when it is added and when it is removed. */
-  #reindex(key: string, before: Encoded | undefined, encoded: Encoded | undefined, undo: Undo | null): void {
-    const change = { key, oldRow: before && decodeRow(before), row: encoded && decodeRow(encoded), encoded };
+  #reindex(change: RowChange, undo: Undo | null): void {
     for (const [at, index] of this.#indexes.entries()) index.update(this.#indexAt(at), change, undo);
   }
 
@@ -289,6 +328,25 @@ export class Store {
     const { expiryOf } = this.#keys as Required<Keys>;
     if (from !== undefined) expiries.delete(expiryOf(from), key);
     if (to !== undefined) expiries.add(expiryOf(to), key);
+  }
+
+  #storedKeyOf(given: unknown): string {
+    const key = this.sortKeyOf(given);
+    if (key.length <= KEY_BYTES_MAX) return key;
+    throw invalidValue(`${this.name}.key`, `has more than ${KEY_BYTES_MAX} bytes`);
+  }
+
+  #noteIfMisplaced(key: string, row: unknown): void {
+    let computed = '';
+    try {
+      computed = sortKey(this.#keys.key(row as never)) ?? '';
+    } catch {
+      // Such a row has no key under this code, so no call can miss it.
+    }
+    if (computed === key) return;
+    this.content.misplaced ??= new MisplacedRows();
+    this.content.misplaced.add(key, computed);
+    if (computed !== '') this.#readers.onWrite(computed);
   }
 
   #indexAt(position: number): IndexContent {

@@ -63,12 +63,14 @@ export class TableDraft implements Draft {
   readonly #inputs: InputChecks;
   readonly #awaited = new AwaitedInputs((bytes) => this.#checkAhead(bytes));
   #writes: Write[] = [];
+  /** The size of the writes that precede the handler's, which do not count toward its limit. */
+  #ownBytes = 0;
 
   constructor(applied: Handlers, context: DraftContext) {
     this.#applied = applied.database;
     this.#context = context;
     this.#inputs = applied.inputs;
-    this.#handlers = new Handlers(applied.plan, applied.slips);
+    this.#handlers = new Handlers(applied.plan);
     this.#database = this.#handlers.database;
     this.#retries = new TimerRetries(this.#database);
     this.#parts = this.#database.storeOrUndeclared(PARTS_TABLE);
@@ -85,6 +87,11 @@ export class TableDraft implements Draft {
 
   digest(): string {
     return digestOf(this.#database);
+  }
+
+  cleanupTimer(): string | undefined {
+    const isDue = this.#parts.size > 0 || this.#database.cursors.isBehind(this.#context.releases());
+    return isDue ? EXPIRY_TIMER : undefined;
   }
 
   get mayAwaitSchemas(): boolean {
@@ -186,6 +193,8 @@ export class TableDraft implements Draft {
     this.#database.shared.rowsRead = 0;
     // The parts of a migration belong to the activation that directly follows them, so these are a deposed leader's.
     if (this.#parts.size > 0) this.#parts.clear(null);
+    this.#database.cursors.follow(this.#context.releases(), this.#context.newSecret);
+    this.#ownBytes = this.#writes.length === 0 ? 0 : encodeWrites(this.#writes).length;
   }
 
   /** Any process may have sent the bytes. */
@@ -212,7 +221,7 @@ export class TableDraft implements Draft {
         for (const change of this.#meta.changes) if (!isEvent(change)) this.#retries.forget(change[0]);
         const entry = this.#encode(head, outcome);
         // The expiry of records has a bound of its own, and must proceed under any limit.
-        if (entry.length <= entryBytesMax || head.handler === EXPIRY_TIMER) return entry;
+        if (entry.length - this.#ownBytes <= entryBytesMax || head.handler === EXPIRY_TIMER) return entry;
         if (head.handler === CORRECTION || head.handler === IMPORT)
           throw new RangeError(
             `it takes ${entry.length} bytes, more than commandBytesMax (${entryBytesMax})`,

@@ -79,7 +79,6 @@ class WriteApplier {
     if (name !== '' || this.#store === null) this.#store = this.#database.storeOrUndeclared(name);
     if (key === '') this.#store.clear(null);
     else this.#store.write(key, row === '' ? undefined : row, null);
-    if (row !== '') this.#store.keyCheck.sample(key, row);
   }
 }
 

@@ -1,6 +1,8 @@
+import { CELL_KEY } from '../admin/selection.ts';
 import type { Handlers } from '../handlers.ts';
 import { type Plan, uniqueIndexesOf } from '../plan.ts';
 import { hasUnindexedRow } from '../tables/indexes.ts';
+import { unreadableIndex } from '../tables/mistakes.ts';
 import type { Store } from '../tables/store.ts';
 
 /** Returns the warnings of a cluster whose code has the option, but whose log still holds commands. */
@@ -16,7 +18,13 @@ export function tableWarnings({ plan, database }: Handlers): string[] {
   return database
     .filled()
     .filter(({ isInternal }) => !isInternal)
-    .flatMap((store) => (plan.tables.has(store.name) ? disagreementsOf(store) : undeclared(store)));
+    .flatMap((store) => (isDeclared(plan, store) ? disagreementsOf(store) : undeclared(store)));
+}
+
+/** A cell that has taken the name of a table does not read its rows. */
+function isDeclared({ tables }: Plan, { name, size, content }: Store): boolean {
+  const kind = tables.get(name)?.kind;
+  return kind === 'cell' ? size === 1 && content.rows.get(CELL_KEY) !== undefined : kind === 'table';
 }
 
 function undeclared({ name }: Store): string {
@@ -27,22 +35,16 @@ function undeclared({ name }: Store): string {
 }
 
 function disagreementsOf(store: Store): string[] {
-  const warnings = store
-    .indexesWhere(hasUnindexedRow)
-    .map(
-      (index) =>
-        `the index ${store.name}.${index} cannot be read, because it throws for a stored row, or gives one row two keys. ` +
-        'Deploy an index that depends only on the row, and returns undefined for a row that it cannot take',
-    );
+  const warnings = store.indexesWhere(hasUnindexedRow).map((index) => unreadableIndex(store.name, index));
   for (const index of store.indexesWhere(({ duplicates }) => duplicates > 0))
     warnings.push(
       `the unique index ${store.name}.${index} has rows with equal keys, which code without that index wrote. They stay ` +
         'usable, and no further row can gain their key. Correct or delete them with `kontiki rows` or a migration',
     );
-  if (store.keyCheck.hasMisplacedRow(store.content.rows))
+  if (store.content.misplaced?.size)
     warnings.push(
-      `the table ${store.name} gives stored rows other keys than they have, so \`get\` misses them, and \`put\` adds a second ` +
-        'row. Go back to its earlier key, and migrate the rows to a new table',
+      `the table ${store.name} gives stored rows other keys than they have, so a call that would miss or repeat one of them ` +
+        'fails. Go back to its earlier key, or let a migration delete each row under that key and put it again',
     );
   return warnings;
 }

@@ -29,11 +29,10 @@ export interface EvaluationHooks {
   migrationProgress(): MigrationProgress | null;
   /** Counts the rows of the latest trial that has succeeded. */
   triedRows(): TriedRows;
-  /**
-   * Names a timer that may fire at any time, if the state holds such records. A new leader fires it, because its entry
-   * deletes the records that no activation has followed.
-   */
-  cleanupTimer(): string | undefined;
+  /** Whether the applied state holds such records. A new leader deletes them, because no activation will follow them. */
+  hasParts(): boolean;
+  /** Whether the form of the applied state's cursors does not suit the members' releases, and should not wait for a command. */
+  areCursorsBehind(releases: Releases): boolean;
   /** @param bytesMax - Returns the memory that the writes of a trial may take. */
   limitMigrations(bytesMax: () => number): void;
   /** @param heapMax - Returns the heap that one decoded row may take. */
@@ -65,6 +64,8 @@ export interface Draft {
   readonly dates: PendingDates;
   /** Makes the copy equal to the applied state, in constant time. */
   reset(): void;
+  /** Names a timer that may fire at any time, while `hasParts` or `areCursorsBehind` holds for the copy. Any entry ends both. */
+  cleanupTimer(): string | undefined;
   /** Decodes a call and runs its schema, without changing the copy. Returns null if the call must first pass `prepare`. */
   open(call: Uint8Array, isInSession: boolean): OpenedCall | null;
   /** Whether `open` can return null. It becomes true when that first happens, at the latest. */
@@ -117,11 +118,17 @@ export interface DraftContext {
   /** The last sequence of each declared stream. */
   readonly sequences: Map<string, number>;
   newStamp(): Stamp;
+  /** Returns 256 random bits as text, which no handler sees. */
+  readonly newSecret: () => string;
+  releases(): Releases;
   /** How much longer a timer that is set now must wait, because the log's time is behind. */
   lagMs(): number;
   /** Returns null unless a member is short of memory. */
   shortage(): Shortage | null;
 }
+
+/** What the members have reported in their current boots. It is unknown if one has not reported, and no other runs the previous release. */
+export type Releases = 'all-current' | 'some-previous' | 'unknown';
 
 export interface Shortage {
   readonly message: string;

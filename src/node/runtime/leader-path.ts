@@ -58,6 +58,12 @@ export function buildLeaderPath(parts: PathParts, boot: PathBoot): LeaderPath {
     actions,
     evaluation?.turns ?? stampKeeper,
   );
+  if (evaluation !== undefined)
+    boot.releases.onReport(() => {
+      if (core.state.role !== 'leader' || !evaluation.turns.needsRecord) return;
+      actions.schedule(time);
+      actions.wake();
+    });
   const stages = new LeaderStages({
     agreement,
     admission: evaluation?.turns ?? boot.pluginAdmission,

@@ -133,6 +133,7 @@ export class RunningBoot {
       actions,
       agreement,
       memory: this.memory,
+      releases: this.releases,
       stampKeeper,
       pluginAdmission: this.plugin?.admission,
     });

@@ -43,7 +43,12 @@ async function record() {
     timers: new TimerTable(),
     sequences: new Map([['news', 0]]),
   };
-  const draft = replica.internals.evaluation.draft({ ...context, lagMs: () => 0, shortage: () => null });
+  const draft = replica.internals.evaluation.draft({
+    ...context,
+    lagMs: () => 0,
+    shortage: () => null,
+    releases: () => 'unknown',
+  });
   draft.reset();
   const calls = [
     ['put', { id: 1 }],
@@ -126,6 +131,7 @@ it('a timer with a date is written as in its golden file, and comes back from th
     entryBytesMax: 1000,
     timers: new TimerTable(),
     shortage: () => null,
+    releases: () => 'unknown',
   });
   draft.reset();
   const { entry } = draft.open(replica.encode('later', ['bump', 'é', new Date(2e12)]), false)(1);

@@ -60,7 +60,7 @@ describe('a timer', () => {
           for (let id = from; id < from + 500; id += 1) meta.timers.set('mail', `${id}`, new Date(dateMs));
         },
       },
-      timers: { ...timers, mail: (db, id) => void db.items.put({ id, text: text.slice(0, 500) }) },
+      timers: { ...timers, mail: (db, id) => void db.items.put({ id: `m${id}`, text: text.slice(0, 500) }) },
       queries: { size: (db) => db.items.size },
     });
     return withCluster(dated, async (cluster) => {

@@ -22,11 +22,17 @@ describe.each(['writes', 'commands'])('with replicate: %s', (replicate) => {
   it.each([
     ['a timestamp', (now) => now + 500, 1],
     ['a delay', () => 500, 0],
-  ])('underFaults and simulate warn only of a timestamp: %s', async (_, delayOf, count) => {
+  ])('underFaults and simulate report only a timestamp: %s', async (_, delayOf, count) => {
     const stateMachine = reminders(delayOf);
     const script = async (cluster) => void (await stateMachine.bind(cluster.client()).remind(1));
-    expect(timestampWarnings(await underFaults({ stateMachine, ...generators }))).toHaveLength(count);
-    expect(timestampWarnings(await simulate({ stateMachine, runs: 1 }, script))).toHaveLength(count);
+    const tests = [
+      () => underFaults({ stateMachine, ...generators }),
+      () => simulate({ stateMachine, runs: 1 }, script),
+    ];
+    for (const test of tests) {
+      if (replicate === 'writes' && count > 0) await expect(test()).rejects.toThrow('looks like a timestamp');
+      else expect(timestampWarnings(await test())).toHaveLength(count);
+    }
   });
 
   it('underFaults fails for a loop that outlives its migration', async () => {

@@ -35,6 +35,12 @@ duration: 6s
 cluster: {${CLUSTER}}
 workload: {${WORKLOAD}, definition: {replicate: writes, tree-entries: 3}}
 timeline: [{at: 1s, for: 1s, clock: {on: all, offset: 2s}}, {at: 4s, transfer-leadership: one follower}]`,
+  // Each leader may have another edition of the code.
+  editions: `
+duration: 8s
+cluster: {${CLUSTER}}
+workload: {${WORKLOAD}, definition: {replicate: writes}}
+timeline: [{at: 2s, transfer-leadership: n1}, {at: 4s, transfer-leadership: n2}, {at: 6s, transfer-leadership: n3}]`,
   corrections: `
 duration: 6s
 cluster: {${CLUSTER}}
@@ -77,6 +83,8 @@ const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
   'unique-index-refuses-its-holder': ['tables', WRONG_DRAFT],
   'unique-index-is-not-checked': ['tables', WRONG_DRAFT],
   'page-repeats-its-cursor': ['tables', WRONG_DRAFT],
+  'changed-key-is-not-noticed': ['editions', WRONG_DRAFT],
+  'cursor-secret-changes': ['editions', WRONG_DRAFT],
   'date-fires-early': ['tables', /the timer alarm/],
   'date-leaves-the-delay': ['tables', /the timer alarm/],
   'migration-loses-its-timer': ['automatic', /the timer alarm:version 2, .* overdue/],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { closedLater, current } from '../libraries.ts';
+import { closedLater, current, withoutCursorSecret } from '../libraries.ts';
 import { fixtures, Recording } from '../recordings.ts';
 
 const warehouse = await import(`${fixtures}/0.7.0/warehouse.mjs`);
@@ -22,7 +22,7 @@ describe.for([
   { mode: 'writes', name: 'clinic', recordings: clinics, open: clinic.openClinic, ...clinic },
 ])('with `replicate: $mode`', ({ name, recordings, open, retryRound }) => {
   async function expectToOpen(directory: string, expected: Record<string, object>): Promise<void> {
-    const { node, applied, contents } = await open(current, directory);
+    const { node, applied, contents } = await open(withoutCursorSecret, directory);
     closedLater(node);
     const opened = await contents();
     expect(applied).toEqual(expected.applied);
@@ -55,7 +55,10 @@ describe.for(catalogues)("the imports and a migration's timers of $release", (re
   const { recorded } = recording;
 
   it('replay with the recorded digests', async () => {
-    const { node, digests, contents } = await openCatalogue(current, recording.copyOf('catalogue-log'));
+    const { node, digests, contents } = await openCatalogue(
+      withoutCursorSecret,
+      recording.copyOf('catalogue-log'),
+    );
     closedLater(node);
     expect(await contents()).toEqual(recorded.contents);
     expect(digests).toEqual(recorded.digests);
@@ -63,7 +66,7 @@ describe.for(catalogues)("the imports and a migration's timers of $release", (re
 
   it('finish their conversion in a cluster that is restored from a backup', async () => {
     const directory = await recording.restore('catalogue.backup');
-    const { node, digests, contents } = await openCatalogue(current, directory);
+    const { node, digests, contents } = await openCatalogue(withoutCursorSecret, directory);
     closedLater(node);
     expect(await contents()).toEqual(recorded.contents);
     expect(Object.values(digests)).toEqual(Object.values(recorded.digests).slice(-2));
@@ -84,8 +87,11 @@ describe.for(Recording.since('0.11.0', 'bookmarks'))(
         source === 'backup' ? await recording.restore(`${mode}.backup`) : recording.copyOf(mode);
       const { node, desk, outcomes, contents } = await openBookmarks(current, directory, mode);
       closedLater(node);
-      expect(await contents()).toEqual(recorded.contents);
-      expect(outcomes).toEqual(source === 'backup' ? {} : recorded.outcomes);
+      // With writes, the leader appends one entry with the secret of the cursors, which adds a line to the digest.
+      const opened = await contents();
+      expect({ ...opened, digest: opened.digest.replace(/#cursors .*\n/, '') }).toEqual(recorded.contents);
+      const replayed = Object.entries(outcomes).slice(0, mode === 'writes' ? -1 : undefined);
+      expect(Object.fromEntries(replayed)).toEqual(source === 'backup' ? {} : recorded.outcomes);
 
       // The stored idempotency records answer the first two rounds, and the third turns a page.
       expect([await turnRound(desk, 1), await turnRound(desk, 2)]).toEqual(recorded.pages);

@@ -18,6 +18,8 @@ import {
 import { CONVERTING_COMMANDS, converted } from './ledger-schema.ts';
 import { correctModel, importIntoModel } from './row-operator.ts';
 
+const PLAIN_CURSOR_LENGTH_MAX = 50;
+
 /**
  * The ledger on a replica with `replicate: 'writes'`. For each entry, the model repeats the leader's handler on the
  * committed state. The applied writes must have the same result, and the digest that the leader's draft had.
@@ -34,7 +36,11 @@ export class CheckedWrites extends CheckedLedger {
     const plain = ledgerOptions(versions, checker.idempotencyMs);
     const isEdited = runs.random.chance(500);
     const ofMachine: DrawSource = { draw: null, bonusOf: () => runs.random.integer(0, 1000) };
-    const ofModel: DrawSource = { draw: null, bonusOf: (version) => this.#bonusOf(version) ?? -1 };
+    const ofModel: DrawSource = {
+      draw: null,
+      isModel: true,
+      bonusOf: (version) => this.#bonusOf(version) ?? -1,
+    };
     super(versions, checker, {
       machine: erraticOptions(plain, isEdited, ofMachine),
       model: erraticOptions(plain, true, ofModel),
@@ -88,8 +94,16 @@ export class CheckedWrites extends CheckedLedger {
         this.expect(what, outcomeOf(passOn), expected);
         this.expect(`the events of ${what}`, emitted, this.model.emitted);
         this.compareTables(what);
+        this.#checkCursors(run, what);
       },
     );
+  }
+
+  #checkCursors({ releases }: HandlerRun, after: string): void {
+    const { cursor } = (this.internals.database.tables as ErraticDb).guests.page({ limit: 1 });
+    if (cursor === null || releases === 'unknown') return;
+    const isEncrypted = cursor.length > PLAIN_CURSOR_LENGTH_MAX;
+    this.expect(`after ${after}, whether cursors are encrypted`, isEncrypted, releases === 'all-current');
   }
 
   /** Runs the handler on the model. Returns the outcome of its entry, or null for a timer that is not due. */

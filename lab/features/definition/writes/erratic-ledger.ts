@@ -6,6 +6,7 @@ import type { MigrationMeta } from '../../../../src/definition/migration-meta.ts
 import { stream, type Tables, table, unique } from '../../../../src/definition/tables/declarations.ts';
 import { type LedgerOptions, paddingOf, type Transfer } from '../ledger.ts';
 import { PlannedFailure } from '../plain-model.ts';
+import { type CarelessDb, carelessTables, useTags } from './careless-keys.ts';
 import { CONVERTING_COMMANDS, transferSchema } from './ledger-schema.ts';
 
 /** The choices of one run of a handler. The model repeats the run from them. */
@@ -22,6 +23,7 @@ export interface Draw {
 export interface DrawSource {
   /** Null while the cluster replicates commands. The handlers are then those of the plain ledger. */
   draw: Draw | null;
+  readonly isModel?: boolean;
   bonusOf(version: number): number;
 }
 
@@ -36,6 +38,7 @@ const PADDING_LENGTH = 34_000;
 export const GUESTS = 13;
 export const SEATS = 17;
 const ALARMS = 3;
+const TIMESTAMP_MS = Date.UTC(2027, 0, 1);
 
 export interface Guest {
   id: number;
@@ -52,7 +55,7 @@ const newTables = {
   guests: table((guest: Guest) => guest.id, { seat: unique((guest) => guest.seat) }),
 };
 
-export type ErraticDb = Tables<typeof tables & typeof newTables>;
+export type ErraticDb = Tables<typeof tables & typeof newTables> & CarelessDb;
 type Handler = (db: ErraticDb, input: never, meta: AnyHandlerMeta) => unknown;
 
 export function erraticOptions(plain: LedgerOptions, isEdited: boolean, source: DrawSource): LedgerOptions {
@@ -72,7 +75,12 @@ export function erraticOptions(plain: LedgerOptions, isEdited: boolean, source: 
     ...plain,
     replicate: 'writes',
     inputs: Object.fromEntries(CONVERTING_COMMANDS.map((name) => [name, transferSchema])),
-    tables: { ...plain.tables, ...tables, ...(isEdited && newTables) },
+    tables: {
+      ...plain.tables,
+      ...tables,
+      ...carelessTables(isEdited, source.isModel === true),
+      ...(isEdited && newTables),
+    },
     events: { ...plain.events, ...(isEdited && { audited: stream({ historyEvents: 2 }) }) },
     commands: wrapAll({ ...plain.commands, ...(isEdited && { [NEW_COMMAND]: audit }) }),
     timers: wrapAll({ ...plain.timers, alarm }),
@@ -92,14 +100,31 @@ function erratic(handler: Handler, source: DrawSource): Handler {
     const amount = (db.notes.get('tips')?.amount ?? 0) + draw.tip * (draw.isEdited ? 2 : 1);
     db.notes.put({ id: 'tips', amount });
     const seating = moveGuest(db, { id: draw.tip % GUESTS, seat: amount % SEATS });
+    const page = turnPage(db);
     if (draw.tip % 2 === 0) changeAlarm(amount, meta);
     const result = handler(db, input, meta);
-    if (draw.ending === 'throws') throw new PlannedFailure('this handler has a bug');
+    const tag = useTags(db, amount, draw.isEdited, source.isModel === true);
+    if (draw.ending === 'throws') fail(meta, draw.tip > 80 && !source.isModel);
     if (draw.ending === 'writes-too-much')
       db.notes.put({ id: 'padding', amount, padding: 'x'.repeat(draw.entryBytesMax) });
     const padding = draw.hasLargeResult && { padding: paddingOf(amount) };
-    return { result: result ?? null, amount, seating, index: meta.index, time: meta.time, ...padding };
+    return {
+      result: result ?? null,
+      amount,
+      seating,
+      tag,
+      page,
+      index: meta.index,
+      time: meta.time,
+      ...padding,
+    };
   };
+}
+
+/** The model accepts any delay, so it always throws instead. */
+function fail({ timers }: AnyHandlerMeta, usesTimestamp: boolean): void {
+  if (!usesTimestamp) throw new PlannedFailure('this handler has a bug');
+  timers.set('alarm', '0', TIMESTAMP_MS);
 }
 
 /** Returns the reason of a refusal, or else the number of guests on that seat, and the second page of all guests. */
@@ -114,6 +139,13 @@ function moveGuest({ guests }: ErraticDb, guest: Guest): unknown {
   const range = { index: 'seat', reverse: guest.id % 2 === 0, limit: 2 } as const;
   const second = guests.page({ ...range, cursor: guests.page(range).cursor });
   return [guests.count({ index: 'seat', prefix: [guest.seat] }), ...second.rows.map(({ id }) => id)];
+}
+
+/** Continues from a cursor that an earlier handler has stored, often on another leader, or in the other form. */
+function turnPage({ guests, bookmark }: ErraticDb): number[] {
+  const { rows, cursor } = guests.page({ index: 'seat', limit: 1, cursor: bookmark.get() });
+  bookmark.set(cursor);
+  return rows.map(({ id }) => id);
 }
 
 /** The alarms are few, so dates and delays often replace each other. Some dates are in the past. */

@@ -34,6 +34,13 @@ export const writesFeature: Feature = {
       'a unique index refuses a row': 'if (entry !== null &&',
       'a unique index takes a duplicate from the log': 'content.duplicates += change;',
     },
+    'src/definition/tables/key-checks.js': {
+      'a call misses a row whose key function has changed': 'return changedKey;',
+      'a key misses only by its type': 'return mistypedKey;',
+    },
+    'src/definition/tables/cursor.js': {
+      'cursors become plain again': "return 'plain, reads encrypted';",
+    },
     'src/definition/admin/corrections.js': {
       'a row changes before its correction is confirmed': 'if (isChange &&',
     },

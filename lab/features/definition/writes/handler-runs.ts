@@ -6,10 +6,12 @@ import type {
   DraftContext,
   Evaluated,
   EvaluationHooks,
+  Releases,
   SplitEntry,
 } from '../../../../src/node/base/evaluation.ts';
 import type { Index, Term } from '../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../src/storage/library-format.ts';
+import { pick } from '../../../generators/families.ts';
 import { isForeignCommand } from '../../../workload/kv.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { Draw, DrawSource } from './erratic-ledger.ts';
@@ -22,6 +24,7 @@ export interface HandlerRun {
   readonly index: Index;
   readonly draw: Draw;
   readonly stamp: Stamp | undefined;
+  readonly releases: Releases;
   readonly digest: string;
 }
 
@@ -57,6 +60,7 @@ export const IN_SERVICE: Embedding = {
   wrap: (entry) => entry,
 };
 
+const RELEASES: readonly Releases[] = ['all-current', 'some-previous', 'unknown'];
 const UNKNOWN_FORMAT: number = 0;
 const FAILURES_PER_MILLE = { command: 100, timer: 200 };
 const codec = msgpackCodec<unknown>();
@@ -70,6 +74,8 @@ export class HandlerRuns {
   mayFail = true;
   /** Whether the run acts as if a member had release 0.11.0. Some leaders then know no call with an original input. */
   readonly hasOldRelease: boolean;
+  /** With `hasOldRelease`, this replaces the members' reports. It changes at random, as in upgrades that are taken back. */
+  #releases: Releases | null;
   readonly #runs: HandlerRun[] = [];
   readonly #embedding: Embedding;
 
@@ -77,6 +83,7 @@ export class HandlerRuns {
     this.#embedding = embedding;
     this.random = random;
     this.hasOldRelease = random.chance(250);
+    this.#releases = this.hasOldRelease ? 'some-previous' : null;
   }
 
   /** A split entry gets its result back, so that the model can check the bytes that the node keeps. */
@@ -92,6 +99,7 @@ export class HandlerRuns {
     return {
       ...inner,
       draft: (context) => this.#draftOf(inner, context, isEdited, source),
+      areCursorsBehind: (releases) => inner.areCursorsBehind(this.#releases ?? releases),
       split: (bytes) => this.#split(bytes),
       isEntryOf: (logged, command) => {
         const { unwrap } = this.#embedding;
@@ -123,14 +131,16 @@ export class HandlerRuns {
       stamp = context.newStamp();
       return stamp;
     };
-    const draft = inner.draft({ ...context, entryBytesMax, newStamp });
+    const releases = (): Releases => this.#releases ?? context.releases();
+    const draft = inner.draft({ ...context, entryBytesMax, newStamp, releases });
     const record = (cause: HandlerRun['cause'], index: Index, evaluate: () => Evaluated): Evaluated => {
       const draw = this.#draw(typeof cause === 'string' ? 'timer' : 'command', isEdited);
       source.draw = draw;
       const evaluated = evaluate();
       source.draw = null;
       const call: NumberedEntry = { run: this.#runs.length, entry: evaluated.entry };
-      this.#runs.push({ cause, index, draw, stamp, digest: draft.digest() });
+      this.#runs.push({ cause, index, draw, stamp, releases: releases(), digest: draft.digest() });
+      if (this.hasOldRelease && this.random.chance(50)) this.#releases = pick(this.random, RELEASES);
       return { ...evaluated, entry: codec.encode(wrap(call)) };
     };
     const isOldRelease = this.hasOldRelease && this.random.chance(400);
@@ -144,6 +154,7 @@ export class HandlerRuns {
       dates: draft.dates,
       reset: () => draft.reset(),
       digest: () => draft.digest(),
+      cleanupTimer: () => draft.cleanupTimer(),
       fire: (timer, index) => record(timer, index, () => draft.fire(timer, index)),
       correct: (call, index) =>
         record(call.request as GuestCorrection | GuestImport, index, () => draft.correct(call, index)),

@@ -137,6 +137,21 @@ export const writesMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'changed-key-is-not-noticed',
+    description: 'A leader stores a second row for a key that its code computes differently.',
+    file: 'src/definition/tables/key-checks.js',
+    edits: [{ find: 'misplaced?.belongsAt(key)', plant: 'false' }],
+  },
+  {
+    ...common,
+    name: 'cursor-secret-changes',
+    description:
+      'A leader draws a new secret when cursors change their form, so stored cursors become invalid.',
+    file: 'src/definition/tables/cursor.js',
+    edits: [{ find: 'this.#current()?.secret ?? newSecret()', plant: 'newSecret()' }],
+  },
+  {
+    ...common,
     name: 'date-fires-early',
     description: 'A leader keeps the latest reading of a wall clock that was set back.',
     file: DRAFT_STATE,

@@ -5,6 +5,7 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { FEATURE_OF_EVERY_MEMBER } from '../../../transport/previous-release.ts';
+import type { Releases } from '../../base/evaluation.ts';
 import type { Emit } from '../../base/events.ts';
 import type { BootService } from '../../base/service.ts';
 import type { Features } from './feature-report.ts';
@@ -63,6 +64,23 @@ export class ReleaseCheck implements BootService {
         return true;
     }
     return false;
+  }
+
+  /** Unlike `mayRunPrevious`, this assumes nothing about a silent member, so it suits a change of the replicated state. */
+  reported(): Releases {
+    let releases: Releases = 'all-current';
+    // This runs in every drain of a leader, for which `members` would allocate too much.
+    const { voters, outgoing, learners } = currentConfiguration(this.#state);
+    for (const member of voters.concat(outgoing, learners)) {
+      const report = this.#negotiation.reportOf(member);
+      if (report === null) releases = 'unknown';
+      else if (!report.features.has(FEATURE)) return 'some-previous';
+    }
+    return releases;
+  }
+
+  onReport(listener: () => void): void {
+    this.#negotiation.onReport(listener);
   }
 
   receive({ from, message }: Envelope): boolean {

@@ -54,8 +54,6 @@ export class DraftState {
   bytes = 0;
   /** See `Evaluated.isTorn`. */
   isTorn = false;
-  /** See `EvaluationHooks.cleanupTimer`. Any entry of a handler makes it needless. */
-  #cleanupTimer: string | undefined;
   readonly #sessions: SessionTable;
   readonly #timers: TimerTable;
   readonly #draft: Draft;
@@ -88,7 +86,6 @@ export class DraftState {
     this.#clock = source.clock;
     this.#reports = source.reports;
     this.#draft = source.hooks.draft({ ...source.context, timers, sequences });
-    this.#cleanupTimer = source.hooks.cleanupTimer();
     this.reset();
   }
 
@@ -100,7 +97,8 @@ export class DraftState {
   /** Returns the timer that has been due for the longest time, so that neither dates nor delays hold up the other kind. */
   dueTimer(): Timer | undefined {
     if (this.isTorn) return undefined;
-    if (this.#cleanupTimer !== undefined) return { name: this.#cleanupTimer, dueAt: this.#timers.timeMs };
+    const cleanup = this.#draft.cleanupTimer();
+    if (cleanup !== undefined) return { name: cleanup, dueAt: this.#timers.timeMs };
     const { dates } = this.#draft;
     const delayed = this.#timers.untilNextMs === 0 ? this.#timers.first : undefined;
     const lateMs = dates.size === 0 ? -1 : Math.floor(this.#clock.wall()) - dates.nextDateMs();
@@ -189,7 +187,6 @@ export class DraftState {
 
   #entryOf({ entry, isTorn = false }: Evaluated): Uint8Array {
     this.isTorn ||= isTorn;
-    this.#cleanupTimer = undefined;
     return entry;
   }
 

@@ -7,10 +7,11 @@ import type { CommandProposal, Proposal } from '../../../raft/log/proposal.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { FIRINGS_MAX, parseTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
 import type { BootActions } from '../../base/boot.ts';
-import type { EvaluationHooks, Shortage } from '../../base/evaluation.ts';
+import type { EvaluationHooks, Releases, Shortage } from '../../base/evaluation.ts';
 import type { Instruments } from '../../base/instruments.ts';
 import type { Timer as DueTimer } from '../../base/timed-hooks.ts';
 import type { MemoryGuard } from '../../peers/memory/memory-guard.ts';
+import type { ReleaseCheck } from '../../peers/negotiation/release-check.ts';
 import type { VersionAgreement } from '../../peers/versions/version-agreement.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
@@ -39,6 +40,7 @@ export interface EvaluatorBoot {
   readonly actions: BootActions;
   readonly agreement: Pick<VersionAgreement, 'foreignIndex'>;
   readonly memory: MemoryGuard | null;
+  readonly releases: Pick<ReleaseCheck, 'reported' | 'onReport'>;
   readonly reports: HandlerReports;
   /** Takes the proposals while the cluster still replicates commands. */
   readonly replayed: Appender;
@@ -79,7 +81,9 @@ export class Evaluator implements Appender {
   #isCopying = false;
   /** When this leader last appended a time record. */
   #recordedAt = 0;
+  /** Both are read once for each batch. */
   #shortage: Shortage | null = null;
+  #releases: Releases = 'unknown';
 
   constructor(hooks: EvaluationHooks, parts: EvaluatorParts, boot: EvaluatorBoot) {
     this.slices = new Slices(boot.clock);
@@ -98,6 +102,11 @@ export class Evaluator implements Appender {
   /** Whether a time record would fire a timer now. */
   get hasDueTimer(): boolean {
     return this.#nextTimer() !== undefined;
+  }
+
+  /** An idle cluster has no other entry in which its cursors could follow the members' releases. */
+  get needsRecord(): boolean {
+    return this.#hooks.areCursorsBehind(this.#boot.releases.reported());
   }
 
   /**
@@ -140,6 +149,7 @@ export class Evaluator implements Appender {
     if (!admitted.accepted || draft === null) return admitted;
 
     this.#shortage = memory?.shortage() ?? null;
+    this.#releases = this.#boot.releases.reported();
     this.#limitDraft();
     this.#resetTimer.startIfIdle(RESET_AFTER_MS, this.#resetIfIdle);
     reports.begin();
@@ -268,6 +278,8 @@ export class Evaluator implements Appender {
       // Every timer already waits one step longer than its delay, and a record leaves out up to 1 ms (see `TimeKeeper`).
       lagMs: () => Math.max(0, Math.ceil(clock.now() - this.#recordedAt) + 1 - TIME_STEP_MS),
       shortage: () => this.#shortage,
+      releases: () => this.#releases,
+      newSecret: () => newStamp(settings).seed,
     };
     return { hooks: this.#hooks, sessions: sessions.applied, timed, clock, reports, context };
   }

@@ -88,6 +88,10 @@ export class MemberTurns implements BootService, AdmissionStage, Appender {
     return result;
   };
 
+  get needsRecord(): boolean {
+    return this.#parts.evaluator.needsRecord;
+  }
+
   wantsRecord(now: number): boolean {
     return this.#parts.evaluator.wantsRecord(now);
   }

@@ -16,6 +16,8 @@ export interface Appender {
   readonly isExtending?: boolean;
   /** Whether the next proposals need a time record before them, even if `TimeKeeper` has counted less than a step. */
   wantsRecord?(now: number): boolean;
+  /** Whether a time record is needed at once, even if no proposal arrives. */
+  readonly needsRecord?: boolean;
 }
 
 /** The rest of a forwarded batch, of which the leader has appended the beginning. */

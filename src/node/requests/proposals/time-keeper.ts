@@ -171,7 +171,7 @@ export class TimeKeeper implements BootService {
       return null;
     const isPaused = now >= this.#refusedAt && now < this.#refusedAt + RETRY_MS;
     const earliest = isPaused ? this.#refusedAt + RETRY_MS : now;
-    if (this.#untilDateMs() <= 0) return earliest;
+    if (this.#untilDateMs() <= 0 || this.#appender?.needsRecord) return earliest;
     const isFirst = this.#recordTerm !== hardState.term;
     const remainingMs = this.#timed.timers.untilNextMs;
     if (

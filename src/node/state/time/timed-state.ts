@@ -91,7 +91,7 @@ export class TimedState {
 
   /** Whether a deposed leader has left the parts of a migration, which the first timer of a new leader deletes. */
   get needsCleanup(): boolean {
-    return this.#evaluation?.cleanupTimer() !== undefined;
+    return this.#evaluation?.hasParts() === true;
   }
 
   /** Whether the settings in the tables are those that this replica would record as the leader. */

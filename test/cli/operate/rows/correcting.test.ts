@@ -97,11 +97,11 @@ it('a unique index refuses a correction, also if its key is taken at the last mo
 
 it('a row with an edited key is announced as a new one, and the old one can be deleted', () =>
   withRows(async ({ api, correct, rows }) => {
-    await api.put({ id: '1' });
+    await api.put({ id: '01' });
     expect((await correct(PUT)).out).toMatch(/will add the row 1 of items.*the old row stays/s);
-    const words = ['delete', 'items', '"1"'];
+    const words = ['delete', 'items', '"01"'];
     const confirm = phraseIn(await rows(words));
-    expect((await rows(words, { confirm })).out).toContain('before  {"id":"1"}\nDeleted');
+    expect((await rows(words, { confirm })).out).toContain('before  {"id":"01"}\nDeleted');
     expect(await api.items()).toEqual([{ id: 1, by: 'operator' }]);
     expect(await rows(words, { confirm })).toMatchObject({
       code: 1,

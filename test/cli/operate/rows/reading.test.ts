@@ -144,7 +144,7 @@ it('says what is missing while the cluster replicates commands', () =>
     async ({ cluster, rows }) => {
       expect(await rows([])).toMatchObject({
         code: 1,
-        err: expect.stringMatching(/'writes'`, which is not active.*lacks that option/),
+        err: expect.stringMatching(/'writes'`, which is not active.*has `replicate: 'commands'`/),
       });
       await deploy(cluster, shop({ versions: { 2: {} } }));
       expect((await rows(['put', 'total', '1'])).err).toMatch(/not active.*kontiki status/);

@@ -1,0 +1,143 @@
+import { table } from 'kontiki';
+import { expect, it } from 'vitest';
+import { TimerTable } from '../../../src/node/state/time/timer-table.ts';
+import { goldenFile } from '../../golden-file.ts';
+import { deploy, withCluster } from '../cluster.ts';
+import { LoneReplica, refusalOf } from '../lone-replica.ts';
+import { expectAgreement, shop } from './shop.ts';
+
+const tables = { items: table((item) => item.id, { salary: (item) => item.salary }) };
+const page = (db, range) => db.items.page({ index: 'salary', limit: 1, ...range });
+const define = (more = {}) => shop({ tables, queries: { page }, commands: { turn: page }, ...more });
+const ITEMS = ['ada@example.org', 'bob@example.org', 'x'.repeat(100), 'z'].map((id, at) => ({
+  id,
+  salary: at,
+}));
+
+const hex = (bytes) => Buffer.from(bytes).toString('hex');
+const isPlain = (cursor) => Buffer.from(cursor, 'base64url').includes('ada@');
+
+/** Returns a replica with the items, and a function that applies an entry whose leader knows these releases. */
+async function replicaAfter(first: string, secret = 'ab'.repeat(32)) {
+  const replica = await LoneReplica.start(define());
+  const run = (releases, name = 'add', input: unknown = 0, entryBytesMax = 1000) => {
+    const context = { version: 1, entryBytesMax, timers: new TimerTable(), shortage: () => null };
+    const draft = replica.internals.evaluation.draft({
+      ...context,
+      releases: () => releases,
+      newSecret: () => secret,
+    });
+    draft.reset();
+    const { entry } = draft.open(replica.encode(name, input), false)(1);
+    replica.apply(entry);
+    return entry;
+  };
+  const [entry] = ITEMS.map((item) => run(first, 'put', item));
+  return {
+    replica,
+    run,
+    entry,
+    cursor: () => page(replica.db).cursor,
+    next: (cursor) => page(replica.db, { cursor }).rows,
+  };
+}
+
+it('an encrypted cursor and its secret are written as in the golden file, and come back from its entry and snapshot', async () => {
+  const { replica, entry, cursor } = await replicaAfter('all-current');
+  const written = {
+    entry: hex(entry),
+    snapshot: hex(Buffer.concat([...replica.machine.snapshot()])),
+    cursors: [cursor(), page(replica.db, { limit: 3 }).cursor],
+  };
+  const file = await goldenFile(
+    'definition/cursors-2.json',
+    async () => `${JSON.stringify(written, null, 2)}\n`,
+  );
+  const golden = JSON.parse(String(file));
+  expect(written).toEqual(golden);
+  const restored = await new LoneReplica(define()).restore(replica, [Buffer.from(golden.snapshot, 'hex')]);
+  expect(golden.cursors.map((cursor) => page(restored.db, { cursor }).rows)).toEqual([
+    [ITEMS[1]],
+    [ITEMS[3]],
+  ]);
+  const replayed = await LoneReplica.start(define());
+  replayed.apply(Buffer.from(golden.entry, 'hex'));
+  expect(page(replayed.db, { cursor: golden.cursors[0] }).rows).toEqual([]);
+});
+
+it('an encrypted cursor shows neither its keys nor their exact length', async () => {
+  const { replica, cursor } = await replicaAfter('all-current');
+  expect(isPlain(cursor())).toBe(false);
+  const ranges = [{}, { reverse: true }, { index: undefined }, { limit: 3 }];
+  expect(ranges.map((range) => page(replica.db, range).cursor.length)).toEqual([107, 107, 107, 192]);
+});
+
+it('an encrypted cursor is refused if it is changed, or belongs to another order or cluster', async () => {
+  const { replica, cursor, next } = await replicaAfter('all-current');
+  const flipped = (at) =>
+    Buffer.from(Buffer.from(cursor(), 'base64url').map((byte, position) => byte ^ Number(position === at)));
+  for (const wrong of [
+    ...[0, 16, 79].map((at) => flipped(at).toString('base64url')),
+    cursor().slice(0, -4),
+    `${cursor()} `,
+    '',
+    [cursor()],
+    page(replica.db, { index: undefined }).cursor,
+    (await replicaAfter('all-current', 'another secret')).cursor(),
+  ])
+    expect(refusalOf(() => next(wrong))).toEqual({ reason: 'invalid-value', field: 'items.cursor' });
+});
+
+it('a cluster that has never issued a plain cursor refuses one, because a caller could forge it', async () => {
+  const plain = (await replicaAfter('unknown')).cursor();
+  const { next } = await replicaAfter('all-current');
+  expect(refusalOf(() => next(plain)).field).toBe('items.cursor');
+});
+
+it.each(['unknown', 'some-previous', 'all-current'])(
+  "cursors follow the members' releases from %s on, and every issued one stays valid",
+  async (first) => {
+    const { run, cursor, next } = await replicaAfter(first);
+    const issued = [cursor()];
+    for (const releases of ['all-current', 'unknown', 'some-previous', 'unknown', 'all-current']) {
+      run(releases);
+      issued.push(cursor());
+      for (const one of issued) expect(next(one)).toEqual([ITEMS[1]]);
+    }
+    expect(issued.map(isPlain)).toEqual([first !== 'all-current', false, false, true, true, false]);
+    expect(new Set(issued).size).toBe(2);
+  },
+);
+
+it("the secret does not count toward the size of the handler's writes", async () => {
+  const { run, cursor } = await replicaAfter('unknown');
+  run('all-current', 'add', 1, run('unknown', 'add', 1).length);
+  expect(isPlain(cursor())).toBe(false);
+});
+
+it("a new cluster's first cursor is encrypted, and equal in a command and on every member, also after restarts", () =>
+  withCluster(define(), async (cluster) => {
+    const api = define().bind(cluster.follower);
+    const [, , { cursor }] = await Promise.all([api.put(ITEMS[0]), api.put(ITEMS[1]), api.turn()]);
+    expect(isPlain(cursor)).toBe(false);
+    await cluster.leader.snapshot();
+    await deploy(cluster, define());
+    for (const node of cluster.nodes) expect((await define().bind(node).page()).cursor).toBe(cursor);
+  }));
+
+it('an idle cluster encrypts its cursors after a changeover, and a watch gets the new one', () =>
+  withCluster(define({ replicate: 'commands' }), async (cluster) => {
+    for (const item of ITEMS) await define().bind(cluster.leader).put(item);
+    await deploy(cluster, define({ versions: { 2: {} } }));
+    const api = define().bind(cluster.follower);
+    const watch = api.page.watch();
+    const plain = (await watch.next()).value.cursor;
+    await cluster.leader.activateVersion(2);
+    expect([plain, (await watch.next()).value.cursor].map(isPlain)).toEqual([true, false]);
+    await watch.return();
+    expect((await api.page({ cursor: plain })).rows).toEqual([ITEMS[1]]);
+    await expectAgreement(cluster);
+    const { commitIndex } = cluster.leader.status();
+    await cluster.sleep(10_000);
+    expect(cluster.leader.status().commitIndex).toBe(commitIndex);
+  }));
