@@ -141,7 +141,7 @@ export function defineProgram(
   add(cluster.transferLeader, async () => (await maintenance()).transferLeaderCommand);
   add(cluster.snapshot, async () => (await maintenance()).snapshotCommand);
   add(cluster.backup, async () => (await maintenance()).backupCommand);
-  add(cluster.check, async () => (await maintenance()).checkCommand);
+  add(cluster.check, async () => (await import('./operate/cluster/check.ts')).checkCommand);
   add(cluster.repair, async () => (await maintenance()).repairCommand);
   add(cluster.upgrade, async () => (await import('./operate/cluster/upgrade.ts')).upgradeCommand);
   add(cluster.migrations, async () => (await import('./operate/cluster/migrations.ts')).migrationsCommand);

@@ -10,7 +10,7 @@ const MEMBERS = ['n1', 'n2', 'n3'];
 const ADDED = ['n4', 'n5'];
 const CLIENTS = ['c1', 'c2', 'c3', 'c4', 'c5'];
 const ALL = [...MEMBERS, ...CLIENTS];
-const STATUS = 'kontiki status --service';
+const STATUS = 'kontiki status';
 
 it.skipIf(process.platform === 'win32')(
   'the template survives the loss of all disks, growth to five, and the loss of a majority',

@@ -24,13 +24,15 @@ it('status covers every group, job and migration of a service, and its advice wo
     JSON.parse((await withoutVariables('status', '--json', '--endpoints', all[1] as string, ...flags)).out);
   const having = (kind: string) => expect.arrayContaining([expect.objectContaining({ kind })]);
   const expectProblem = async (kind: string): Promise<void> => {
-    await expect
-      .poll(() => status('--service'), PATIENTLY)
-      .toMatchObject({ health: 'degraded', problems: having(kind) });
-    await expect.poll(status, PATIENTLY).toMatchObject({ health: 'healthy', notes: having(kind) });
+    for (const flags of [[], ['--service']])
+      await expect
+        .poll(() => status(...flags), PATIENTLY)
+        .toMatchObject({ health: 'degraded', problems: having(kind) });
+    await expect.poll(() => status('--group', 'default'), PATIENTLY).toMatchObject({ health: 'healthy' });
   };
   const followAdvice = async (kind: string): Promise<void> => {
-    const { advice } = (await status()).notes.find((note: { kind: string }) => note.kind === kind);
+    const { problems, notes } = await status();
+    const { advice } = [...problems, ...notes].find((one: { kind: string }) => one.kind === kind);
     const [, command = ''] = /`kontiki ([^`]+)`/.exec(advice) ?? [];
     expect(await withoutVariables(...command.split(' '))).toMatchObject({ code: 0 });
   };
@@ -44,9 +46,7 @@ it('status covers every group, job and migration of a service, and its advice wo
     '100',
   );
   const [a, b] = await Promise.all([member('a'), member('b')]);
-  expect(await kontiki.ok('status', '--service')).toMatch(
-    /default +a .*machine +a .*sql +b .*The service is healthy/s,
-  );
+  expect(await kontiki.ok('status')).toMatch(/default +a .*machine +a .*sql +b .*The service is healthy/s);
   expect(await kontiki.ok('status')).toContain('Start more members, and run `kontiki member add NEW`');
   expect(await kontiki('status', '--service', '--group', 'sql')).toMatchObject({ code: 2 });
 
@@ -76,4 +76,51 @@ it('status covers every group, job and migration of a service, and its advice wo
   await withoutSql.close();
   await member('b', { sql: { driver, migrations: [...sql.migrations, 'CREATE TABLE more (text)'] } });
   await expectProblem('migration-differs');
+});
+
+it('check and status fail once the group machine has diverged, and pass before', async () => {
+  const endpoints = await endpointsOf('a', 'b', 'c');
+  const kontiki = commandsFor(endpoints);
+  const totals = { a: 0, b: 0, c: 0 };
+  const [a] = await Promise.all(
+    (['a', 'b', 'c'] as const).map((id) => {
+      const stateMachine = {
+        apply: (amount: number) => (totals[id] += amount),
+        digest: () => String(totals[id]),
+      };
+      return started({ id, endpoints, module: { machine: () => ({ stateMachine }) }, thread: 'main' });
+    }),
+  );
+  await a.machine().propose(1);
+  await expect
+    .poll(() => kontiki('check'), PATIENTLY)
+    .toMatchObject({
+      code: 0,
+      out: expect.stringMatching(
+        /^In group default: All members agree.*\nIn group machine: All members agree/,
+      ),
+    });
+  await expect
+    .poll(async () => JSON.parse((await kontiki('status', '--json')).out), PATIENTLY)
+    .toMatchObject({
+      health: 'healthy',
+      members: [{}, {}, {}],
+      groups: [{ group: 'default' }, { group: 'machine' }],
+    });
+
+  totals.c += 1;
+  await a.machine().propose(1);
+  await expect
+    .poll(() => kontiki('check'), PATIENTLY)
+    .toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/In group machine: .*diverged.*`kontiki repair c .*--group machine`/s),
+    });
+  expect(JSON.parse((await kontiki('check', '--json')).out)).toMatchObject({
+    verdict: 'diverged',
+    group: 'machine',
+    groups: [{ verdict: 'agreed' }, { verdict: 'diverged' }],
+  });
+  expect(await kontiki('status')).toMatchObject({ code: 1, out: expect.stringContaining('diverged') });
+  await kontiki.ok('check', '--group', 'default');
 });

@@ -30,11 +30,10 @@ committed entries that a member has not applied. VERSION is the active version
 of the state machine, followed by the versions that the member supports. MEMORY
 is what the keys or a definition take, and the size at which a shortage begins.
 
-With --service, it shows every group, and a failing job or a pending migration
-is a problem too. Without it, these and the other groups' problems are notes,
-except for a shortage of memory.
+In a service, it shows every group unless --group names one, and a failing job
+or a pending migration is a problem too.
 
-  kontiki status --service
+  kontiki status
   kontiki status --endpoints n1=10.0.0.1:7001
 ${connectionHelp}${standaloneHelp}
 
@@ -202,12 +201,13 @@ ${operationHelp}`,
 export const check = {
   name: 'check',
   description: 'Compare the states of all members at one log index.',
-  parameters: connectionParameters,
+  parameters: { ...service, ...connectionParameters },
   help: `
 This command asks running members whether they agree. For the files of a stopped
 member or a backup, \`kontiki verify\` finds damage, and \`kontiki inspect\` shows
-the contents.
+the contents. In a service, it checks every group unless --group names one.
 
+  kontiki check
   kontiki check --group sql
 
 Members compare the digest() of their state machines or, without that hook,

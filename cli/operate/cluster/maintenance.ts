@@ -7,10 +7,9 @@ import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from './admin-command.ts';
 import { type SavedBackup, withBackupFile } from './backup-file.ts';
-import type { backup, check, repair, snapshot, transferLeader } from './commands.ts';
-import { divergenceOf, inGroup, withGroup } from './diagnosis/diagnosis.ts';
+import type { backup, repair, snapshot, transferLeader } from './commands.ts';
+import { withGroup } from './diagnosis/diagnosis.ts';
 import { formatBytes } from './formats.ts';
-import { advisedGroup } from './service-scope.ts';
 
 export function transferLeaderCommand(
   args: ArgumentsOf<typeof transferLeader>,
@@ -86,27 +85,6 @@ function describeBackup(saved: SavedBackup): string {
     ({ group, index }) => `group ${group} at index ${formatCount(index)}`,
   );
   return `Wrote and verified ${saved.file}: ${formatBytes(saved.bytes)}, ${groups.join(', ')}.`;
-}
-
-export function checkCommand(args: ArgumentsOf<typeof check>, env: CliEnvironment): Promise<ExitCode> {
-  return adminCommand('check', args, env, async (admin, context) => {
-    const { output, signal } = context;
-    output.step('comparing the members');
-    const result = await admin.checkConsistency({ signal });
-    switch (result.verdict) {
-      case 'agreed':
-        output.result(result, [`All members agree: ${result.reason}.`]);
-        return exitCode.ok;
-      case 'diverged': {
-        const { message, advice } = inGroup(divergenceOf(result), advisedGroup(context));
-        output.result(result, [message, advice]);
-        return exitCode.degraded;
-      }
-      default:
-        output.result(result, [`It is unknown whether the members agree: ${result.reason}.`]);
-        return exitCode.outcomeUnknown;
-    }
-  });
 }
 
 export function repairCommand(args: ArgumentsOf<typeof repair>, env: CliEnvironment): Promise<ExitCode> {

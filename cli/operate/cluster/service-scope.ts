@@ -16,7 +16,7 @@ export interface FoundService {
 }
 
 /** The groups that a command covers when it is given a service, and neither `--group` nor `--service`. */
-export type Scope = 'all' | 'sql' | 'machine' | 'default-with-notes' | 'default';
+export type Scope = 'all' | 'sql' | 'machine' | 'default';
 
 export interface ScopeArguments {
   readonly service?: boolean | undefined;
@@ -34,9 +34,12 @@ export interface Scoped {
 }
 
 export function scopeOf(command: string, args: ScopeArguments): Scope {
-  if (command === 'status') return 'default-with-notes';
   if (command.startsWith('rows')) return 'machine';
-  if (command === 'backup' || (command.startsWith('member ') && command !== 'member list')) return 'all';
+  if (
+    ['status', 'check', 'backup'].includes(command) ||
+    (command.startsWith('member ') && command !== 'member list')
+  )
+    return 'all';
   return command === 'migrations' ||
     command === 'sql-export' ||
     args.journal ||
@@ -75,7 +78,7 @@ export function applyScope(
     throw new InvalidInput(
       `the service has several groups, and this command covers one: choose it with --group default or ${flags.join(' or ')}`,
     );
-  if (flags.length > 0 && scope !== 'default-with-notes')
+  if (flags.length > 0)
     output.note(`Warning: this covers only the group default. Repeat it with ${flags.join(' and with ')}.`);
   return { connection, service, isWhole: false };
 }

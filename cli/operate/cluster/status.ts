@@ -1,4 +1,5 @@
 import { type Admin, AdminRefused } from '../../../src/client/index.ts';
+import { SERVICE_MEMBER } from '../../../src/raft/membership/configuration.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
 import { table } from '../../../src/tooling/table.ts';
 import { dateOf } from '../../../src/transport/tcp/tls/tls-expiry.ts';
@@ -28,6 +29,7 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
   return adminCommand('status', args, env, async (admin, context) => {
     const { output, clock } = context;
     let { service } = context;
+    let isService = args.service === true || service !== null;
     const problems: string[] = [];
     const intervalMs = durationOption('--interval', args.interval, problems);
     if (intervalMs < INTERVAL_MS_MIN) problems.push(`--interval: expected at least ${INTERVAL_MS_MIN}ms`);
@@ -39,9 +41,10 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
     };
     for (let isFirst = true; ; isFirst = false) {
       try {
-        if (args.service && (!isFirst || service === null))
+        if (isService && (!isFirst || service === null))
           service = (await context.findService().catch(() => null)) ?? service;
         const { json, lines } = await readStatus(admin, args, { ...context, service });
+        isService ||= json.groups !== undefined;
         if (!args.watch) {
           output.result({ time: timeOf(clock.wall()), ...json }, lines);
           return EXIT_CODES[json.health];
@@ -65,7 +68,7 @@ async function readStatus(
   admin: Admin,
   args: Arguments,
   context: ClusterContext,
-): Promise<{ json: Diagnosis; lines: string[] }> {
+): Promise<{ json: Diagnosis & { readonly groups?: readonly object[] }; lines: string[] }> {
   const { connection, signal, clock, service } = context;
   const limits = { signal, timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS };
   const asking = admin.status(limits);
@@ -77,11 +80,7 @@ async function readStatus(
   let diagnosis =
     whole === null
       ? diagnose(view, clock.wall(), connection.group)
-      : withConnectionFlags(
-          diagnoseService(whole, clock.wall(), args.service === true),
-          args,
-          service?.isMarked === true,
-        );
+      : withConnectionFlags(diagnoseService(whole, clock.wall()), args, service?.isMarked === true);
   const conflict = context.conflict ?? found.conflict;
   if (conflict !== undefined)
     diagnosis = withProblem(
@@ -93,15 +92,21 @@ async function readStatus(
         'Correct the endpoints.',
       ),
     );
-  if (args.service && whole === null && view.reference !== null)
+  // The members may have begun to answer only after the search for a service.
+  const isMarked = view.reference?.configuration.voters.some(({ metadata }) => metadata?.[SERVICE_MEMBER]);
+  const isService = args.service || whole !== null || (isMarked && connection.group === undefined);
+  if (isService && whole === null && view.reference !== null)
     diagnosis = withProblem(
       diagnosis,
       finding('groups-unknown', null, 'No member has listed the groups of a service.', 'Try again.'),
     );
-  if (!args.service) return { json: { ...diagnosis, ...jsonOf(view) }, lines: formatStatus(view, diagnosis) };
+  const json = { ...diagnosis, ...jsonOf(view) };
+  if (!isService) return { json, lines: formatStatus(view, diagnosis) };
   const { groups = [{ group: 'default', ...view }] } = whole ?? {};
-  const json = { ...diagnosis, groups: groups.map((one) => ({ group: one.group, ...jsonOf(one) })) };
-  return { json, lines: formatService(groups, diagnosis) };
+  return {
+    json: { ...json, groups: groups.map((one) => ({ group: one.group, ...jsonOf(one) })) },
+    lines: formatService(groups, diagnosis),
+  };
 }
 
 const jsonOf = ({ reference, leader, members }: ClusterView): object => ({

@@ -179,7 +179,7 @@ async function findService(
     (hosts === undefined || [...hosts.clusters.values()].some((group) => !SERVICE_GROUPS.includes(group)))
   )
     return null;
-  if (hosts === undefined && (check.changes || check.wantsService))
+  if (hosts === undefined && (check.changes || check.wantsService || check.scope === 'all'))
     throw new AdminFailed('no member has listed the groups of the service', { reason: 'timed-out' });
   const clusters = new Map(
     [...(hosts?.clusters ?? []), ...target.clusters].map(([id, group]) => [group, id]),

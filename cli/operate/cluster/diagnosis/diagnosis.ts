@@ -9,7 +9,7 @@ import { shellWord } from '../output.ts';
 import { describeLostCluster, describeLostDirectories, describeQuarantined } from './copy-findings.ts';
 import { definitionNotesOf } from './definition-findings.ts';
 import { describeLostQuorum, describeRollback } from './lost-quorum.ts';
-import { SHORT_OF_MEMORY, shortagesOf } from './memory-findings.ts';
+import { shortagesOf } from './memory-findings.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
 import { timingNotesOf } from './timing-findings.ts';
 
@@ -54,7 +54,7 @@ export function diagnose(view: ClusterView, nowMs: number, group?: string): Diag
     ...(outage === null ? [] : [outage]),
     ...(consistency === undefined ? [] : [divergenceOf(consistency)]),
     ...members.flatMap((member) => problemsOf(member, view, nowMs)),
-    ...shortagesOf(members).map((shortage) => ({ kind: SHORT_OF_MEMORY, ...shortage })),
+    ...shortagesOf(members).map((shortage) => ({ kind: 'short-of-memory', ...shortage })),
   ];
   const health = outage !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy';
   const notes =

@@ -1,7 +1,5 @@
 import type { MemberView } from '../cluster-view.ts';
 
-export const SHORT_OF_MEMORY = 'short-of-memory';
-
 interface Shortage {
   readonly member: string;
   readonly message: string;

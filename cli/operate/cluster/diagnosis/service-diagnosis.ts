@@ -7,7 +7,6 @@ import { type ClusterView, clusterViewOf, type GroupView } from '../cluster-view
 import { shellWord } from '../output.ts';
 import type { FoundService } from '../service-scope.ts';
 import { type Diagnosis, diagnose, type Finding, finding, inGroup } from './diagnosis.ts';
-import { SHORT_OF_MEMORY } from './memory-findings.ts';
 import { pendingMigrations } from './migration-findings.ts';
 
 export interface ServiceView {
@@ -86,36 +85,16 @@ const IN_PLACE_OF_HOSTS = new Map([
 ]);
 const OF_PENDING_MIGRATIONS = ['migration-failed', 'migration-differs'];
 
-/**
- * @param isWhole - If false, only the group `default` decides the health, and all other problems are notes. A shortage of memory
- *   counts in any group, because the groups share a member's heap as they share its disk.
- */
-export function diagnoseService({ groups, jobs }: ServiceView, nowMs: number, isWhole: boolean): Diagnosis {
+export function diagnoseService({ groups, jobs }: ServiceView, nowMs: number): Diagnosis {
   const diagnoses = groups.map((view) => ({
     group: view.group,
     ...diagnoseGroup(view, nowMs, groups.length > 1),
   }));
   const notes = merged(diagnoses, 'notes');
   const problems = [...merged(diagnoses, 'problems'), ...differingMembers(groups), ...failingJobs(jobs)];
-  if (isWhole) {
-    if (diagnoses.some(({ health }) => health === 'unavailable'))
-      return { health: 'unavailable', problems, notes };
-    return { health: problems.length > 0 ? 'degraded' : 'healthy', problems, notes };
-  }
-  const { health, problems: own } = diagnoses[0] as Diagnosis;
-  const elsewhere = problems.filter((one) => !one.groups?.includes('default'));
-  const shortages = elsewhere.filter(({ kind }) => kind === SHORT_OF_MEMORY);
-  const others = elsewhere.filter((one) => !shortages.includes(one));
-  const message = `The service has ${groups.length} groups, and the table and the health cover only the group default.`;
-  const scope =
-    groups.length > 1
-      ? [finding('other-groups', null, message, 'To cover all, run `kontiki status --service`.')]
-      : [];
-  return {
-    health: health === 'healthy' && shortages.length > 0 ? 'degraded' : health,
-    problems: [...own, ...shortages],
-    notes: [...others, ...notes, ...scope],
-  };
+  if (diagnoses.some(({ health }) => health === 'unavailable'))
+    return { health: 'unavailable', problems, notes };
+  return { health: problems.length > 0 ? 'degraded' : 'healthy', problems, notes };
 }
 
 function diagnoseGroup(view: GroupView, nowMs: number, hasOthers: boolean): Diagnosis {

@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  checkCommand,
-  snapshotCommand,
-  transferLeaderCommand,
-} from '../../../../cli/operate/cluster/maintenance.ts';
+import { checkCommand } from '../../../../cli/operate/cluster/check.ts';
+import { snapshotCommand, transferLeaderCommand } from '../../../../cli/operate/cluster/maintenance.ts';
 import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
 import { hooks } from '../../../../src/index.ts';
 import { Total } from '../../../node/nodes.ts';
