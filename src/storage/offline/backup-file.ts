@@ -105,10 +105,7 @@ export async function readLayout(file: DiskFile, path: string): Promise<BackupLa
   const head = await readHead(file, path, 0);
   switch (head?.kind) {
     case undefined:
-      throw new RecoveryRefused(
-        'not-a-backup',
-        `${path} is not a Kontiki backup: it does not start with the backup signature`,
-      );
+      throw notABackup(path, await readBuffer(file, path, 0, BACKUP_PREFIX_BYTES));
     case 'other-version':
       throw new RecoveryRefused(
         'other-version',
@@ -207,6 +204,27 @@ async function readBuffer(file: DiskFile, path: string, offset: number, length: 
   } catch (cause) {
     throw unreadable(path, cause);
   }
+}
+
+/** The first bytes of a compressed file, in hex. */
+const COMPRESSION_SIGNATURES: Readonly<Record<string, string>> = {
+  gzip: '1f8b',
+  zstd: '28b52ffd',
+  xz: 'fd377a585a00',
+  bzip2: '425a68',
+  lz4: '04224d18',
+  zip: '504b0304',
+};
+
+function notABackup(path: string, start: Buffer): RecoveryRefused {
+  const hex = start.toString('hex');
+  const [format] = Object.entries(COMPRESSION_SIGNATURES).find(([, bytes]) => hex.startsWith(bytes)) ?? [];
+  return new RecoveryRefused(
+    'not-a-backup',
+    format === undefined
+      ? `${path} is not a Kontiki backup: it does not start with the backup signature`
+      : `${path} is compressed with ${format}: decompress it, and pass the result`,
+  );
 }
 
 function unreadable(path: string, cause: unknown): RecoveryRefused {

@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { crc32 } from '../../../src/platform/bytes/checksum.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
@@ -123,6 +124,8 @@ describe('an invalid backup file', () => {
       'not-a-backup',
       'does not start with the backup signature',
     ],
+    ['is compressed', gzipSync(backup), 'not-a-backup', 'is compressed with gzip: decompress it'],
+    ['starts as zstd does', Buffer.from('28b52ffd0458', 'hex'), 'not-a-backup', 'compressed with zstd'],
     ['is empty', Buffer.alloc(0), 'not-a-backup', 'does not start with the backup signature'],
   ])('is refused if it %s', async (_what, bytes, reason, message) => {
     const refused = restore(await diskWith(bytes));
