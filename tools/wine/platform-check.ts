@@ -130,7 +130,7 @@ async function checkImportAndExport(): Promise<void> {
   for (const expected of [1, 2]) {
     const folder = await newFolder();
     const [out, backup] = [join(folder, 'out'), join(folder, 'backup')];
-    await importDatabase({ file, out, members, driver });
+    await importDatabase({ file, out, members, driver, version: 1 });
     const stateMachine = sqlDatabase({ directory: join(folder, 'sql'), driver });
     await using node = await RaftNode.open({ ...placeOf(join(out, 'a')), stateMachine });
     await node.waitForLeader();

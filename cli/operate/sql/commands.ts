@@ -55,7 +55,7 @@ export const sqlImport = {
     },
     '--group <name>': 'the group that the members will open',
     '--service': 'create directories that start() opens',
-    '--migrated <n>': 'how many steps of `migrations` the file has had already; by default 1',
+    '--migrated <n>': 'how many steps of `migrations` the file has had; required unless it records that',
     ...driver,
     '--json': 'print the result as JSON',
   },
@@ -64,7 +64,10 @@ Checks the database, then writes one storage directory for each member. Start
 each replica on its directory, with sqlDatabase as its state machine. With
 --service, each directory is the KONTIKI_DIRECTORY of a new service instead.
 
-  kontiki sql-import shop.sqlite --service --out data
+The cluster runs only the migrations that the file has not had. Their number
+comes from the journal of a migration tool, from user_version, or from --migrated.
+
+  kontiki sql-import shop.sqlite --service --out data --migrated 3
   kontiki sql-import shop.sqlite --out data --member n1=10.0.0.1:7001 --member n2=10.0.0.2:7001
 
 Exit codes (nothing is created unless the code is 0):

@@ -7,6 +7,7 @@ import { importWith } from '../../../src/sqlite/database/files.ts';
 import { exportDatabase } from '../../../src/sqlite/index.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
 import { writeNewCluster } from '../../../src/storage/offline/new-cluster.ts';
+import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -32,15 +33,20 @@ export async function sqlImportCommand(
     : writeNewCluster;
   if (problems.length > 0) return refuse(env, 'sql-import', problems, 'created');
   return offlineCommand('sql-import', env, async (signal) => {
-    const cluster = await importWith(write, {
-      file,
-      out,
-      members,
-      group,
-      driver,
-      version: args.migrated === undefined ? undefined : Number(args.migrated),
-      signal,
-    });
+    const cluster = await importWith(
+      write,
+      {
+        file,
+        out,
+        members,
+        group,
+        driver,
+        version: args.migrated === undefined ? undefined : Number(args.migrated),
+        signal,
+      },
+      ({ source, count }) =>
+        env.printError(`By its ${source}, the file has had ${formatCounted(count, 'migration')}.\n`),
+    );
     const layout = { out, backend: 'files', shards: 1 };
     const text = service
       ? formatNewService({ groups: [cluster] }, layout)

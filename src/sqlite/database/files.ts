@@ -26,6 +26,7 @@ import { FORMATS } from '../state/library-state.ts';
 import { OpenState } from '../state/open-state.ts';
 import { unpackDatabase } from './backup-database.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
+import { type RecordedSteps, recordedSteps, STEPS_MAX } from './recorded-steps.ts';
 
 interface FileOptions {
   /** As for `sqlDatabase`. */
@@ -41,7 +42,7 @@ export interface ImportOptions extends FileOptions {
   readonly members: readonly NewMember[];
   /** Default: `default`. */
   readonly group?: string | undefined;
-  /** How many steps of the option `migrations` the file has had already. Default: 1, if it shows no sign of more. */
+  /** How many steps of the option `migrations` the file has had already. Required unless the file records that. */
   readonly version?: number | undefined;
 }
 
@@ -62,11 +63,19 @@ export function importDatabase(options: ImportOptions): Promise<NewCluster> {
 }
 
 /** Like `importDatabase`, with a function that decides the layout of the members' directories. */
-export async function importWith(write: typeof writeNewCluster, options: ImportOptions): Promise<NewCluster> {
-  const { file, out, members, group = 'default', version = 1, signal } = options;
+export async function importWith(
+  write: typeof writeNewCluster,
+  options: ImportOptions,
+  onRecorded: (recorded: RecordedSteps) => void = () => {},
+): Promise<NewCluster> {
+  const { file, out, members, group = 'default', signal } = options;
+  let version = options.version ?? 1;
   refuseBadMembers(members);
-  if (!Number.isInteger(version) || version < 1 || version > 0xffff)
-    throw new RecoveryRefused('wrong-options', `version: found ${String(version)}, expected 1 to 65535`);
+  if (!Number.isInteger(version) || version < 1 || version > STEPS_MAX)
+    throw new RecoveryRefused(
+      'wrong-options',
+      `version: found ${String(version)}, expected 1 to ${STEPS_MAX}`,
+    );
   const [connect, platform] = [loadDriver(options.driver ?? DEFAULT_DRIVER), nodeStoragePlatform()];
   const { disk } = platform;
   return buildStaged(disk, out, async ({ result: folder, scratch }) => {
@@ -83,7 +92,16 @@ export async function importWith(write: typeof writeNewCluster, options: ImportO
       await (await disk.open(path, { create: true })).close();
       if (script === null) copyDatabase(connect, file, path);
       else runScript(connect, path, script);
-      withConnection(connect, path, (copy) => adopt(copy, options.version));
+      withConnection(connect, path, (copy) => {
+        checkDatabase(copy);
+        if (options.version === undefined) {
+          const recorded = recordedSteps(copy);
+          version = recorded.count;
+          onRecorded(recorded);
+        }
+        rewriteSchema(copy, withoutRollback);
+        copy.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${version}`);
+      });
     } catch (cause) {
       refuse(cause);
     }
@@ -249,8 +267,7 @@ function runSingly(connection: DriverConnection, script: string): void {
   }
 }
 
-/** Checks the database, and marks it as Kontiki's. */
-function adopt(copy: DriverConnection, version: number | undefined): void {
+function checkDatabase(copy: DriverConnection): void {
   copy.exec(FOR_LOADING);
   const problems = {
     'it has no tables': 'SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM sqlite_schema)',
@@ -265,40 +282,6 @@ function adopt(copy: DriverConnection, version: number | undefined): void {
     if (row !== undefined) throw new Error(typeof found === 'string' ? `${problem} (${found})` : problem);
   }
   enforceRules(copy);
-  if (version === undefined) refuseIfMigrated(copy);
-  rewriteSchema(copy, withoutRollback);
-  copy.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${version ?? 1}`);
-}
-
-/** The tables in which tools record their migrations, with the number of rows that they have after the first. */
-const TOOL_JOURNALS = new Map([
-  ['__drizzle_migrations', 1],
-  ['_prisma_migrations', 1],
-  ['kysely_migration', 1],
-  ['schema_migrations', 1],
-  ['flyway_schema_history', 1],
-  ['__diesel_schema_migrations', 1],
-  ['goose_db_version', 2],
-]);
-
-/** With too low a version, an upgrade would run migrations a second time. */
-function refuseIfMigrated(copy: DriverConnection): void {
-  const refuse = (evidence: string): never => {
-    throw new Error(
-      `its ${evidence}: set --migrated (version) to the number of steps of \`migrations\` that it has had, or to 1 if you do not use that option`,
-    );
-  };
-  const version = Number(prepare(copy, 'SELECT * FROM pragma_user_version').get()?.user_version);
-  if (version > 1) refuse(`user_version counts ${version} migrations`);
-  for (const [name, rowsAfterFirst] of TOOL_JOURNALS) {
-    if (prepare(copy, 'SELECT 1 FROM sqlite_schema WHERE name = ?').get(name) === undefined) continue;
-    const rows = prepare(copy, `SELECT * FROM ${name}`).all();
-    const count = rows.length - rowsAfterFirst + 1;
-    if (count > 1) refuse(`${name} counts ${count} migrations`);
-    // golang-migrate keeps a single row, with the number of the latest file.
-    const [row] = rows;
-    if (row?.dirty !== undefined && Number(row.version) > 1) refuse(`${name} is at migration ${row.version}`);
-  }
 }
 
 /** The rules of commands keep replicas in agreement only if the state that they start from follows them too. */

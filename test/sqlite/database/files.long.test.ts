@@ -26,6 +26,8 @@ it('imports a file, runs SQL and exports a plain file from the command line', as
   const imported = await kontiki(
     'sql-import',
     source,
+    '--migrated',
+    '1',
     '--out',
     data,
     '--member',
@@ -121,8 +123,7 @@ it.each([
   ['CREATE VIEW pages AS SELECT rootpage FROM sqlite_master', 'drop or change "pages"'],
   ["CREATE VIRTUAL TABLE f USING fts5 (a, content = '', contentless_delete = 1)", 'contentless_delete'],
   ['CREATE TABLE a (\u00a0b)', 'U+00A0'],
-  ['CREATE TABLE a (b); PRAGMA user_version = 3', 'user_version counts 3 migrations'],
-  ['CREATE TABLE __drizzle_migrations AS VALUES (1), (2)', 'counts 2 migrations'],
+  [DUMP, 'no journal of its migrations: set --migrated'],
   ['SQLite format 3\0 and nothing else', 'not a database'],
 ])('refuses to import %j, and leaves nothing behind', async (content, message) => {
   const folder = temporaryFolder();

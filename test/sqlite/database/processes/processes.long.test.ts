@@ -159,6 +159,7 @@ it('an import leaves the files of its source as they are', async () => {
   const before = contents();
   await importDatabase({
     file: join(source, 'a.db'),
+    version: 1,
     out: join(live, 'out'),
     members: [{ id: 'n1', address: '127.0.0.1:1' }],
     driver,
