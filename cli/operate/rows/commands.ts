@@ -21,6 +21,7 @@ export const rows = {
     '--file <path>': 'for put, read the row from this file, or with - from standard input',
     '--confirm <phrase>': 'make the correction for which this phrase was printed',
     '--dry-run': 'for import, compare the whole file with the table, and write nothing',
+    '--force': 'for import, also add rows with a new type in a field, or that an index misses',
     ...connectionParameters,
   },
   ignores: [{ options: networkOptions, with: '--backup' }],
@@ -35,6 +36,8 @@ replace. They run no handler or schema, and emit no event.
 import reads an export or a JSON array, with - from standard input. It adds only
 rows whose keys are absent, so you can repeat it after an interruption. It runs
 no handler or schema either, and changes no counter: set those first.
+It stops at a row whose types differ from the stored ones, and exits with 0 only
+if the table has every row as the file does.
 With --dry-run, it shows each field's types beside the stored ones, and how many
 rows each index would leave out.
 

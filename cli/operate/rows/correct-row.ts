@@ -1,12 +1,11 @@
-import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type { Correction, Preview } from '../../../src/definition/admin/protocol.ts';
-import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { table } from '../../../src/tooling/table.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { CommandFailed } from '../cluster/failures.ts';
 import type { Output } from '../cluster/output.ts';
 import type { ClusterRows } from './cluster-rows.ts';
 import { noSuchRow } from './print-rows.ts';
+import { valueIn } from './row-item.ts';
 import { formatKey, formatValue, hasFields, tagged } from './row-text.ts';
 
 export interface RequestedCorrection {
@@ -79,10 +78,6 @@ function throwWithRemedy(error: unknown): never {
 function verbOf({ action }: Correction, { kind, before }: Preview): keyof typeof DONE {
   if (action === 'delete') return action;
   return kind === 'table' && before === null ? 'add' : 'replace';
-}
-
-function valueIn(item: Uint8Array): unknown {
-  return new ItemReader(bufferOf(item)).read();
 }
 
 /** The list of fields exposes a partial row, and a field that the application has written since the row was printed. */

@@ -1,6 +1,8 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
+import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import { copyData } from '../../../src/definition/data.ts';
 import { encodeRow, itemOf, ROW_BYTES_MAX } from '../../../src/definition/tables/row-writer.ts';
+import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 
 /** The text of the largest row can be about 20 times as long as its encoding. */
@@ -37,4 +39,8 @@ function holdsRows(value: unknown, wrappers: number): boolean {
 
 function isContainer(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !ArrayBuffer.isView(value);
+}
+
+export function valueIn(item: Uint8Array): unknown {
+  return new ItemReader(bufferOf(item)).read();
 }

@@ -38,7 +38,7 @@ async function run(
   // With fewer words, `import` is the name of a table, and the second word is a key.
   if (first === 'import' && second !== undefined && third !== undefined) {
     checkImport(args);
-    const requested = { table: second, input: new InputText(third, env) };
+    const requested = { table: second, input: new InputText(third, env), force: args.force === true };
     const work = args.dryRun ? tryImport : importRows;
     return onCluster('rows import', args, env, (rows, context) => work(rows, requested, context));
   }
@@ -46,6 +46,7 @@ async function run(
     throw new InvalidInput(
       '--dry-run: expected `kontiki rows import TABLE FILE`. Without --confirm, put and delete change nothing',
     );
+  if (args.force) throw new InvalidInput('--force: expected `kontiki rows import TABLE FILE`');
   // Without a second word, `put` and `delete` can only be the names of tables.
   if ((first === 'put' || first === 'delete') && second !== undefined) {
     const requested = await correctionOf(first, args, env, own.signal);

@@ -5,18 +5,23 @@ import type { ClusterContext } from '../../cluster/cluster-command.ts';
 import type { ClusterRows } from '../cluster-rows.ts';
 import { batchesIn, bytesOf, describeProgress } from './batches.ts';
 import { checkTable, type RequestedImport, withKeyHint } from './import-rows.ts';
-import { describeWarnings, RowSurvey, storedTypes } from './row-survey.ts';
+import { RowCheck } from './row-check.ts';
+import { describeWarnings, RowSurvey } from './row-survey.ts';
 
 /** `kontiki rows import --dry-run`: compares all rows of an input with their table. It makes only calls that read. */
 export async function tryImport(
   cluster: ClusterRows,
-  { table, input }: RequestedImport,
+  { table, input, force }: RequestedImport,
   { output, signal }: ClusterContext,
 ): Promise<ExitCode> {
   checkTable(table, await cluster.list());
-  const survey = new RowSurvey(await storedTypes(cluster, table));
+  const check = await RowCheck.open(cluster, table);
+  const survey = new RowSurvey(check.stored);
+  let isMistyped = false;
   for await (const rows of batchesIn(input, signal)) {
     survey.add(rows, await cluster.check(table, bytesOf(rows)));
+    // As in an import, this extends the sample until a row has a type that the table lacks.
+    if (!isMistyped) isMistyped = (await check.firstMistyped(rows)) !== null;
     output.progress(() => `checked ${describeProgress(survey.types.rows, input)}`);
   }
   const { types, stored, refused, firstRefusal, warnings } = survey;
@@ -25,7 +30,7 @@ export async function tryImport(
     [`${input.name} has ${formatCounted(types.rows, 'row')}. ${describeSample(table, stored.rows)}`],
     describeFields(survey),
     describeIndexes(survey),
-    describeWarnings(warnings),
+    force ? [] : describeWarnings(warnings),
     describeRefusals(survey),
     ['Nothing was written. A dry run does not check the uniqueness of keys, memory or commandBytesMax.'],
   ];
@@ -33,7 +38,7 @@ export async function tryImport(
     { table, rows: types.rows, sampled: stored.rows, fields, indexes, warnings, refused, firstRefusal },
     parts.flatMap((lines, at) => (at === 0 || lines.length === 0 ? lines : ['', ...lines])),
   );
-  return refused === 0 ? exitCode.ok : exitCode.refused;
+  return refused === 0 && (force || warnings.length === 0) ? exitCode.ok : exitCode.refused;
 }
 
 function describeSample(table: string, rows: number): string {

@@ -33,16 +33,16 @@ export class FieldTypes {
   }
 
   /** Describes each type that `stored` lacks in a field. A field in which it has no value could have any type. */
-  differencesFrom(stored: FieldTypes): string[] {
+  differencesFrom(stored: FieldTypes): { line: number; problem: string }[] {
     return [...this.#lines].flatMap(([field, lines]) => {
       if (![...(stored.#lines.get(field)?.keys() ?? [])].some(isValue)) return [];
       const known = stored.typesOf(field);
       return [...lines]
         .filter(([type]) => isValue(type) && !known.includes(type))
-        .map(
-          ([type, line]) =>
-            `line ${line}: ${field} has the type ${type}, but ${known.join(' or ')} in the stored rows`,
-        );
+        .map(([type, line]) => ({
+          line,
+          problem: `${field} has the type ${type}, but ${known.join(' or ')} in the stored rows`,
+        }));
     });
   }
 

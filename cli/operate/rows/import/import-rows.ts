@@ -6,44 +6,46 @@ import { CommandFailed, type Failure, failureOf, InvalidInput } from '../../clus
 import type { ClusterRows } from '../cluster-rows.ts';
 import { batchesIn, bytesOf, describeProgress } from './batches.ts';
 import { ImportSummary } from './import-summary.ts';
-import { ImportWarning } from './import-warning.ts';
 import { BadLine, type InputRow, placeOf } from './input-rows.ts';
 import type { InputText } from './input-text.ts';
+import { RowCheck } from './row-check.ts';
+import { ADVICE_ON_TYPES } from './row-survey.ts';
 
 export interface RequestedImport {
   readonly table: string;
   readonly input: InputText;
+  /** Whether to add even the rows that do not suit the table. */
+  readonly force: boolean;
 }
 
 /** `kontiki rows import`: adds the rows of an input whose keys the table lacks. */
 export async function importRows(
   cluster: ClusterRows,
-  { table, input }: RequestedImport,
+  { table, input, force }: RequestedImport,
   context: ClusterContext,
 ): Promise<ExitCode> {
   const tables = await cluster.list();
   checkTable(table, tables);
   const summary = new ImportSummary(table, tables);
-  const warning = new ImportWarning(cluster, table, context);
-  await warning.begin();
+  const check = force ? null : await RowCheck.open(cluster, table);
   const unsent: InputRow[] = [];
   try {
     // One batch is sent at a time. So the first line of a key wins, and a stop leaves every earlier row imported.
     for await (const rows of batchesIn(input, context.signal)) {
-      const addedBefore = summary.added;
-      unsent.push(...rows);
-      const checked = warning.check(rows);
-      await send(cluster, unsent, summary).finally(async () => {
-        const warnings = await checked;
-        if (summary.added > addedBefore) warning.show(warnings);
-      });
+      const unsuitable = await check?.firstUnsuitable(rows);
+      unsent.push(...rows.slice(0, unsuitable?.position));
+      await send(cluster, unsent, summary);
+      if (unsuitable) {
+        const { line } = rows[unsuitable.position] as InputRow;
+        throw new BadLine(line, `${placeOf(input, line)}: ${unsuitable.problem}. ${ADVICE_ON_TYPES}`);
+      }
       context.output.progress(() => `imported ${describeProgress(summary.taken, input)}`);
     }
   } catch (error) {
     return reportStop(error, { summary, input, line: unsent[0]?.line }, context);
   }
   context.output.result(summary.json, summary.taken === 0 ? [`${input.name} has no rows.`] : summary.lines);
-  return exitCode.ok;
+  return summary.differing === 0 ? exitCode.ok : exitCode.refused;
 }
 
 export function checkTable(table: string, tables: readonly TableSummary[]): void {

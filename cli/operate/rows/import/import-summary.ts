@@ -12,8 +12,8 @@ import type { InputRow } from './input-rows.ts';
 export class ImportSummary {
   readonly table: string;
   added = 0;
+  differing = 0;
   #equal = 0;
-  #differing = 0;
   #isRepeated = false;
   readonly #examples: { readonly line: number; readonly key: KeyParts }[] = [];
   readonly #cells: readonly string[];
@@ -24,14 +24,14 @@ export class ImportSummary {
   }
 
   get taken(): number {
-    return this.added + this.#equal + this.#differing;
+    return this.added + this.#equal + this.differing;
   }
 
   /** @param rows - The rows that the batch has counted. */
   add(batch: ImportedBatch & { readonly isRepeated: boolean }, rows: readonly InputRow[]): void {
     this.added += batch.added;
     this.#equal += batch.equal;
-    this.#differing += batch.differing;
+    this.differing += batch.differing;
     this.#isRepeated ||= batch.isRepeated && batch.equal > 0;
     for (const [position, key] of batch.examples.slice(0, EXAMPLES_MAX - this.#examples.length))
       this.#examples.push({ line: (rows[position] as InputRow).line, key });
@@ -40,7 +40,7 @@ export class ImportSummary {
   get json(): object {
     const { table, added } = this;
     const examples = tagged(this.#examples);
-    return { table, added, equal: this.#equal, differing: this.#differing, examples, cells: this.#cells };
+    return { table, added, equal: this.#equal, differing: this.differing, examples, cells: this.#cells };
   }
 
   get lines(): string[] {
@@ -58,11 +58,16 @@ export class ImportSummary {
 
   get #skippedLines(): string[] {
     if (this.taken === this.added) return [];
-    const more = this.#differing - this.#examples.length;
+    const more = this.differing - this.#examples.length;
     return [
-      `Skipped ${formatCounted(this.taken - this.added, 'row')} whose key was present: ${formatCount(this.#equal)} equal, and ${formatCount(this.#differing)} differing. The stored rows were kept.`,
+      `Skipped ${formatCounted(this.taken - this.added, 'row')} whose key was present: ${formatCount(this.#equal)} equal, and ${formatCount(this.differing)} differing. The stored rows were kept.`,
       ...this.#examples.map(({ line, key }) => `  line ${line} differs from the row ${formatKey(key)}`),
       ...(more > 0 ? [`  and ${formatCount(more)} more`] : []),
+      ...(this.differing > 0
+        ? [
+            'The differing rows were not imported. Give them other keys, or replace the stored ones with `kontiki rows put`.',
+          ]
+        : []),
       ...(this.#isRepeated
         ? ['A batch was repeated after a lost answer, so this run may have added some of the equal rows.']
         : []),

@@ -51,12 +51,18 @@ export class RowSurvey {
   get warnings(): string[] {
     const ofIndexes = [...this.indexes.values()]
       .filter(({ invalid }) => invalid > 0)
-      .map(
-        ({ name, line }) => `line ${line}: the index ${name} leaves the row out, because its key is invalid`,
-      );
-    return [...ofIndexes, ...this.types.differencesFrom(this.stored)];
+      .map(({ name, line }) => ({ line, problem: invalidIndexKey(name) }));
+    return [...ofIndexes, ...this.types.differencesFrom(this.stored)].map(
+      ({ line, problem }) => `line ${line}: ${problem}`,
+    );
   }
 }
+
+export const invalidIndexKey = (index: string): string =>
+  `the index ${index} leaves the row out, because its key is invalid`;
+
+export const ADVICE_ON_TYPES =
+  'Write a number without quotes, a date as {"$date":"..."}, and a bigint as {"$bigint":"..."}. If the row is meant as it is, pass --force';
 
 const WARNINGS_MAX = 10;
 
@@ -64,9 +70,9 @@ export function describeWarnings(warnings: readonly string[]): string[] {
   if (warnings.length === 0) return [];
   const more = warnings.length - WARNINGS_MAX;
   return [
-    'Warning: lookups may miss some of these rows, and handlers may misread them.',
+    'An import stops at these rows, because lookups may miss them, and handlers may misread them:',
     ...warnings.slice(0, WARNINGS_MAX).map((warning) => `  ${warning}`),
     ...(more > 0 ? [`  and ${more} more`] : []),
-    'Write a number without quotes, a date as {"$date":"..."}, and a bigint as {"$bigint":"..."}.',
+    `${ADVICE_ON_TYPES}.`,
   ];
 }

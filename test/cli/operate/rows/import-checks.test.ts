@@ -42,7 +42,7 @@ it('a dry run compares the whole file with the table, and only reads', () =>
       [...items(600, { at: stored.at }), { id: '600', at, tags: [1] }],
       dryRun,
     );
-    expect(code).toBe(0);
+    expect(code).toBe(1);
     expect(out).toMatchInlineSnapshot(`
       "standard input has 601 rows. The stored types come from 1 row of orders.
 
@@ -60,12 +60,12 @@ it('a dry run compares the whole file with the table, and only reads', () =>
       byPayment  601            0
       open       601            0
 
-      Warning: lookups may miss some of these rows, and handlers may misread them.
+      An import stops at these rows, because lookups may miss them, and handlers may misread them:
         line 601: the index byDate leaves the row out, because its key is invalid
         line 601: id has the type string, but number in the stored rows
         line 601: at has the type string, but date in the stored rows
         line 601: tags[] has the type number, but string in the stored rows
-      Write a number without quotes, a date as {"$date":"..."}, and a bigint as {"$bigint":"..."}.
+      Write a number without quotes, a date as {"$date":"..."}, and a bigint as {"$bigint":"..."}. If the row is meant as it is, pass --force.
 
       Nothing was written. A dry run does not check the uniqueness of keys, memory or commandBytesMax.
       "
@@ -95,24 +95,44 @@ it('a dry run counts the rows at which an import would stop', () =>
   }));
 
 it.each([
-  [{ tags: 'a' }, 'line 1: tags has the type string, but list in the stored rows'],
-  [{ payment: { at } }, 'line 1: the index byPayment leaves the row out'],
-])('an import of rows with %j warns once, and succeeds', (fields, warning) =>
-  withOrders(async ({ send }) => {
-    const { code, out, err } = await send(items(501, fields), { json: true });
-    expect([code, JSON.parse(out).added, err.match(/Warning/g).length]).toEqual([0, 501, 1]);
-    expect(err).toContain(warning);
+  [{ id: '7000' }, 'id has the type string, but number in the stored rows'],
+  [{ tags: 'a' }, 'tags has the type string, but list in the stored rows'],
+  [{ payment: { at } }, 'the index byPayment leaves the row out'],
+])('an import stops before a row with %j, unless it is forced', (fields, problem) =>
+  withOrders(async ({ send, rows }) => {
+    const file = [...items(501), { id: 501, ...fields }, { id: 502 }];
+    const { code, out, err } = await send(file, { json: true });
+    expect([code, JSON.parse(out)]).toMatchObject([1, { added: 501, line: 502 }]);
+    expect(err).toContain(`line 502: ${problem}`);
+    expect(linesOf(await rows(['orders']))).toEqual([stored, ...items(501)]);
+    expect(await send(file, { ...dryRun, force: true })).toMatchObject({ code: 0 });
+    expect(await send(file, { force: true })).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('Added 2 rows'),
+    });
   }),
 );
 
-it('null, absent fields, false and new fields cause no warning', () =>
+it('a repeated import succeeds, also with a type that the sample misses', () =>
+  withRows(async (world) => {
+    const text = textOf(items(3000).map(({ id }) => ({ id, size: id === 1501 ? 'large' : 1 })));
+    expect(await pipe(world, 'items', text)).toMatchObject({ code: 0 });
+    expect(await pipe(world, 'items', textOf([{ id: 3000, size: 'large' }]))).toMatchObject({ code: 2 });
+    expect(await pipe(world, 'items', text, dryRun)).toMatchObject({ code: 0 });
+    expect(await pipe(world, 'items', text)).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('3,000 equal'),
+    });
+  }));
+
+it('null, absent fields, false and new fields stop no import', () =>
   withOrders(async ({ send }) => {
     const harmless = [
       { id: 1 },
       { id: 2, at: null, isOpen: false, note: false, payment: {}, tags: [null] },
       { id: 3, isOpen: true, note: null, closedAt: stored.at, added: 1 },
     ];
-    expect((await send(harmless, dryRun)).out).not.toContain('Warning');
+    expect(await send(harmless, dryRun)).toMatchObject({ code: 0 });
     expect(await send(harmless)).toMatchObject({
       code: 0,
       err: expect.stringMatching(/^Using cluster .*\n$/),
@@ -128,7 +148,7 @@ it.each([
     const text = textOf([{ id: 1, at: date, day: '2026-03-04', isHidden: false, team: null }]);
     const { code, out } = await pipe(world, 'posts', text, { ...dryRun, json: true });
     const names = JSON.parse(out).indexes.flatMap(({ name, invalid }) => (invalid > 0 ? [name] : []));
-    expect([code, names]).toEqual([0, expected]);
+    expect([code, names]).toEqual([expected.length > 0 ? 1 : 0, expected]);
   }),
 );
 

@@ -54,7 +54,9 @@ it('stored rows and earlier lines win, and the first differing ones are named', 
     expect((await world.api.items()).filter(({ by }) => by !== 'file')).toEqual(
       items(8, { by: 'handler' }).slice(1),
     );
-    expect((await pipe(world, 'items', text)).out).toMatch(
+    const { code, out } = await pipe(world, 'items', text);
+    expect(code).toBe(1);
+    expect(out).toMatch(
       /^Added 0 rows.*593 equal, and 9 differing.*line 6 differs from the row 5\n {2}and 4 more\n/s,
     );
   }));
