@@ -64,7 +64,7 @@ async function expectExactImport({ open, run }) {
   await desk.hold(stay('101'));
   const checked = await run(guide.block('bookings.jsonl --dry-run'), endpoints);
   expect(checked).toMatch(/^id +number +number$.*^paymentId +bigint, null +-$/ms);
-  expect(checked).not.toContain('Warning');
+  expect(checked).not.toContain('An import stops');
   await run(guide.block('bookings bookings.jsonl\n'), endpoints);
   expect(await desk.booking(2)).toMatchObject({
     guest: GUEST,

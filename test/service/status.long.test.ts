@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { hooks } from 'kontiki';
 import type { ServiceOptions } from 'kontiki/service';
 import { expect, it } from 'vitest';
 import { kontiki as withoutVariables } from '../support/cli.ts';
@@ -86,7 +87,8 @@ it('check and status fail once the group machine has diverged, and pass before',
     (['a', 'b', 'c'] as const).map((id) => {
       const stateMachine = {
         apply: (amount: number) => (totals[id] += amount),
-        digest: () => String(totals[id]),
+        query: () => totals[id],
+        [hooks]: { digest: () => String(totals[id]) },
       };
       return started({ id, endpoints, module: { machine: () => ({ stateMachine }) }, thread: 'main' });
     }),

@@ -115,7 +115,7 @@ it.each([
 
 it('a repeated import succeeds, also with a type that the sample misses', () =>
   withRows(async (world) => {
-    const text = textOf(items(3000).map(({ id }) => ({ id, size: id === 1501 ? 'large' : 1 })));
+    const text = textOf(items(3000).map(({ id }) => ({ id, size: id === 1500 ? 'large' : 1 })));
     expect(await pipe(world, 'items', text)).toMatchObject({ code: 0 });
     expect(await pipe(world, 'items', textOf([{ id: 3000, size: 'large' }]))).toMatchObject({ code: 2 });
     expect(await pipe(world, 'items', text, dryRun)).toMatchObject({ code: 0 });

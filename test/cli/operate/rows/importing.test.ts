@@ -186,9 +186,9 @@ it('a correction, and each import on each leader, gives one warning without the 
     async (world) => {
       const secret = { text: 'secret' };
       await world.correct(['put', 'items', JSON.stringify({ id: '\x9b', ...secret })]);
-      await pipe(world, 'items', textOf(items(1100, secret)));
+      await pipe(world, 'items', textOf(items(1100, secret)), { force: true });
       onSecondBatch(world.cluster, 'succeeded', (leader) => void leader.transferLeadership());
-      await pipe(world, 'items', textOf(items(1100, secret)));
+      await pipe(world, 'items', textOf(items(1100, secret)), { force: true });
       await world.rows(['items']);
       expect(lines.map((line) => JSON.parse(line).msg)).toEqual([
         expect.stringMatching(
