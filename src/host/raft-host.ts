@@ -195,7 +195,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
    * Opens this process's replica of a group. It works like `RaftNode.open` and takes the same options, except
    * for those that the host supplies. The node can be closed on its own and opened again.
    *
-   * @throws InvalidOptions if an option is invalid or the group is already open.
+   * @throws InvalidOptions if an option is invalid, the group is already open, or `bootstrap` is given for a group that
+   *   has been moved to other hosts.
    * @throws Closed if the host is closed.
    * @throws StorageRefused if this group's log cannot be opened in its current state. Other groups are not
    *   affected.
@@ -207,8 +208,20 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     assertValidGroup(group, options);
     return this.#exclusively(this.#opening, group, async () => {
       await this.#waitUntilClosed(group);
+      if (options.bootstrap !== undefined) await this.#refuseSecondCluster(group);
       return this.#openUnlessClosing(group, options);
     });
+  }
+
+  /** A group may have left all of its initial members, which would then create another cluster with its name. */
+  async #refuseSecondCluster(group: GroupId): Promise<void> {
+    // `#openNode` reports a storage that does not open.
+    const instance = await this.#storage.open().catch(() => null);
+    if (instance?.hasMovedAway(group) !== true) return;
+    throw new InvalidOptions([
+      `bootstrap: group ${group} was moved from ${this.id} to other hosts, so this would create a second, empty cluster with its name. ` +
+        `Call the group through a client. If it has been deleted everywhere, call host.remove('${group}') before you create it again`,
+    ]);
   }
 
   /**
@@ -228,6 +241,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       await this.#nodes.get(group)?.close();
       this.#failed.delete(group);
       if (this.#placed.isInitial(group)) await this.#storage.rememberRemoval(group);
+      await this.#storage.rememberMove(group, movedCluster !== undefined);
       await this.#storage.remove(group, movedCluster);
       await this.#options.onGroupRemoved?.(group);
     });

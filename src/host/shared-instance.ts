@@ -90,6 +90,13 @@ export class SharedInstance {
     return isStandaloneLog ? { group, incarnation, clusterId } : null;
   }
 
+  /** Whether an operator has moved the group to other hosts, and this host has not joined it again. */
+  hasMovedAway(group: GroupId): boolean {
+    return (
+      this.registry.recordOf(group)?.wasMoved === true && (this.copyOf(group)?.clusterId ?? null) === null
+    );
+  }
+
   fail(failure: StorageFailed): void {
     if (this.failure !== null) return;
     this.failure = failure;

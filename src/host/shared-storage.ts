@@ -141,6 +141,16 @@ export class SharedStorage {
     await instance.retire([{ group, log: group, use: 'cleared', incarnation: null, clusterId: null }]);
   }
 
+  /** Records, before a group is removed, whether it continues on other hosts. See `SharedInstance.hasMovedAway`. */
+  async rememberMove(group: GroupId, wasMoved: boolean): Promise<void> {
+    const instance = await this.open();
+    const { registry } = instance;
+    if (wasMoved && registry.find(group) !== null) await this.rememberRemoval(group);
+    const record = registry.recordOf(group);
+    if (record !== null && (record.wasMoved ?? false) !== wasMoved)
+      await registry.append([{ ...record, wasMoved }]);
+  }
+
   /** Deletes the log that was created for a group whose node then failed to open, unless it is in use. */
   async discard(group: GroupId): Promise<void> {
     const instance = await this.open();

@@ -47,6 +47,11 @@ export interface LogRecord {
   readonly putAside?: { readonly log: GroupId; readonly why: string };
   /** Present if the group's earlier logs were only ever wiped or quarantined, so the host has never removed the group. */
   readonly wasNeverRemoved?: true;
+  /**
+   * True in the record of the log that is named after its group, if the group has been moved to other hosts. That record
+   * is kept for ever. `host.remove` sets it to false.
+   */
+  readonly wasMoved?: boolean;
   /** Present if this log replaced one that had a configuration: the members that can readmit the replica. */
   readonly seeds?: readonly BootstrapMember[];
   /** Present only in the record that says whether the host has been drained (host/drain-marks.ts). */
