@@ -69,6 +69,7 @@ it.each([
     'same step as 2_b.sql',
   ]),
   ['2_other.sql', step('a'), 'same step as 2_b.sql'],
+  ['reset.sql', 'DELETE FROM runs', 'reset.sql has no number'],
 ])('%s with %j is held back until it is confirmed, unless it has been applied', (name, text, message) => {
   const before = { '2_b.sql': step('a') };
   const [doubtful, clear] = [text, confirmed(name, text)].map((one) => ({ ...before, [name]: one }));
@@ -225,3 +226,25 @@ it('the refusal of PRAGMA user_version says to delete the line', () =>
     await cluster.deploy([`${FIRST};\nPRAGMA user_version = 1`]);
     expect(cluster.messages[0]).toContain('delete this line (line 2)');
   }));
+
+it('a folder without any numbers causes no doubt', () => {
+  expect(outlookOf({ 'a.sql': FIRST, 'b.sql': step('b') })).toMatchObject({ obstacle: null, pending: 2 });
+});
+
+it.each([
+  ['9_a.sql', '10_convert.go', '11_drop.sql', '12_c.sql'],
+  ['V1__a.sql', 'V1.1__Convert.java', 'V2__drop.sql', 'V3__c.sql'],
+])('after %s, the program %s holds back only %s', (first, program, next, later) => {
+  const before = { [first]: FIRST, [program]: '' };
+  expect(outlookOf(before).obstacle).toBe(null);
+  const folder = { ...before, [next]: step('drop') };
+  expect(outlookOf(folder, before).obstacle).toContain(
+    `${next} follows ${program}, which Kontiki cannot run`,
+  );
+  expect(outlookOf({ ...before, [next]: confirmed(next, step('drop')) }, before).obstacle).toBe(null);
+  expect(outlookOf({ ...folder, [later]: step('c') }, folder)).toMatchObject({ obstacle: null, pending: 1 });
+});
+
+it('a program with the number of an SQL file causes no doubt', () => {
+  expect(outlookOf({ '1_a.sql': FIRST, '1_a.test.ts': '', '2_b.sql': step('b') }).obstacle).toBe(null);
+});

@@ -1,4 +1,5 @@
 import { doubtAboutSql, howToConfirm, isConfirmed } from '../../files/doubtful-sql.ts';
+import { versionOf } from './folder-layout.ts';
 import { isBlank, labelOf, type Step } from './steps.ts';
 
 /** The additions of file managers, editors, merge tools and synchronized folders to the name of a copy. */
@@ -12,7 +13,7 @@ const COPY_MARK =
 export function doubtAboutStep(steps: readonly Step[], at: number): string | null {
   const step = steps[at];
   if (typeof step?.body !== 'string') return null;
-  const doubt = whyCopy(step, steps) ?? doubtAboutSql(step.name, step.body);
+  const doubt = whyCopy(step, steps) ?? whyMisplaced(step) ?? doubtAboutSql(step.name, step.body);
   return doubt && `migration ${labelOf(step, at)} ${doubt}`;
 }
 
@@ -29,6 +30,8 @@ function whyCopy(step: Step, steps: readonly Step[]): string | null {
   return `seems to be the same step as ${original.name}, and both would run: delete the copy. If it is a step of its own, ${howToConfirm(name)}`;
 }
 
-function versionOf(name: string | null): string | undefined {
-  return /^v?\d+(?:[._T-]\d+)*/i.exec(name ?? '')?.[0];
+function whyMisplaced({ name, body, doubt }: Step): string | null {
+  return doubt === undefined || isConfirmed(name, body)
+    ? null
+    : `${doubt}. If the folder is right as it is, ${howToConfirm(name)}`;
 }

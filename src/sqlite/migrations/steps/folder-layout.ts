@@ -7,6 +7,8 @@ export interface Layout {
   /** The relative paths of the steps, in their order. */
   readonly names: readonly string[];
   readonly warnings: readonly string[];
+  /** For each step that its place in the folder makes doubtful, the reason, worded to follow its name. */
+  readonly doubts: ReadonlyMap<string, string>;
 }
 
 /** Returns the bytes of a file in the folder. */
@@ -58,7 +60,11 @@ export function layoutOf(paths: readonly string[], read: Read): Layout {
   if (files.has(DRIZZLE_JOURNAL)) {
     const listed = new Set(drizzleNames(read));
     const unlisted = upward.filter((name) => !listed.has(name));
-    return { names: [...listed], warnings: leftOut(unlisted, `${DRIZZLE_JOURNAL} does not list it`) };
+    return {
+      names: [...listed],
+      warnings: leftOut(unlisted, `${DRIZZLE_JOURNAL} does not list it`),
+      doubts: new Map(),
+    };
   }
   const { tool, step, sortKey } = conventionOf(upward, files, read);
   const doubtful = upward.filter((name) => mayBeDownward(name, upward));
@@ -66,19 +72,23 @@ export function layoutOf(paths: readonly string[], read: Read): Layout {
     upward.filter((name) => step.test(name) && !doubtful.includes(name)),
     sortKey,
   );
+  const programs = [...files].filter((name) => PROGRAM.test(name));
   const warnings = [
     ...leftOut(doubtful, 'it seems to undo the file with the same number: rename it if it does not'),
     ...leftOut(
       upward.filter((name) => !step.test(name)),
       `${tool} does not name its migrations in this way`,
     ),
-    ...leftOut(
-      [...files].filter((name) => PROGRAM.test(name)),
-      'it is not an .sql file',
-    ),
-    ...names.flatMap((name) => doubtAbout(name, names[0] as string) ?? []),
+    ...leftOut(programs, 'it is not an .sql file'),
+    ...names
+      .filter((name) => FLYWAY_REPEATABLE.test(name))
+      .map((name) => `${name} runs only once, although Flyway would repeat it after a change`),
   ];
-  return { names, warnings };
+  return {
+    names,
+    warnings,
+    doubts: new Map([...unnumbered(names), ...afterPrograms(names, programs, sortKey)]),
+  };
 }
 
 /** Returns the steps as release 0.3.0 found them. Entries in command format 1 must replay with exactly these. */
@@ -133,12 +143,40 @@ function mayBeDownward(name: string, upward: readonly string[]): boolean {
   );
 }
 
-function doubtAbout(name: string, first: string): string | null {
-  if (FLYWAY_REPEATABLE.test(name))
-    return `${name} runs only once, although Flyway would repeat it after a change`;
-  if (/^\d/.test(first) && !/^\d|\//.test(name))
-    return `${name} has no number, and runs as a migration after the numbered ones: number it, or move it away`;
-  return null;
+/** A script such as `reset.sql` may lie beside the numbered steps, and would run after them. */
+function unnumbered(names: readonly string[]): [name: string, doubt: string][] {
+  if (!/^\d/.test(names[0] ?? '')) return [];
+  const doubt =
+    'has no number, unlike the others, and may be no migration: move it out of the folder, or number it';
+  return names.filter((name) => !/^\d|\//.test(name)).map((name) => [name, doubt]);
+}
+
+/**
+ * The step after a program may drop the data that the program would have converted. A program that has the number of
+ * an SQL file is taken for its wrapper or its test.
+ */
+function afterPrograms(
+  names: readonly string[],
+  programs: readonly string[],
+  sortKey: Convention['sortKey'],
+): [name: string, doubt: string][] {
+  const versions = new Set(names.map(versionOf));
+  return programs.flatMap((program): [string, string][] => {
+    const key = sortKey(program.replace(/\.(sql\.txt|\w+)$/i, '.sql'));
+    const next = names.find((name) => sortKey(name) > key);
+    if (next === undefined || versions.has(versionOf(program))) return [];
+    return [
+      [
+        next,
+        `follows ${program}, which Kontiki cannot run: write that step as SQL, or move it out of the folder`,
+      ],
+    ];
+  });
+}
+
+/** Returns the number or the date with which a name begins. */
+export function versionOf(name: string | null): string | undefined {
+  return /^v?\d+(?:[._T-]\d+)*/i.exec(name ?? '')?.[0];
 }
 
 function drizzleNames(read: Read): string[] {

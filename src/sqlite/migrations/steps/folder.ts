@@ -51,8 +51,8 @@ export function stepsInFolder(paths: readonly string[], read: (name: string) => 
     if (sql === undefined) return { ...stepOf(name, textOf(name), problem), isUnreadable };
     return stepOf(name, sql.replaceAll('\r\n', '\n'), whyTemplate(name, sql));
   };
-  const { names, warnings } = layoutOf(paths, read);
-  const current = new Map(names.map((name) => [name, currentStep(name)]));
+  const { names, warnings, doubts } = layoutOf(paths, read);
+  const current = new Map(names.map((name) => [name, { ...currentStep(name), doubt: doubts.get(name) }]));
   const original = originalNames(paths, read).map((name) => {
     const body = textOf(name);
     return { ...(current.get(name) ?? stepOf(name, body)), body };

@@ -19,6 +19,8 @@ export interface Step extends StepIdentity {
   readonly body: SqlMigration;
   /** Why the step must not run if it is pending, worded to follow its name. */
   readonly refusal: string | null;
+  /** Why the step's place in its folder needs a confirmation, worded to follow its name. */
+  readonly doubt?: string | undefined;
   /** Whether the file must be saved again. Its body and its hash are then those of the lossy reading of command format 1. */
   readonly isUnreadable?: true | undefined;
 }
