@@ -37,7 +37,7 @@ export const serviceFeature: Feature = {
   }),
   whatIsLeftOut: () =>
     findSqlDriver() === null
-      ? 'SQL was left out, because no SQLite driver could be loaded: use Node 22.13 or later, or install better-sqlite3'
+      ? 'SQL was left out, because no SQLite driver could be loaded: use Node 22.16 or later, or install better-sqlite3'
       : null,
   notOnProcesses: ({ workload }) => ({
     '`workload.service`: no service is started': workload.service !== undefined,

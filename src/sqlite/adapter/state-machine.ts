@@ -289,8 +289,13 @@ export class Sqlite<Command, Result, Query, Answer>
   #testDriver(): void {
     const probe = probeDriver(this.#options.connect);
     this.#probe = probe;
-    if (probe.lacks.length === 0 || (this.#options.rules === 1 && probe.canRefuse)) return;
-    const problem = `the SQLite driver (${probe.environment}) lacks ${probe.lacks.join(', ')}, so it cannot run the second rules of SQL${probe.canRefuse ? '' : ', or refuse random() and the current time as other replicas do'}: use a later Node.js or better-sqlite3`;
+    const remedy = 'use Node.js 22.16 or later, or better-sqlite3';
+    if (!probe.canRefuse)
+      throw new Error(
+        `the SQLite driver (${probe.environment}) ignores errors in SQL functions, so it cannot refuse random() and the current time, and the replicas would diverge: ${remedy}`,
+      );
+    if (probe.lacks.length === 0 || this.#options.rules === 1) return;
+    const problem = `the SQLite driver (${probe.environment}) lacks ${probe.lacks.join(', ')}, so it cannot run the second rules of SQL: ${remedy}`;
     if (this.#options.rules === 2) throw new Error(problem);
     process.emitWarning(problem, { type: 'KontikiWarning', code: 'KONTIKI_SQLITE_DRIVER' });
   }
@@ -317,7 +322,7 @@ export class Sqlite<Command, Result, Query, Answer>
       const stored = this.#state.library.read();
       if (stored === null) await this.#startEmpty();
       await this.migrator.positional?.remember(stored !== null);
-      if (!isRestart) this.migrator.checkPending();
+      if (!isRestart) this.migrator.checkSteps();
       return stored;
     } catch (cause) {
       if (classifyError(cause) !== 'damage') throw cause;

@@ -75,6 +75,23 @@ export class PositionalMigrator {
   }
 
   /**
+   * Each replica runs its own steps, so one that replays an edited step gets another database than the others. That replica
+   * cannot notice the edit, so the members that remember the text must keep the code from being deployed.
+   *
+   * @throws StateMachineFailed
+   */
+  refuseEdits(): void {
+    const edited = this.survey.active.comparison.firstEdited;
+    if (edited === null) return;
+    throw new StateMachineFailed(
+      `migration ${edited} was edited after it had been applied, so a new or rebuilt replica would get other data than this one. ` +
+        'Restore its text, and put the change into a new migration. If the edit has no effect on the database, ' +
+        `delete ${this.#settings.remembered.path} and restart`,
+      { reason: 'migrate-failed' },
+    );
+  }
+
+  /**
    * Gives an empty database its initial steps, unless only the log can say what these are.
    *
    * @param isAttached - Whether a node will pass the activations of its log.

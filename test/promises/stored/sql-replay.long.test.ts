@@ -79,8 +79,8 @@ it('a member without the later files replays their text from the log', async () 
 });
 
 it('a member without a journal finds an edited step through its stored migrations.json', async () => {
-  const { node } = await open('positional', 'state', (files) => ({ ...files, '2.sql': 'SELECT 1' }));
-  expect(node.status().versions.migrations.warnings).toEqual([expect.stringContaining('2.sql was edited')]);
+  const opening = open('positional', 'state', (files) => ({ ...files, '2.sql': 'SELECT 1' }));
+  await expect(opening).rejects.toThrow('2.sql was edited');
 });
 
 it('a log with shared commits and refused writes replays with the same results, data and digest', async (context) => {

@@ -94,3 +94,26 @@ it.each([
     expect(await deploy(readMigrations(folder))).toEqual(['up']);
   },
 );
+
+it('a member does not start with an edited step, until the text is restored or the edit is accepted', async () => {
+  const directory = temporaryFolder();
+  const deploy = member(directory);
+  await deploy([FIRST, step('a')]);
+  for (const _start of [1, 2]) {
+    const error = await deploy([FIRST, step('b')]).catch((thrown) => thrown);
+    expect(error.message).toMatch(/migration 2 was edited.* Restore its text.* delete .*migrations.json/);
+  }
+  expect(await deploy([FIRST, `\r\n${step('a')}`])).toEqual(['a']);
+  rmSync(join(directory, 'migrations.json'));
+  expect(await deploy([FIRST, `-- Records a run.\n${step('a')}`])).toEqual(['a']);
+});
+
+it('a member starts with a step that was edited while it was pending', async () => {
+  let isActivated = false;
+  const deploy = member(temporaryFolder(), async () => {
+    if (!isActivated) throw new Error('not activated');
+  });
+  await expect(deploy([FIRST, step('a')])).rejects.toThrow('not activated');
+  isActivated = true;
+  expect(await deploy([FIRST, step('b')])).toEqual(['b']);
+});

@@ -67,6 +67,12 @@ export class Comparison {
     });
   }
 
+  /** The label of the first applied step whose file is readable and has another text now, or null. */
+  get firstEdited(): string | null {
+    const at = this.#applied.findIndex((_, one) => this.#isEdited(one) && !this.#fileOf(one)?.isUnreadable);
+    return at < 0 ? null : this.labelOf(at);
+  }
+
   get warnings(): string[] {
     const warnings = this.#applied.flatMap((_, at) => {
       const step = this.#fileOf(at);
