@@ -1,4 +1,4 @@
-import { readdir, truncate } from 'node:fs/promises';
+import { open as openFile, readdir, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { AbstractBatchOptions } from 'abstract-level';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -101,4 +101,23 @@ it.each([
   expect(warn.mock.calls.map(([, options]) => options)).toEqual(
     Array(count).fill({ type: 'KontikiWarning', code: 'KONTIKI_LEVEL_NOT_DURABLE' }),
   );
+});
+
+// Windows cannot open a directory.
+it.skipIf(process.platform === 'win32').each([
+  ['darwin', synced, 1],
+  ['darwin', {}, 0],
+  ['linux', synced, 0],
+])('on %s, a batch with %j flushes the drive %i times', async (value, options, count) => {
+  const database = await open();
+  await using handle = await openFile(directory);
+  const sync = vi.spyOn(Object.getPrototypeOf(handle), 'sync');
+  const platform = Object.getOwnPropertyDescriptor(process, 'platform') ?? {};
+  onTestFinished(() => {
+    Object.defineProperty(process, 'platform', platform);
+    sync.mockRestore();
+  });
+  Object.defineProperty(process, 'platform', { value });
+  await database.batch([{ type: 'put', key: key(1), value: key(2) }], options);
+  expect(sync).toHaveResolvedTimes(count);
 });

@@ -1,3 +1,4 @@
+import { open as openFile } from 'node:fs/promises';
 import type { Database, OpenDatabase } from '../database.ts';
 import { loadLevel } from './level-module.ts';
 import { verifyTables } from './leveldb/verify-tables.ts';
@@ -22,6 +23,7 @@ type ExtensibleLevel = new (
   _open(options: object): Promise<void>;
   _get(key: Uint8Array, options: object): Promise<Uint8Array | undefined>;
   _getMany(keys: readonly Uint8Array[], options: object): Promise<(Uint8Array | undefined)[]>;
+  _batch(operations: readonly object[], options: { readonly sync?: boolean }): Promise<void>;
   _clear(options: Range): Promise<void>;
   getProperty(name: string): string;
 };
@@ -58,12 +60,29 @@ function prereading(Level: ExtensibleLevel): DatabaseClass {
       return super._getMany(keys, options);
     }
 
+    override async _batch(
+      operations: readonly object[],
+      options: { readonly sync?: boolean },
+    ): Promise<void> {
+      await super._batch(operations, options);
+      if (options.sync === true && process.platform === 'darwin') await flushDrive(this.location);
+    }
+
     override async _clear(options: Range): Promise<void> {
       const { gte, lt } = options;
       if (gte !== undefined && lt !== undefined) await this.#tables.read(gte, lt);
       return super._clear(options);
     }
   };
+}
+
+/**
+ * On macOS, LevelDB's `fsync` leaves the data in the drive's cache. Node.js syncs with `F_FULLFSYNC`, which flushes that
+ * whole cache, whichever file it is called on.
+ */
+async function flushDrive(directory: string): Promise<void> {
+  const handle = await openFile(directory);
+  await handle.sync().finally(() => handle.close());
 }
 
 /**
@@ -87,8 +106,8 @@ export function nodeOpenDatabase(): OpenDatabase {
     if (process.platform !== 'darwin' || hasWarned) return;
     hasWarned = true;
     process.emitWarning(
-      "backend 'level' is not durable on macOS: LevelDB does not flush the drive's cache there, so a power " +
-        "failure can lose acknowledged entries. Use the default backend, 'files'.",
+      "backend 'level' may not be durable on macOS: LevelDB's compactions do not flush the drive's cache there, so a " +
+        "power failure during one can damage the log. Use the default backend, 'files'.",
       { type: 'KontikiWarning', code: 'KONTIKI_LEVEL_NOT_DURABLE' },
     );
   }
