@@ -49,7 +49,7 @@ describe('a client session, which deduplicates retried commands,', () => {
     expect(node.status().sessions).toBe(0);
   });
 
-  it('returns any result unchanged on the first attempt, but on a retry returns an approximation or fails with `result-dropped` if the result cannot be encoded exactly', async () => {
+  it('returns any result unchanged on the first attempt, but on a retry fails with `result-dropped` if the result cannot be encoded exactly', async () => {
     class Point {
       readonly x = 1;
     }
@@ -57,13 +57,11 @@ describe('a client session, which deduplicates retried commands,', () => {
     cycle.self = cycle;
     const kept = [undefined, null, { at: [1n, new Date(5)] }, Buffer.from('bytes'), -0, 'text'];
     const lossyResults = [
-      new Point(),
       new Map([['a', 1]]),
       /(b)/.exec('abc'),
       Object.assign(new Error('no'), { code: 1 }),
     ];
-    const approximations = [{ x: 1 }, { a: 1 }, ['b', 'b'], new Error('no')];
-    const results = [...kept, ...lossyResults, cycle, Symbol('x')];
+    const results = [...kept, new Point(), ...lossyResults, cycle, Symbol('x')];
     const node = await RaftNode.open<number, unknown, never, never>({
       ...alone,
       storage: memoryStorage(),
@@ -83,8 +81,7 @@ describe('a client session, which deduplicates retried commands,', () => {
         const resume = { ...session.token, unanswered: [session.lastSequence] };
         const again = (await node.session({ resume })).retry(which);
         if (which < kept.length) expect(await again).toStrictEqual(result);
-        else if (which < kept.length + lossyResults.length)
-          expect(await again).toStrictEqual(approximations[which - kept.length]);
+        else if (result instanceof Point) expect(await again).toStrictEqual({ x: 1 });
         else await expect(again).rejects.toMatchObject({ reason: 'result-dropped', outcomeKnown: false });
       }
       // Only the first such result was reported, and the node is still running.

@@ -230,11 +230,16 @@ export class ClientSession<Command, Result> {
   /**
    * Returns a command's result, decoded from the bytes stored for it in the session table. This is what a
    * retry would get, and it is a copy that the caller can modify without affecting the state machine. A
-   * result that cannot be stored exactly is returned as the state machine gave it.
+   * result that cannot be stored exactly is returned as the state machine gave it, and a retry fails for it.
    */
   #resultOf(outcome: SessionOutcome): Result {
     if (outcome.kind !== 'executed' && outcome.kind !== 'repeated') {
       throw new Error(`unexpected outcome for a session command: ${outcome.kind}`);
+    }
+    if (outcome.kind === 'repeated' && outcome.isLoose === true) {
+      const why =
+        'the command was applied, but its result could not be stored exactly: return plain data from apply(), or set a `resultCodec`';
+      throw new SessionExpired('result-dropped', why, false);
     }
     let why = '';
     const isLossy = outcome.kind === 'executed' && (outcome.isLoose === true || outcome.lostClass === true);
