@@ -240,6 +240,7 @@ it('admin clients operate hosts of the other build', async (context) => {
       backup,
       out: `${backup}.restored`,
       members: [{ id: 'a', address: 'a:1' }],
+      waitForLeases: false,
     });
 
     const drained = await admin.hosts.drain(member);
