@@ -1,4 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { GroupRegistry } from '../../../src/host/group-registry.ts';
+import { goldenFile } from '../../golden-file.ts';
 import { Total } from '../../node/nodes.ts';
 import { PlacementCluster } from './placement-cluster.ts';
 
@@ -48,4 +50,13 @@ it('a group that has moved back opens with its bootstrap list', async () => {
   const { clusterId } = node.status();
   await world.settle(node.close());
   expect((await create()).status().clusterId).toBe(clusterId);
+});
+
+it('the mark of a moved group is written as in the golden file', async () => {
+  const append = vi.spyOn(GroupRegistry.prototype, 'append');
+  onTestFinished(() => append.mockRestore());
+  await afterMove([]);
+  const last = append.mock.calls.flat(2).findLast(({ group }) => group === 'tenant');
+  const written = JSON.stringify({ ...last, clusterId: null });
+  expect(written).toBe(String(await goldenFile('hosts/moved-mark.txt', () => written)));
 });
