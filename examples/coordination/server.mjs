@@ -80,9 +80,11 @@ async function readBody(request) {
 
 const server = createServer(async (request, response) => {
   const [status, body] = await respondTo(request).catch((error) => {
+    if (error instanceof CoordinationRefused) return [400, `refused: ${error.reason}`];
+    // The text of an error can have paths or addresses, so it goes only to the log.
+    console.error(`${self.id} has failed a request: ${error}`);
     const isUnknown = error instanceof KontikiError && !error.outcomeKnown;
-    const message = `${error.message}${isUnknown ? ' (the change may have been applied)' : ''}`;
-    return [error instanceof CoordinationRefused ? 400 : 503, message];
+    return [503, `unavailable${isUnknown ? ' (the change may have been applied)' : ''}`];
   });
   response.writeHead(status, { 'content-type': 'application/json' });
   response.end(`${JSON.stringify(status === 200 ? body : { error: body })}\n`);

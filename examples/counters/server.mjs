@@ -97,10 +97,12 @@ const server = createServer(async (request, response) => {
     const value = request.method === 'POST' ? await node.propose(command) : await node.read(name);
     response.end(`${typeof value === 'object' ? JSON.stringify(value) : value}\n`);
   } catch (error) {
-    response.statusCode = error instanceof CommandRefused ? 409 : 503;
+    if (error instanceof CommandRefused) return response.writeHead(409).end(`${error.message}\n`);
+    // The text of any other error can have paths or addresses, so it goes only to the log.
+    console.error(`${self.id} has failed a request: ${error}`);
     // If `outcomeKnown` is false, the command may have been applied, so retrying it could apply it twice.
     const unknown = error instanceof KontikiError && !error.outcomeKnown;
-    response.end(`${error.message}${unknown ? ' (the command may have been applied)' : ''}\n`);
+    response.writeHead(503).end(`unavailable${unknown ? ' (the command may have been applied)' : ''}\n`);
   }
 });
 server.on('error', ({ message }) => {

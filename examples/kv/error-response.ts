@@ -24,8 +24,12 @@ export function sendError(
     response.destroy();
     return;
   }
-  const body = { error: error instanceof Error ? error.message : String(error), code: codeOf(error) };
   const leaderId = leaderHintOf(error);
+  // Only a refusal is written for the caller. Any other text can have paths, addresses or data, and belongs in the log.
+  const isRefusal = error instanceof BadRequest || error instanceof MembershipRefused;
+  const body = { error: isRefusal ? error.message : 'the request has failed', code: codeOf(error) };
+  if (!isRefusal && leaderId === undefined && !(error instanceof Overloaded))
+    console.error(`a request has failed: ${error}`);
   if (leaderId !== undefined) {
     const address = leaderId === null ? null : addresses.of(leaderId);
     if (address !== null) response.setHeader('location', `http://${address}${request.url}`);

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
 /**
@@ -14,7 +15,7 @@ export class BadRequest extends Error {
 /**
  * Reads the request body as UTF-8.
  *
- * @throws BadRequest with status 413 if the body is longer than `bytesMax`.
+ * @throws BadRequest with status 413 if the body is longer than `bytesMax`, or 400 if it is not UTF-8.
  */
 export async function readBody(request: IncomingMessage, bytesMax: number): Promise<string> {
   const chunks: Buffer[] = [];
@@ -25,7 +26,9 @@ export async function readBody(request: IncomingMessage, bytesMax: number): Prom
       throw new BadRequest(413, `the request body exceeds the limit of ${bytesMax} bytes`);
     chunks.push(chunk);
   }
-  return Buffer.concat(chunks).toString('utf8');
+  const body = Buffer.concat(chunks);
+  if (!isUtf8(body)) throw new BadRequest(400, 'the request body is not UTF-8 text');
+  return body.toString('utf8');
 }
 
 /**

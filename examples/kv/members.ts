@@ -69,8 +69,8 @@ async function parseChange(request: IncomingMessage, id: string | null): Promise
   let parsed: unknown;
   try {
     parsed = JSON.parse(body);
-  } catch (error) {
-    throw new BadRequest(400, `expected JSON such as {"add":[{"id":"n4"}]}: ${(error as Error).message}`);
+  } catch {
+    throw new BadRequest(400, 'expected JSON such as {"add":[{"id":"n4"}]}');
   }
   const checked = changeSchema.safeParse(parsed);
   if (!checked.success) throw new BadRequest(400, z.prettifyError(checked.error));

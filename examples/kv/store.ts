@@ -1,4 +1,4 @@
-import type { StateMachine } from 'kontiki';
+import { CommandRefused, type StateMachine } from 'kontiki';
 
 export type Command =
   | { readonly kind: 'put'; readonly key: string; readonly value: string }
@@ -22,6 +22,7 @@ export class Store implements StateMachine<Command, Result, Query, string | null
   #values = new Map<string, string>();
 
   apply(command: Command): Result {
+    if (!isCommand(command)) throw new CommandRefused('expected a put or a delete, with strings');
     const previous = this.#values.get(command.key) ?? null;
     if (command.kind === 'put') this.#values.set(command.key, command.value);
     else this.#values.delete(command.key);
@@ -29,7 +30,9 @@ export class Store implements StateMachine<Command, Result, Query, string | null
   }
 
   query(query: Query): string | null {
-    return query.kind === 'get' ? (this.#values.get(query.key) ?? null) : this.dump();
+    if (query?.kind === 'dump') return this.dump();
+    if (query?.kind === 'get' && typeof query.key === 'string') return this.#values.get(query.key) ?? null;
+    throw new CommandRefused('expected a dump, or a get with a key');
   }
 
   /**
@@ -71,6 +74,12 @@ export class Store implements StateMachine<Command, Result, Query, string | null
   dump(): string {
     return JSON.stringify(Object.fromEntries([...this.#values].sort(([a], [b]) => (a < b ? -1 : 1))));
   }
+}
+
+/** A caller can send any value, and any error but a refusal would stop every replica. */
+function isCommand(command: unknown): boolean {
+  const { kind, key, value } = Object(command);
+  return typeof key === 'string' && (kind === 'delete' || (kind === 'put' && typeof value === 'string'));
 }
 
 function* encodeLines(entries: readonly Entry[]): Generator<Uint8Array> {

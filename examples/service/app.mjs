@@ -2,10 +2,18 @@
 
 /** Adds the application to a Fastify instance. `server.mjs` gives it a real cluster, and the test a simulated one. */
 export async function setUp(app, cluster) {
+  app.setErrorHandler(hideErrors);
   addOrders(app, cluster);
   addVisits(app, cluster);
   addReport(app, cluster);
   await addFlags(app, cluster);
+}
+
+/** Fastify would send the text of every error, which can have SQL, paths or addresses. Only its own refusals are for the caller. */
+function hideErrors(error, request, reply) {
+  if (error.statusCode < 500) return reply.send(error);
+  request.log.error(error);
+  return reply.code(500).send({ message: 'the request has failed' });
 }
 
 /** SQL: every instance reads and writes the same database. Its tables are defined in `migrations`. */

@@ -7,7 +7,7 @@
 //   GET  /status
 //
 // The server runs any SQL that it receives, so serve only trusted clients.
-import { createServer } from 'node:http';
+import { createServer, STATUS_CODES } from 'node:http';
 import { InvalidOptions, KontikiError, RaftNode, ValueRefused } from 'kontiki';
 import { SqlClient, SqlError, sqlDatabase } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
@@ -89,15 +89,19 @@ async function readJson(request) {
   if (bytes > BODY_BYTES_MAX) throw new BadRequest(413, `the body exceeds ${BODY_BYTES_MAX} bytes`);
   try {
     return JSON.parse(Buffer.concat(chunks).toString());
-  } catch (error) {
-    throw new BadRequest(400, error.message);
+  } catch {
+    throw new BadRequest(400, 'expected JSON');
   }
+}
+
+/** Only these errors are written for the caller. The text of any other can have paths or addresses, so it goes to the log. */
+function isRefusal(error) {
+  return [BadRequest, SqlError, InvalidOptions, ValueRefused].some((type) => error instanceof type);
 }
 
 function statusOf(error) {
   if (error instanceof BadRequest) return error.status;
-  if ([SqlError, InvalidOptions, ValueRefused, TypeError, RangeError].some((type) => error instanceof type))
-    return 400;
+  if (isRefusal(error) || error instanceof TypeError || error instanceof RangeError) return 400;
   // After a 503 the batch can be sent again. After a 504 it may have been applied.
   if (error instanceof KontikiError) return error.outcomeKnown ? 503 : 504;
   return 500;
@@ -117,7 +121,9 @@ const server = createServer(async (request, response) => {
   try {
     send(200, await answer(request));
   } catch (error) {
-    send(statusOf(error), { error: error.message });
+    const status = statusOf(error);
+    if (!isRefusal(error)) console.error(`${self.id} has failed a request: ${error}`);
+    send(status, { error: isRefusal(error) ? error.message : STATUS_CODES[status] });
   }
 });
 server.listen(port, '127.0.0.1', () => console.log(`${self.id} serves http://127.0.0.1:${port}`));

@@ -65,7 +65,9 @@ export const hotel = defineStateMachine({
       });
       if (last && last.from + last.nights > from)
         throw new CommandRefused(`room ${room} is taken`, { reason: 'taken' });
-      const id = db.lastId.set(db.lastId.get() + 1);
+      // The counter knows nothing of imported bookings, so a new id must also be beyond those.
+      const [highest] = db.bookings.list({ reverse: true, limit: 1 });
+      const id = db.lastId.set(Math.max(db.lastId.get(), highest?.id ?? 0) + 1);
       timers.set('expire', String(id), HOLD_MS);
       return db.bookings.put({
         id,

@@ -1,6 +1,6 @@
 // Runs one server. Without settings it is a cluster of one member, for development. In production, the variables
 // KONTIKI_ENDPOINTS, KONTIKI_ID, KONTIKI_DIRECTORY and KONTIKI_CERTS place it in a cluster.
-import { createServer, type IncomingMessage } from 'node:http';
+import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http';
 import { extname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
@@ -51,8 +51,13 @@ async function answer(request: IncomingMessage): Promise<object | undefined> {
 /** The result is unchecked, and the command's schema checks it. */
 async function bodyOf(request: IncomingMessage) {
   const isSmall = Number(request.headers['content-length']) <= BODY_BYTES_MAX;
-  if (!isSmall) throw new SyntaxError(`expected JSON with a content-length of at most ${BODY_BYTES_MAX}`);
-  return JSON.parse(await text(request));
+  const invalid = (message: string) => new CommandRefused(message, { reason: 'invalid-input' });
+  if (!isSmall) throw invalid(`expected a content-length of at most ${BODY_BYTES_MAX}`);
+  try {
+    return JSON.parse(await text(request));
+  } catch {
+    throw invalid('expected JSON');
+  }
 }
 
 function statusOf(error: unknown): number {
@@ -64,15 +69,19 @@ function statusOf(error: unknown): number {
   // The handler has a bug, and was undone. After the fix, the same request can succeed.
   if (error instanceof CommandFailed && error.reason === 'handler-failed') return 500;
   // The command may have been applied. The client should repeat the request with the same idempotency key.
-  if (error instanceof KontikiError) return 503;
-  return error instanceof SyntaxError ? 400 : 500;
+  return error instanceof KontikiError ? 503 : 500;
 }
 
 const server = createServer(async (request, response) => {
   const send = (status: number, body: object): void => {
     response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify(body)}\n`);
   };
-  const sendHealth = ({ status, reason }: Health): void => send(status, { reason });
+  // Only a refusal is written for the caller. Any other text can have paths, addresses or data, so it goes to the log.
+  const fail = (status: number, cause: unknown): void => {
+    console.error(`a request has failed: ${cause}`);
+    send(status, { error: STATUS_CODES[status] });
+  };
+  const sendHealth = ({ ok, status, reason }: Health): void => (ok ? send(status, {}) : fail(status, reason));
   try {
     if (request.url === '/ready') return sendHealth(await cluster.readiness());
     if (request.url === '/live') return sendHealth(await cluster.liveness());
@@ -85,7 +94,8 @@ const server = createServer(async (request, response) => {
     const result = await answer(request);
     send(result === undefined ? 404 : 200, result ?? { error: 'no such route' });
   } catch (error) {
-    send(statusOf(error), { error: error instanceof Error ? error.message : 'unknown error' });
+    if (error instanceof CommandRefused) send(statusOf(error), { error: error.message });
+    else fail(statusOf(error), error);
   }
 });
 server.listen(Number(PORT), HOST, () => console.log(`http://${HOST}:${PORT}`));

@@ -106,9 +106,8 @@ async function loseMajority(site: Deployment, load: Load, kept: readonly Write[]
   await timed('members ready after the recovery', () => startFrom(site, 'recovered'));
 
   for (const id of CLIENTS) {
-    const { text } = await site.request(id, 'GET', '/ready');
-    if (id === 'c1') console.log(`${id}: ${text}`);
-    expect(text).toContain('restart this instance with their KONTIKI_ENDPOINTS');
+    expect((await site.request(id, 'GET', '/ready')).status).toBe(503);
+    await expect.poll(() => site.logOf(id)).toContain('restart this instance with their KONTIKI_ENDPOINTS');
   }
   const codes = await timed('shutdown of the clients', () => site.stop(CLIENTS, 'SIGTERM'));
   expect(codes).toEqual(CLIENTS.map(() => 0));

@@ -81,7 +81,6 @@ describe.skipIf(process.platform === 'win32')("the guide's recipe", () => {
     const { desk, endpoints } = await open();
     const rows = [1, 5000].map((id) => ({ id, ...stay('101', id), price: 80, state: 'confirmed' }));
     writeFileSync(join(cwd, 'bookings.jsonl'), rows.map((row) => JSON.stringify(row)).join('\n'));
-    await run(guide.block('rows put lastId'), endpoints);
     expect(await run(guide.block('bookings bookings.jsonl\n'), endpoints)).toContain(
       'The cells are: lastId, revenue',
     );

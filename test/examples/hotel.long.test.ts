@@ -207,7 +207,7 @@ it('three servers keep each booking as it was answered through kills, a faulty d
   await servers.underLoad('u', async () => {
     const confirm = () => servers.request('POST', '/bookings/1/confirm', 'confirm');
     await servers.deploy('faulty');
-    expect((await confirm()).status).toBe(500);
+    expect(await confirm()).toEqual({ status: 500, body: { error: 'Internal Server Error' } });
     expect((await servers.request('POST', '/bookings/1/note', 'first note')).body.notes).toBe(1);
     await servers.deploy('v1');
     expect((await confirm()).body).toMatchObject({ state: 'confirmed', notes: 1 });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { pino } from 'pino';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { kvServer } from '../../examples/kv/http.ts';
 import { HttpAddresses, type KvNode, publishHttpAddresses } from '../../examples/kv/http-addresses.ts';
 import { type Command, type Query, type Result, Store } from '../../examples/kv/store.ts';
@@ -112,6 +112,20 @@ async function newcomer(id: string): Promise<Replica> {
   );
   return replica;
 }
+
+it('a value that is not UTF-8 is refused, and is not stored with other characters', async () => {
+  const put = (body: Buffer) => fetch(`http://${leader.http}/keys/name`, { method: 'PUT', body });
+  expect((await put(Buffer.from('Zoë', 'latin1'))).status).toBe(400);
+  expect(await (await put(Buffer.from('Zoë'))).json()).toEqual({ previous: null });
+});
+
+it("an error's text goes to the log, and not to the caller", async () => {
+  using log = vi.spyOn(console, 'error').mockImplementation(() => {});
+  using _read = vi.spyOn(leader.node, 'read').mockRejectedValue(new Error('/srv/secret'));
+  const { status, json } = await leader.request('GET', '/keys/name');
+  expect([status, json]).toEqual([500, { error: 'the request has failed' }]);
+  expect(log).toHaveBeenCalledWith(expect.stringContaining('/srv/secret'));
+});
 
 describe('a malformed membership request gets status 400 and a description of the expected input', () => {
   it.each([

@@ -29,6 +29,12 @@ it('the service template serves its metrics, and shuts down while a request wait
   onTestFinished(() => void child.kill('SIGKILL'));
   const url = String(await once(child.stdout, 'data')).trim();
   expect(await (await fetch(`${url}/metrics`)).text()).toContain('raft_running{replica="a",group="sql"} 1');
+  const invalid = await fetch(`${url}/orders/1`, {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: '{}',
+  });
+  expect([invalid.status, await invalid.text()]).toEqual([400, expect.stringContaining('item')]);
   await using client = connect(endpoint);
   await using coordinator = new Coordinator(client, { ttlMs: 600_000 });
   await coordinator.locks.request('customer/ada', async () => {
@@ -37,7 +43,8 @@ it('the service template serves its metrics, and shuts down while a request wait
       .poll(async () => (await coordinator.locks.query('customer/ada')).pending, { timeout: 60_000 })
       .toHaveLength(1);
     child.kill('SIGTERM');
-    expect((await visit).status).toBe(500);
+    const response = await visit;
+    expect([response.status, await response.json()]).toEqual([500, { message: 'the request has failed' }]);
   });
   // The request's idle connection would keep the server open for Fastify's 72 s.
   await expect.poll(() => child.exitCode, { timeout: 60_000 }).toBe(0);

@@ -7,6 +7,8 @@ import { Counters } from '../../examples/counters/counters.mjs';
 import { machine as counter } from '../../examples/guide/counter.mjs';
 import { theatre } from '../../examples/guide/theatre.ts';
 import { theatre as theatre2 } from '../../examples/guide/theatre-2.ts';
+import { Inventory } from '../../examples/inventory/inventory.ts';
+import { Store } from '../../examples/kv/store.ts';
 import { hotel } from '../../examples/typescript/hotel.ts';
 
 const nothing = () => {};
@@ -75,4 +77,33 @@ it.each([[null], [{ name: {}, by: 1 }], [{ name: 'apples', by: 1n }]])(
   'the counters refuse the malformed command %#',
   (command) =>
     expect(() => new Counters().apply(command)).toThrow(expect.objectContaining({ name: 'CommandRefused' })),
+);
+
+const REFUSED = expect.objectContaining({ name: 'CommandRefused' });
+const ORDER = { kind: 'reserve', sku: 'a', n: 2 };
+
+it.each([
+  [null],
+  [{ ...ORDER, kind: 'release', n: -50 }],
+  [{ ...ORDER, kind: 'return', n: 50 }],
+  [{ ...ORDER, n: undefined }],
+  [{ ...ORDER, n: '1' }],
+  [{ ...ORDER, n: 0.5 }],
+  [{ ...ORDER, sku: {} }],
+])('the inventory refuses %j, and keeps its state', (order) => {
+  const inventory = new Inventory();
+  inventory.apply(ORDER);
+  expect(() => inventory.apply(order)).toThrow(REFUSED);
+  expect(inventory.apply({ ...ORDER, n: 8 })).toEqual({ reserved: 10 });
+});
+
+it.each([[null], [{ kind: 'putt', key: 'a' }], [{ kind: 'put', key: 'a' }], [{ kind: 'get', key: 1 }]])(
+  'the key-value store refuses %j as a command and as a query',
+  (call) => {
+    const store = new Store();
+    store.apply({ kind: 'put', key: 'a', value: '' });
+    expect(() => store.apply(call)).toThrow(REFUSED);
+    expect(() => store.query(call)).toThrow(REFUSED);
+    expect(store.query({ kind: 'get', key: 'a' })).toBe('');
+  },
 );

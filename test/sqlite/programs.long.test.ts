@@ -48,7 +48,7 @@ it('examples/sql runs atomic batches and queries, refuses bad requests, and keep
   ]);
   for (const [path, body, message] of [
     ['/execute', [insert('eggs'), insert('milk')], 'UNIQUE'],
-    ['/execute', [['SELECT ?', [1]]], 'cannot be passed'],
+    ['/execute', [['SELECT ?', [1]]], 'Bad Request'],
     ['/execute', [['DELETE FROM notes WHERE text = ?', ...Array(300_000).fill(1)]], 'at most 32766'],
     ['/execute', '[["DELETE FROM notes WHERE text = :a", {"__proto__": 1}]]', '__proto__'],
     ['/execute', [null], 'expected a statement'],

@@ -35,7 +35,7 @@ replace. They run no handler or schema, and emit no event.
 
 import reads an export or a JSON array, with - from standard input. It adds only
 rows whose keys are absent, so you can repeat it after an interruption. It runs
-no handler or schema either, and changes no counter: set those first.
+no handler or schema either, and changes no counter.
 It stops at a row whose types differ from the stored ones, and exits with 0 only
 if the table has every row as the file does.
 With --dry-run, it shows each field's types beside the stored ones, and how many
