@@ -44,7 +44,7 @@ it.each([
   [`rows --backup b ${NETWORK}`, NETWORK_OPTIONS, 'rows --backup b --group g --cluster-id c'],
   [
     `sql-export f --backup b ${NETWORK} --group g --cluster-id c`,
-    `${NETWORK_OPTIONS} --group --cluster-id`,
+    NETWORK_OPTIONS,
     `sql-export f ${NETWORK} --group g`,
   ],
   ['fuzz --machine m --fail-fast --out o', '--fail-fast', 'fuzz --fail-fast'],

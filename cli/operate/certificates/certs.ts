@@ -53,7 +53,7 @@ export async function certsCommand(args: ArgumentsOf<typeof certs>, env: CliEnvi
       const pairs = readPairs(env, directory, ids);
       const outcomes = await withDirectory(directory, async () => {
         const issued = await issueMissing(pairs, { directory, days, env, signal });
-        writeNewFiles(issued);
+        writeNewFiles(directory, issued);
         return issued;
       });
       env.print(args.json ? formatJson(outcomes) : formatText(outcomes));
@@ -157,7 +157,7 @@ async function issueMissing(
 }
 
 /** Writes all new files or none. A file that has appeared in the meantime is an error, and is not replaced. */
-function writeNewFiles(outcomes: readonly Outcome[]): void {
+function writeNewFiles(directory: string, outcomes: readonly Outcome[]): void {
   const written: string[] = [];
   const write = (path: string, text: string, mode: number): void => {
     const handle = openSync(path, 'wx', mode);
@@ -169,7 +169,10 @@ function writeNewFiles(outcomes: readonly Outcome[]): void {
       closeSync(handle);
     }
   };
+  const ignoreFile = join(directory, '.gitignore');
   try {
+    if (outcomes.some(({ action }) => action === 'created') && !existsSync(ignoreFile))
+      write(ignoreFile, '*.key\n', 0o644);
     for (const { action, key, keyPath, certificate, certificatePath } of outcomes) {
       if (action === 'created' && key !== null) write(keyPath, pemOf(key), 0o600);
       if (action !== 'kept') write(certificatePath, certificate.toString(), 0o644);

@@ -24,6 +24,9 @@ export interface SavedBackup extends SavedGroup {
   readonly bytes: number;
 }
 
+/** Many programs take `-` for standard output, so a pipe after the command would silently get no data. */
+export const DASH_AS_FILE = '-: this command cannot write to standard output, so name a file';
+
 /** Stores a backup. It can be called once. */
 export type SaveBackup = (chunks: AsyncIterable<Uint8Array>) => Promise<SavedBackup>;
 
@@ -48,7 +51,6 @@ export async function withBackupFile<T>(
         ? cause
         : new FileRefused(`${path}: ${describeWriteError(path, cause)}`, { cause });
     });
-  warnOfDash(path, output);
   // A broken pipe ends the process without running `finally`.
   const removeOnExit = (): void => rmSync(temporary, { force: true });
   process.on('exit', removeOnExit);
@@ -99,6 +101,7 @@ export async function withBackupFile<T>(
 }
 
 async function checkTarget(path: string, overwrite: boolean): Promise<void> {
+  if (path === '-') throw new FileRefused(DASH_AS_FILE);
   const existing = await lstat(path).catch(nullWhenMissing);
   if (/[/\\]$/.test(path) || (existing !== null && !existing.isFile()))
     throw new FileRefused(`${path}: expected the name of a regular file to write`);
@@ -115,12 +118,4 @@ async function publish(temporary: string, path: string): Promise<void> {
     if (codeOf(error) === 'EEXIST' || (await lstat(path).catch(nullWhenMissing)) !== null) throw error;
     await rename(temporary, path);
   }
-}
-
-/** Many programs take `-` for standard output, so a pipe after this command would silently get no data. */
-export function warnOfDash(path: string, output: ClusterContext['output']): void {
-  if (path === '-')
-    output.note(
-      'Warning: this creates a file named "-", and writes no data to standard output. Read it as ./-',
-    );
 }

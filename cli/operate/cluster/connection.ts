@@ -54,6 +54,7 @@ something is refused if the settings lead to more than one cluster.`;
 
 const FILE_SETTINGS = ['endpoints', 'group', 'ca', 'cert', 'key', 'clusterId'] as const;
 const PATH_SETTINGS: readonly string[] = ['ca', 'cert', 'key', 'certs', 'config'];
+const TARGET_VARIABLES: readonly string[] = ['KONTIKI_ENDPOINTS', 'KONTIKI_GROUP', 'KONTIKI_CONFIG'];
 /** The parser's time grows with the square of the number of keys. */
 const CONFIG_BYTES_MAX = 64 * 1024;
 type Setting = (typeof FILE_SETTINGS)[number] | 'config' | 'timeout';
@@ -110,7 +111,13 @@ export async function resolveConnection(
       ? { ...found, value: existingPath(found, env.variables) }
       : found;
   };
-  warn(reader.misspellings, env);
+  for (const { meant, description } of reader.misnamed) {
+    if (!TARGET_VARIABLES.includes(meant)) warn([description], env);
+    else
+      problems.push(
+        `${description} The command could reach another cluster or group. Rename the variable, or unset it`,
+      );
+  }
   const configFile = given('config');
   const problemsBefore = problems.length;
   for (const name of [...FILE_SETTINGS, 'config'] as const) problems.push(...pemProblems(name, given(name)));

@@ -82,8 +82,7 @@ export async function checkTarget(
     if (inFile.length > 0 ? !inFile.some(isSame) : !isListed || group !== settings.group) {
       const other = inFile.map(describeTarget).join(' and to ') || 'no cluster that answers';
       const message = `${overridden.file} leads to ${other}, but is overridden by ${overridden.by}, which leads to ${describeTarget(target)}`;
-      if (changes) throw new AdminRefused(message, { reason: 'mixed-clusters' });
-      output.note(`Warning: ${message}.`);
+      throw new AdminRefused(message, { reason: 'mixed-clusters' });
     }
   }
   // In a service, `rows` moves on to the group `machine`, which is named below.

@@ -62,8 +62,8 @@ A put detaches the key from its lease. Put -- before a key or value that
 starts with a dash. For an empty string, pass '""' with --parse.
 
 The value - reads the text of a pipe or a redirected file, with its line breaks.
-It is a plain dash after --, in a terminal, or if the input is empty. A pipe
-must begin or end within --timeout, or the key stays as it was.
+It is a plain dash only after --. A pipe must begin to send data within
+--timeout, or the key stays as it was.
 
   kontiki kv put config/greeting 'Good morning'
   kontiki kv put config/certificate - < server.pem

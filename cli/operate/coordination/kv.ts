@@ -64,7 +64,7 @@ const SILENCE_MS_MAX = 10_000;
 async function valueOfDash(
   { parse }: ArgumentsOf<typeof kvPut>,
   env: CliEnvironment,
-  { connection, clock, output, signal }: ClusterContext,
+  { connection, clock, signal }: ClusterContext,
 ): Promise<unknown> {
   const msMax = connection.requestTimeoutMs ?? SILENCE_MS_MAX;
   const problem =
@@ -75,12 +75,13 @@ async function valueOfDash(
     signal,
     silence: { clock, msMax, problem },
   });
-  if (!parse) {
-    if (text === null && env.openInput !== undefined)
-      output.note('No data was piped to standard input, so the value is a dash.');
-    return text ?? '-';
-  }
-  if (text === null) throw new InvalidInput('--parse: expected JSON on standard input, but found no data');
+  // After `--`, the environment has no input.
+  if (env.openInput === undefined && !parse) return '-';
+  if (text === null)
+    throw new InvalidInput(
+      'the value - stands for standard input, but found no data there. To store a dash, put -- before it',
+    );
+  if (!parse) return text;
   const problems: string[] = [];
   const value = parsed(text, problems);
   if (problems.length > 0) throw new InvalidInput(...problems);

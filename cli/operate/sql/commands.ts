@@ -87,7 +87,7 @@ export const sqlExport = {
     ...driver,
     ...connectionParameters,
   },
-  ignores: [{ options: [...networkOptions, '--group', '--cluster-id'], with: '--backup' }],
+  ignores: [{ options: networkOptions, with: '--backup' }],
   help: `
 The file has none of Kontiki's tables. Without --backup, the command takes a
 backup through the admin API, and keeps it beside the file until it is done.

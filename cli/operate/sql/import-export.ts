@@ -5,14 +5,16 @@ import { writeNewService } from '../../../src/service/backup/new-service.ts';
 import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
 import { importWith } from '../../../src/sqlite/database/files.ts';
 import { exportDatabase } from '../../../src/sqlite/index.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
+import { openBackup, readLayout } from '../../../src/storage/offline/backup-file.ts';
 import { writeNewCluster } from '../../../src/storage/offline/new-cluster.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from '../cluster/admin-command.ts';
-import { warnOfDash, withBackupFile } from '../cluster/backup-file.ts';
+import { DASH_AS_FILE, withBackupFile } from '../cluster/backup-file.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 import { Output, printableJson } from '../cluster/output.ts';
 import { formatNewCluster } from '../offline/new-cluster.ts';
@@ -62,15 +64,19 @@ export async function sqlExportCommand(
 ): Promise<ExitCode> {
   const { file: out, backup, driver } = args;
   const problems = [...driverProblems(driver), ...(existsSync(out) ? [`${out} already exists`] : [])];
+  if (out === '-') problems.push(DASH_AS_FILE);
   if (problems.length > 0) return refuse(env, 'sql-export', problems, 'created');
   const exportFrom = async (path: string, signal: AbortSignal): Promise<ExitCode> => {
     await exportDatabase({ backup: path, out, driver, signal });
     const output = new Output(env, args.json === true);
-    warnOfDash(out, output);
     output.result({ file: out }, [`Wrote ${out}.`]);
     return exitCode.ok;
   };
-  if (backup !== undefined) return offlineCommand('sql-export', env, (signal) => exportFrom(backup, signal));
+  if (backup !== undefined)
+    return offlineCommand('sql-export', env, async (signal) => {
+      await refuseOtherBackup(backup, args);
+      return exportFrom(backup, signal);
+    });
   return adminCommand('sql-export', args, env, async (admin, context) => {
     const [path, { signal }] = [`${out}.${randomUUID()}.backup`, context];
     try {
@@ -82,6 +88,24 @@ export async function sqlExportCommand(
       await rm(path, { force: true });
     }
   });
+}
+
+/** @throws RecoveryRefused if the backup is not of the cluster or the group that the flags name. */
+async function refuseOtherBackup(
+  path: string,
+  { clusterId, group }: ArgumentsOf<typeof sqlExport>,
+): Promise<void> {
+  const file = await openBackup(nodeStoragePlatform().disk, path);
+  const { service, parts } = await readLayout(file, path).finally(() => file.close());
+  const exported = parts.find(({ header }) => service === null || header.group === 'sql')?.header;
+  // The export itself explains a file without a database.
+  if (exported === undefined) return;
+  const isOfCluster = clusterId === undefined || parts.some(({ header }) => header.clusterId === clusterId);
+  if (isOfCluster && (group ?? exported.group) === exported.group) return;
+  throw new RecoveryRefused(
+    'wrong-options',
+    `${path} has the group ${exported.group} of cluster ${exported.clusterId}: check the file, --group and --cluster-id`,
+  );
 }
 
 function driverProblems(driver: string): string[] {

@@ -165,7 +165,17 @@ it('tokens rise through repeated restores and recoveries, also in directories th
 it('a service starts on an imported database', async () => {
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a')];
   const kontiki = commandsFor(endpoints);
-  await kontiki.ok('sql-export', join(folder, 'notes.db'), '--backup', GOLDEN, '--driver', driver);
+  const exportTo = (file: string, ...flags: string[]) =>
+    kontiki('sql-export', file, '--backup', GOLDEN, '--driver', driver, ...flags);
+  expect(await exportTo('-')).toMatchObject({ code: 2, err: expect.stringContaining('standard output') });
+  const refused = await exportTo(join(folder, 'notes.db'), '--cluster-id', '0123456789abcdef');
+  const [, clusterId = ''] = /has the group sql of cluster (\w+)/.exec(refused.err) ?? [];
+  expect([refused.code, (await exportTo(join(folder, 'notes.db'), '--group', 'machine')).code]).toEqual([
+    2, 2,
+  ]);
+  expect(await exportTo(join(folder, 'notes.db'), '--group', 'sql', '--cluster-id', clusterId)).toMatchObject(
+    { code: 0 },
+  );
   const printed = await kontiki.ok(
     'sql-import',
     join(folder, 'notes.db'),

@@ -87,7 +87,9 @@ describe.runIf(hasOpenssl)('kontiki certs', () => {
   it('writes a certificate and a private key for the authority, each member, a client and an admin', async () => {
     await existing();
     const names = [ID, 'admin', 'ca', 'client'];
-    expect(Object.keys(template).sort()).toEqual(names.flatMap((name) => [`${name}.key`, `${name}.pem`]));
+    const { '.gitignore': ignored, ...files } = template;
+    expect(ignored).toBe('*.key\n');
+    expect(Object.keys(files).sort()).toEqual(names.flatMap((name) => [`${name}.key`, `${name}.pem`]));
     if (process.platform !== 'win32') {
       expect(names.map((name) => modes[`${name}.key`])).toEqual(names.map(() => 0o600));
     }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { withBackupFile } from '../../../../cli/operate/cluster/backup-file.ts';
 import { Output } from '../../../../cli/operate/cluster/output.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
@@ -40,17 +40,14 @@ function save(path: string, chunks: Chunks, overwrite = false) {
 }
 
 describe('a backup file', () => {
-  it.each([
-    ['-', [expect.stringContaining('creates a file named "-"')]],
-    ['./-', []],
-  ])('named %s causes a warning only if standard output may be meant', async (path, expected) => {
-    const [before, notes] = [process.cwd(), []];
+  it('cannot be named -, which may mean standard output, but can be named ./-', async () => {
+    const before = process.cwd();
     process.chdir(temporaryFolder());
-    const output = { note: (line) => notes.push(line) };
-    await withBackupFile({ path, overwrite: false }, { output }, async () => {}).finally(() =>
-      process.chdir(before),
-    );
-    expect(notes).toEqual(expected);
+    onTestFinished(() => process.chdir(before));
+    await expect(save('-', whole)).rejects.toThrow('cannot write to standard output');
+    expect(readdirSync('.')).toEqual([]);
+    await save('./-', whole);
+    expect(readdirSync('.')).toEqual(['-']);
   });
 
   it('gets its name only when it is complete, and only its owner can read it', async () => {

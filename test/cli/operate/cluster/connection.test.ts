@@ -37,6 +37,16 @@ describe('the connection settings', () => {
     });
   });
 
+  it('are refused beside a misnamed variable only if that would choose the target', async () => {
+    const config = configFile('endpoints: a=file:1');
+    for (const name of ['KONTIKI_ENDPOINT', 'KONTIKI_GROUPS'])
+      expect((await resolve({ config }, { [name]: 'other' })).problems).toEqual([
+        expect.stringContaining(`"${name}" is not a setting`),
+      ]);
+    expect((await resolve({ endpoints: 'a=flag:1' }, { KONTIKI_ENDPOINT: 'other' })).problems).toEqual([]);
+    expect((await resolve({ config }, { KONTIKI_TIMEOUTS: '1s' })).problems).toEqual([]);
+  });
+
   it('can have CR line ends and non-breaking spaces', async () => {
     const config = configFile('endpoints:\u00a0a=file:1\rgroup: "null"\r');
     expect(await resolve({ config })).toMatchObject({ members: ['a=file:1'], group: 'null', problems: [] });

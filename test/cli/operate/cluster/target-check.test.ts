@@ -81,6 +81,9 @@ it('a variable that overrides the config file must lead to the same cluster, and
       expect([text, (await operator.run(snapshotCommand, { config }, env)).code]).toEqual([text, 2]);
     }
     expect(operator.cluster.leader.status().snapshot).toBeNull();
+    writeFileSync(config, 'endpoints: x=x');
+    expect(await operator.run(memberListCommand, { config })).toMatchObject({ code: 2, out: '' });
+    expect(await operator.run(memberListCommand, { config, endpoints: 'a=a' })).toMatchObject({ code: 0 });
     expect(await snapshotWith(`endpoints: c=c\nclusterId: ${own}`)).toMatchObject({
       code: 0,
       err: expect.stringContaining(`Using cluster ${own}`),

@@ -36,10 +36,14 @@ it.for([
   expect(await outcome()).toMatchObject({ code: 2, value: 'old', err: expect.stringContaining(problem) });
 });
 
-it.for(['a terminal', 'empty'])('the value is a dash, with a note, if standard input is %s', async (kind) => {
+it.for(['a terminal', 'empty'])('the key stays as it was if standard input is %s', async (kind) => {
   const { input, outcome } = await putting('key -', kind === 'empty' ? null : new PassThrough());
   if (kind === 'empty') input.end();
-  expect(await outcome()).toMatchObject({ code: 0, value: '-', err: expect.stringContaining('is a dash') });
+  expect(await outcome()).toMatchObject({
+    code: 2,
+    value: 'old',
+    err: expect.stringContaining('put -- before it'),
+  });
 });
 
 it.for([
