@@ -2,14 +2,14 @@ import { types } from 'node:util';
 
 /**
  * Returns a deep copy of plain objects, arrays, maps, sets, dates and bytes. It keeps cycles and shared parts. Any other object,
- * such as an instance of a class, is not copied, because only its class knows how to do that.
+ * such as an instance of a class, is not copied, because only its class knows how to do that. It never throws.
  */
 export function copyPlain<Value>(value: Value): Value {
   if (typeof value !== 'object' || value === null) return value;
   const copies = new Map<object, object>();
   const copyOf = (part: unknown): unknown => {
     if (typeof part !== 'object' || part === null) return part;
-    const copy = copies.get(part) ?? shallowCopy(part);
+    const copy = copies.get(part) ?? readableCopy(part);
     if (copy !== part) copies.set(part, copy);
     return copy;
   };
@@ -19,13 +19,22 @@ export function copyPlain<Value>(value: Value): Value {
   return root as Value;
 }
 
+/** A getter or a revoked proxy can throw. That must concern only a caller that reads it, and not stop the replica. */
+function readableCopy(value: object): object {
+  try {
+    return shallowCopy(value);
+  } catch {
+    return value;
+  }
+}
+
 /** Returns the object itself if it is not plain. The copy of a map or a set is still empty. */
 function shallowCopy(value: object): object {
-  switch (Object.getPrototypeOf(value)?.constructor?.name ?? null) {
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (prototype === null) return Object.assign(Object.create(null), value);
+  switch (ownClassOf(prototype)) {
     case 'Object':
       return { ...value };
-    case null:
-      return Object.assign(Object.create(null), value);
     case 'Array':
       return Array.isArray(value) ? value.slice() : value;
     case 'Map':
@@ -39,6 +48,11 @@ function shallowCopy(value: object): object {
     default:
       return types.isTypedArray(value) ? value.slice() : value;
   }
+}
+
+/** The prototypes of big.js and of iterators have no constructor of their own, and only inherit that of plain objects. */
+function ownClassOf(prototype: object): string | undefined {
+  return Object.hasOwn(prototype, 'constructor') ? prototype.constructor?.name : undefined;
 }
 
 function fill(copy: object, original: object, copyOf: (part: unknown) => unknown): void {

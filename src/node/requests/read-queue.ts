@@ -512,11 +512,7 @@ export class ReadQueue<Query, Answer> {
   /** A client's answer is encoded at once, so it needs no copy. */
   #succeed(read: QueuedRead<Query, Answer>, answer: Answer): void {
     const isShared = read.recipient !== undefined || read.query instanceof Inspection;
-    try {
-      read.request.succeed(isShared ? answer : this.#forCaller(answer));
-    } catch (error) {
-      read.failInQuery(error);
-    }
+    read.request.succeed(isShared ? answer : this.#forCaller(answer));
   }
 
   /** Lets a definition run the query's schema. If that takes a while, the read is answered afterwards, from a later state. */

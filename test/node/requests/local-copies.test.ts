@@ -59,3 +59,22 @@ it('a list of 100,000 links is copied', () => {
   for (let left = 100_000; left > 0; left -= 1) list = { next: list };
   expect(copyPlain(list).next === list.next).toBe(false);
 });
+
+it('an instance keeps its methods if its prototype has no constructor', () => {
+  const price = Object.assign(Object.create({ plus: () => 3 }), { digits: [1] });
+  const copy = copyPlain({ price, seats: ['a1'].values() });
+  expect([copy.price.plus(), [...copy.seats]]).toEqual([3, ['a1']]);
+});
+
+it('a result with a part that cannot be read stops no replica', () => {
+  // Immer revokes the proxies of a draft once its recipe has ended.
+  const { proxy: draft, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const cluster = new VirtualCluster(() => ({ apply: (id) => ({ id, draft }), query: () => ({ draft }) }));
+  return cluster.play(async () => {
+    await cluster.startAll();
+    expect((await cluster.leader.propose(1)).id).toBe(1);
+    expect((await cluster.leader.read()).draft === draft).toBe(true);
+    await cluster.close();
+  });
+});
