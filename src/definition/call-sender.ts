@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { CommandRefused } from '../common/errors.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
-import { copyData } from './data.ts';
+import { asData, copyData, copyForSchema } from './data.ts';
 import {
   type CallFormat,
   checkIdempotencyKey,
@@ -84,13 +84,15 @@ export function callOf(
   key?: string,
   format: CallFormat = plan.replicate === 'writes' ? ORIGINAL_FORMAT : FORMAT,
 ): Call {
-  const original = copyOrRefusal(given);
+  const schema = plan.inputs.get(name)?.['~standard'];
+  const copy = schema === undefined ? copyData : copyForSchema;
+  const original = copyOrRefusal(given, copy);
   const isData = !(original instanceof CommandRefused);
   const seal = (input: unknown): DefinedCall => {
     if (key === undefined) return asCall([format, name, input]);
     checkIdempotencyKey(key);
     // A retry is recognized by what the caller gave, because a schema can add a random default, or change in a deploy.
-    const hash = hashData([name, isData ? original : input]);
+    const hash = hashData([name, isData ? asData(original, 'input') : input]);
     return asCall([format, name, input, copyData(key, 'idempotencyKey'), hash, plan.idempotencyMs]);
   };
   const finish = (result: Validation | null): DefinedCall => {
@@ -99,21 +101,20 @@ export function callOf(
     if (!isData) throw original;
     return seal(original);
   };
-  const schema = plan.inputs.get(name)?.['~standard'];
   const result = schema === undefined ? null : schema.validate(given);
   const envelope = !isPromiseLike(result)
     ? finish(result)
     : Promise.resolve(result).then((later) => {
-        if (!isData || isDeepStrictEqual(original, copyOrRefusal(given))) return finish(later);
+        if (!isData || isDeepStrictEqual(original, copyOrRefusal(given, copy))) return finish(later);
         // The caller has changed its input meanwhile. A schema's output can share objects with its input, as Yup's does.
-        return Promise.resolve(schema?.validate(copyData(original, 'input')) ?? null).then(finish);
+        return Promise.resolve(schema?.validate(copy(original, 'input')) ?? null).then(finish);
       });
   return { envelope, format, name, original, key, attempts: 1 };
 }
 
-function copyOrRefusal(given: unknown): unknown {
+function copyOrRefusal(given: unknown, copy: typeof copyData): unknown {
   try {
-    return copyData(given, 'input');
+    return copy(given, 'input');
   } catch (error) {
     if (error instanceof CommandRefused) return error;
     throw error;

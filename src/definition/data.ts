@@ -22,11 +22,18 @@ const BIGINT_BITS_MAX = 4096;
  * @throws CommandRefused if a part of the value is not data.
  */
 export function copyData<Value>(value: Value, root: string): Value {
-  return visit(value, root, true) as Value;
+  return visit(value, root, 'defined') as Value;
 }
 
-/** @param keeps - If false, the copy of each part is dropped at once, and the value is only checked. */
-function visit(value: unknown, root: string, keeps: boolean): unknown {
+/** Like `copyData`, but keeps the fields that are `undefined`, because a schema can tell those from missing ones. */
+export function copyForSchema<Value>(value: Value, root: string): Value {
+  return visit(value, root, 'all') as Value;
+}
+
+/** The parts that a copy keeps. With `'none'`, the copy of each part is dropped at once, and the value is only checked. */
+type Kept = 'all' | 'defined' | 'none';
+
+function visit(value: unknown, root: string, keeps: Kept): unknown {
   try {
     return copy(value, 0, keeps);
   } catch (error) {
@@ -44,7 +51,7 @@ export function asData<Value>(value: Value, root: string): Value {
 
 /** Throws what `copyData` would throw, without keeping a copy. */
 export function checkData(value: unknown, root: string): void {
-  visit(value, root, false);
+  visit(value, root, 'none');
 }
 
 /** Recognizes the most common data without allocating. It may return false for any value. */
@@ -74,7 +81,7 @@ class NotData {
   }
 }
 
-function copy(value: unknown, depth: number, keeps: boolean): unknown {
+function copy(value: unknown, depth: number, keeps: Kept): unknown {
   switch (typeof value) {
     case 'string':
       if (isPlainText(value)) return value;
@@ -97,7 +104,7 @@ function copy(value: unknown, depth: number, keeps: boolean): unknown {
  * Built-in types are recognized by the shape of their prototypes, so that values from another realm work too
  * (`node:vm`).
  */
-function copyObject(value: object, depth: number, keeps: boolean): unknown {
+function copyObject(value: object, depth: number, keeps: Kept): unknown {
   if (depth === DEPTH_MAX) throw new NotData(`is circular, or has more than ${DEPTH_MAX} levels`);
   const prototype: object | null = Object.getPrototypeOf(value);
   if (Array.isArray(value)) {
@@ -124,7 +131,7 @@ function isRoot(prototype: object): boolean {
   return Object.getPrototypeOf(prototype) === null;
 }
 
-function copyArray(items: readonly unknown[], depth: number, keeps: boolean): unknown[] {
+function copyArray(items: readonly unknown[], depth: number, keeps: Kept): unknown[] {
   // An array that grows from nothing gets room for 17 items.
   const copied = new Array<unknown>(Math.min(items.length, 16));
   let at = 0;
@@ -133,7 +140,7 @@ function copyArray(items: readonly unknown[], depth: number, keeps: boolean): un
       const item = items[at];
       if (item === undefined && !(at in items)) throw new NotData('is a hole in an array');
       const part = copy(item, depth + 1, keeps);
-      if (keeps) copied[at] = part;
+      if (keeps !== 'none') copied[at] = part;
     }
   } catch (error) {
     if (error instanceof NotData) error.path.unshift(at);
@@ -142,17 +149,17 @@ function copyArray(items: readonly unknown[], depth: number, keeps: boolean): un
   return copied;
 }
 
-function copyFields(fields: Readonly<Record<string, unknown>>, depth: number, keeps: boolean): object {
+function copyFields(fields: Readonly<Record<string, unknown>>, depth: number, keeps: Kept): object {
   const copied: Record<string, unknown> = {};
   let name = '';
   try {
     for (name of Object.keys(fields)) {
       const field = fields[name];
-      if (field === undefined) continue;
+      if (field === undefined && keeps !== 'all') continue;
       if (name === '__proto__' || !isPlainText(name))
         throw new NotData('is not allowed as the name of a field');
       const part = copy(field, depth + 1, keeps);
-      if (keeps) copied[name] = part;
+      if (keeps !== 'none') copied[name] = part;
     }
   } catch (error) {
     if (error instanceof NotData) error.path.unshift(name);

@@ -46,6 +46,21 @@ describe.each(kinds)("the replicas' %s schema", (_, kind) => {
     });
   });
 
+  it('gets the fields that are undefined, which reach neither the handler nor the hash of a retry', () => {
+    const definition = bank(kind(z.object({ isPaid: z.coerce.boolean(), note: z.string().optional() })));
+    return withCluster(definition, async (cluster) => {
+      const client = clientOf(cluster);
+      for (const [at, target] of [cluster.leader, cluster.followers[0], client].entries()) {
+        const [calls, options] = [definition.bind(target), { idempotencyKey: `key ${at}` }];
+        const input = { isPaid: undefined, note: undefined };
+        expect(await calls.add(input, options)).toStrictEqual({ isPaid: false });
+        expect(await calls.add({ isPaid: undefined }, options)).toStrictEqual({ isPaid: false });
+        expect(await calls.echo(input)).toStrictEqual([{ isPaid: false }, at + 1]);
+      }
+      await client.close();
+    });
+  });
+
   it('refuses what a caller with older code lets pass, and adds its defaults', () =>
     withCluster(bank(kind(z.number().positive().default(7))), async (cluster) => {
       for (const old of [bank(z.number().optional()), bank(null)]) {
