@@ -2,6 +2,8 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import { duplicateKey } from '../refusals.ts';
 import { uniqueFunctionOf } from './declarations.ts';
 import type { SortedEntry } from './entry-sorter.ts';
+import { twinsOf } from './key-twins.ts';
+import { mistypedKey } from './mistakes.ts';
 import { Readers, type ReadLog } from './readers.ts';
 import type { Encoded } from './row-writer.ts';
 import { PREFIX_END, sortKey } from './sort-key.ts';
@@ -71,11 +73,11 @@ export class TableIndex {
    * Only a row that gains a key is checked, so rows that were duplicates before the index existed can still be changed.
    *
    * @throws CommandRefused if the index is unique, and another row has the key.
+   * @throws TypeError if another row has a twin of that key (key-twins.ts).
    */
   checkUnique({ entries }: IndexContent, row: unknown, rowKey: string): void {
     const entry = this.#isUnique ? this.#entryOf(row, rowKey, false) : null;
-    if (entry !== null && entries.get(entry) === undefined && isTaken(entries, entry, rowKey))
-      throw duplicateKey(this.#table, this.name);
+    if (entry !== null && entries.get(entry) === undefined) this.#checkGain(entries, entry, row, rowKey);
   }
 
   update(content: IndexContent, { key, oldRow, row, encoded }: RowChange, undo: Undo | null): void {
@@ -112,6 +114,18 @@ export class TableIndex {
 
   onCleared(): void {
     this.#users.onReplaced();
+  }
+
+  #checkGain(entries: Tree, entry: string, row: unknown, rowKey: string): void {
+    if (isTaken(entries, entry, rowKey)) throw duplicateKey(this.#table, this.name);
+    if (entry.startsWith(UNINDEXED)) return;
+    const isPrefix = (text: string): boolean => entries.first(text, text + PREFIX_END) !== undefined;
+    for (const twin of twinsOf(this.#keyOf(row as never), isPrefix)) {
+      // If the row itself has the twin, its key is being converted.
+      const own = `${twin}\0${rowKey}`;
+      if (entries.get(own) === undefined && isTaken(entries, own, rowKey))
+        throw mistypedKey(`${this.#table}.${this.name}`);
+    }
   }
 
   /** Only the leader checks. An index that throws has failed before, so an entry beyond all ranges has an invalid type. */

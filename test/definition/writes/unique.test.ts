@@ -69,3 +69,17 @@ it('a unique index needs replicated writes, and a synchronous function', () => {
   const items = table((item) => item.id, { email: unique(async (item) => item.email) });
   expect(() => shop({ tables: { items } })).toThrow('must be synchronous');
 });
+
+it('a key may not differ from that of another row only by its type', () =>
+  withCluster(strict, async (cluster) => {
+    const api = strict.bind(cluster.leader);
+    await api.put({ id: 1, email: 42 });
+    await api.put({ id: 2, email: ['a', '7', 'b'] });
+    for (const email of ['42', ['a', 7, 'b']])
+      await expect(api.put({ id: 3, email })).rejects.toThrow(
+        'items.email has this key only with another type',
+      );
+    for (const email of ['042', ['a', 7], ['a', 7, 'c']]) await api.put({ id: 3, email });
+    await api.put({ id: 1, email: '42' });
+    await expectAgreement(cluster);
+  }));

@@ -31,7 +31,7 @@ export const writesFeature: Feature = {
       "the leader's code lacks a command": 'if (command === undefined)',
     },
     'src/definition/tables/indexes.js': {
-      'a unique index refuses a row': 'if (entry !== null &&',
+      'a unique index refuses a row': 'if (isTaken(entries, entry, rowKey))',
       'a unique index takes a duplicate from the log': 'content.duplicates += change;',
     },
     'src/definition/tables/key-checks.js': {
