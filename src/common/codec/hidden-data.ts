@@ -5,21 +5,31 @@ import { classesOf } from './instance-kind.ts';
 /** Names the data of an instance that its fields lack, or returns null. */
 export type HiddenDataRule = (instance: object, prototype: object) => string | null;
 
-/** For stored values. A getter beside public fields is taken to be computed from them, so that nothing is lost. */
+/**
+ * For stored values. A getter or a method beside public fields is taken to work on those, so that nothing is lost. Without such
+ * fields, its data must be elsewhere, as in the WeakMap to which a compiler moves private fields.
+ */
 export const hiddenInValue: HiddenDataRule = (instance, prototype) => {
-  const { privateField, getter } = membersOf(prototype);
+  const { privateField, getter, method } = membersOf(prototype);
   if (privateField !== null || Object.keys(instance).length > 0) return privateField;
-  const [field] = Object.getOwnPropertyNames(instance);
-  return field === undefined ? getter : `the non-enumerable field ${field}`;
+  return nonEnumerableIn(instance) ?? getter ?? method;
 };
 
 /** For commands and queries. A state machine would read any getter as undefined, and compute a wrong result from that. */
-export const hiddenInCall: HiddenDataRule = (instance, prototype) =>
-  hiddenInValue(instance, prototype) ?? membersOf(prototype).getter;
+export const hiddenInCall: HiddenDataRule = (instance, prototype) => {
+  const { privateField, getter } = membersOf(prototype);
+  return privateField ?? (Object.keys(instance).length > 0 ? null : nonEnumerableIn(instance)) ?? getter;
+};
+
+function nonEnumerableIn(instance: object): string | null {
+  const [field] = Object.getOwnPropertyNames(instance);
+  return field === undefined ? null : `the non-enumerable field ${field}`;
+}
 
 interface Members {
   readonly privateField: string | null;
   readonly getter: string | null;
+  readonly method: string | null;
 }
 
 /**
@@ -27,7 +37,8 @@ interface Members {
  * TypeScript, Babel and esbuild assign one for an older target.
  */
 const PRIVATE_FIELD =
-  /\bthis\.(#[\p{ID_Continue}$]+)(?![\p{ID_Continue}$(])|[pP]rivate(?:Field)?Set\d*\)?\(this\b/u;
+  /\bthis\.(#[\p{ID_Continue}$]+)(?![\p{ID_Continue}$(])|[pP]rivate(?:Field)?Set\d*\)?\(this\b/gu;
+const STATIC_FIELD = /(?<=\bstatic\s*)#[\p{ID_Continue}$]+/gu;
 const known = new WeakMap<object, Members>();
 
 function membersOf(prototype: object): Members {
@@ -43,10 +54,15 @@ function findMembers(prototype: object): Members {
   const sources = descriptors.flatMap(([name, { value }]) =>
     name === 'constructor' && typeof value === 'function' ? Function.prototype.toString.call(value) : [],
   );
-  const [use, field] = PRIVATE_FIELD.exec(sources.join('\n')) ?? [];
+  const source = sources.join('\n');
+  const statics = new Set<string | undefined>(source.match(STATIC_FIELD));
+  const [use, field] = [...source.matchAll(PRIVATE_FIELD)].find(([, name]) => !statics.has(name)) ?? [];
   const [getter] = descriptors.find(([, { get }]) => get !== undefined) ?? [];
+  const [method] =
+    descriptors.find(([name, { value }]) => name !== 'constructor' && typeof value === 'function') ?? [];
   return {
     privateField: use === undefined ? null : field ? `the private field ${field}` : 'private fields',
     getter: getter === undefined ? null : `the getter ${getter}`,
+    method: method === undefined ? null : `the method ${method} but no public field`,
   };
 }

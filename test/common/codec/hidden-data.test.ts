@@ -50,6 +50,11 @@ it.each([
   ['no fields', 'class Money {}', {}],
   ['a private method', 'class Money { cents = 5; #check() {} add() { this.#check(); } }', { cents: 5 }],
   ['a private static field', 'class Money { static #count = 0; cents = ++Money.#count; }', { cents: 1 }],
+  [
+    'a private static field in a static method',
+    'class Money { static #count = 0; static next() { return ++this.#count; } cents = Money.next(); }',
+    { cents: 1 },
+  ],
   ['toJSON', 'class Money { #cents = 5; toJSON() { return this.#cents; } }', 5],
 ])('an instance with %s is stored and sent', (_, source, data) => {
   expect(decodeValue(encodeValue(instanceOf(source)))).toEqual(data);
@@ -70,4 +75,11 @@ it('a getter beside public fields is refused only where a state machine would re
 it('results and events are encoded as before, so that old entries replay', () => {
   for (const { encode, decode } of [defaultResultCodec(), eventCodec()])
     expect(decode(encode(instanceOf(BESIDE_FIELDS)))).toEqual({ id: 1 });
+});
+
+it('a value with methods but no public field is refused, as a minifier leaves one with private fields', () => {
+  const money = instanceOf(
+    'const a = new WeakMap(); class Money { constructor() { a.set(this, 5); } format() { return a.get(this); } }',
+  );
+  expect(() => encodeValue(money)).toThrow('with the method format but no public field');
 });
