@@ -20,7 +20,7 @@ export function leaseWaitMs(
   choice: boolean | undefined,
 ): number {
   const forAllMs = Math.max(ttlMaxMs, TTL_MS_MIN);
-  if (choice !== undefined) return choice ? forAllMs : 0;
+  if (typeof choice === 'boolean') return choice ? forAllMs : 0;
   if (lastToken === 0) return 0;
   if (lockTtlMaxMs <= UNASKED_MS_MAX) return Math.max(lockTtlMaxMs, TTL_MS_MIN);
   throw new RecoveryRefused(

@@ -129,6 +129,10 @@ it('restoreBackup and recoverCluster have the defaults of the commands', async (
   const recovery = recoverCluster({ ...options, survivors: [directory], confirm: account.phrase });
   await expect(recovery).rejects.toThrow('set `waitForLeases`');
   await expect(restoreBackup({ ...options, backup })).rejects.toThrow('set `waitForLeases`');
+  // A setting that a JSON file leaves open is no choice.
+  await expect(restoreBackup({ ...options, backup, waitForLeases: null })).rejects.toThrow(
+    'set `waitForLeases`',
+  );
   await restoreBackup({ ...options, backup, waitForLeases: false });
   expect((await run(join(options.out, 'a'), released)).result).toBeGreaterThan(result + 1e15);
 });
