@@ -69,7 +69,7 @@ timeline:
 const WRONG_DRAFT = /but the (draft had|model has)/;
 const UNRUN_CALL = /a call that its leader has not run/;
 const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
-  'writes-are-not-activated': ['alone', UNRUN_CALL],
+  'writes-are-not-activated': ['alone', /the data has the mode `replicate: 'commands'`/],
   'draft-is-copied-early': ['changeover', /but the (draft had|model has)|has not run/],
   'calls-follow-the-changeover': ['changeover', UNRUN_CALL],
   'draft-misses-writes-in-flight': ['busy', WRONG_DRAFT],

@@ -131,7 +131,8 @@ function fail({ timers }: AnyHandlerMeta, usesTimestamp: boolean): void {
 function moveGuest({ guests }: ErraticDb, guest: Guest): unknown {
   try {
     if (guest.seat < 3) guests.delete(guest.id);
-    else guests.put(guest);
+    // The second put keeps the row's seat, which a unique index must allow.
+    else for (const row of [guest, guest]) guests.put(row);
   } catch (error) {
     if (!(error instanceof CommandRefused)) throw error;
     return Object(error.details).reason;
