@@ -48,9 +48,9 @@ describe('the default comparison', () => {
     }));
 
   it.each([false, true])(
-    'names a command that only some refuse, and stops nothing (in a session: %s)',
+    'names a command that only some refuse, and without isolation stops nothing (in a session: %s)',
     (inSession) =>
-      withLedgers(Ledger, {}, async (cluster, leader, ...others) => {
+      withLedgers(Ledger, { isolateDiverged: false }, async (cluster, leader, ...others) => {
         cluster.of(leader).acceptsDebits = true;
         await (inSession ? await leader.session() : leader).propose(-5);
         const index = leader.status().appliedIndex;
@@ -76,7 +76,7 @@ describe('the default comparison', () => {
   );
 
   it('keeps the verdict through a rolling restart from snapshots, which erases the evidence', () =>
-    withLedgers(Ledger, { snapshots }, async (cluster, leader, ...others) => {
+    withLedgers(Ledger, { snapshots, isolateDiverged: false }, async (cluster, leader, ...others) => {
       cluster.of(leader).acceptsDebits = true;
       // No periodic report falls between the command and the first restart.
       await cluster.write(-5, ...ones(15));

@@ -44,6 +44,19 @@ describe('a replica in the minority', () => {
     }),
   );
 
+  it('stays the only isolated one if the other two then differ as well', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, first, second) => {
+      cluster.of(first as Node).total = 1;
+      await leader.checkConsistency();
+      await cluster.until(() => first?.status().consistency.isolated === true);
+      await cluster.write(5);
+      cluster.of(second as Node).total = 6;
+      await leader.checkConsistency();
+      await cluster.sleep(2000);
+      expect([leader, second].map((node) => node?.status().consistency.isolated)).toEqual([false, false]);
+      expect(await leader.propose(1)).toBe(6);
+    }));
+
   it('fails the reads that were waiting', () =>
     withLedgers(DigestedLedger, {}, async (cluster, leader, faulty) => {
       cluster.of(faulty as Node).total = 1;

@@ -59,12 +59,11 @@ describe('members that hold their commands', () => {
     ({ id, queuedMax }) =>
       VirtualCluster.play(async (cluster) => {
         const document = new Uint8Array(10_000);
-        const stateMachine = { apply: () => cluster.sleep(20), query: () => 0 };
-        await cluster.bootstrap(['n1', 'n2', 'n3'], {
-          stateMachine,
+        await cluster.bootstrap(['n1', 'n2', 'n3'], () => ({
+          stateMachine: { apply: () => cluster.sleep(20), query: () => 0 },
           forwardProposals: true,
           raft: { uncommittedBytesMax: queuedMax * document.length, messageBytesMax: 50_000 },
-        });
+        }));
         expect(cluster.leader.id).toBe('n1');
         const calls: Promise<unknown>[] = [];
         for (let tick = 0; tick < 150; tick += 1) {

@@ -208,13 +208,13 @@ describe('the format with time', () => {
     events: undefined,
     clusterChanged: undefined,
   } as unknown as StateMachineHooks;
-  const plain = { stateMachine: { apply: () => -1, query: () => [] } };
+  const plain = () => ({ stateMachine: { apply: () => -1, query: () => [] } });
 
   it('is activated once the last member has the hooks, and commands wait until then', async () => {
     const cluster = new AlarmCluster();
     await cluster.start('n1');
     await cluster.start('n2');
-    await cluster.deploy('n3', withoutHooks, plain);
+    await cluster.deploy('n3', withoutHooks, plain());
     await cluster.elected();
     await cluster.sleep(200);
     if (cluster.leader.id === 'n3') await cluster.settle(cluster.leader.transferLeadership('n1'));
@@ -226,7 +226,7 @@ describe('the format with time', () => {
     await cluster.settle(waiting);
     await cluster.fired('a');
 
-    const joining = await cluster.deploy('n4', withoutHooks, plain);
+    const joining = await cluster.deploy('n4', withoutHooks, plain());
     await cluster.sleep(1000);
     const adding = cluster.leader.changeMembership({ add: [{ id: joining.id, address: 'n4' }] });
     await expect(cluster.settle(adding)).rejects.toThrow(/needs a state machine with a `timers`/);

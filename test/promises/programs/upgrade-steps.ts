@@ -17,4 +17,10 @@ export const upgradeSteps: readonly UpgradeStep[] = [
     before: ' old-clients: 50%,',
     after: '',
   },
+  {
+    change: 'A state machine serves one `open`',
+    file: 'docs/guide/operating-nodes.md',
+    before: 'RaftNode.open({ id, stateMachine,',
+    after: 'RaftNode.open({ id, stateMachine: { ...stateMachine },',
+  },
 ];

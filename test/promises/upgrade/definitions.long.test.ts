@@ -161,7 +161,9 @@ describe.for([
 
     const downgraded = await open(previous, directory);
     closedLater(downgraded.node);
-    expect(await downgraded.contents()).toEqual(contents);
+    // Only this build encrypts its cursors.
+    const withoutCursors = (found: object) => JSON.stringify(found).replace(/\],'[\w-]+'\]"/g, '],cursor]"');
+    expect(withoutCursors(await downgraded.contents())).toBe(withoutCursors(contents));
     expect(downgraded.applied).toEqual(outcomesAfter(upgraded.applied, index));
   });
 });
