@@ -9,7 +9,7 @@ This program creates and operates clusters, and tests code under faults.
   kontiki fuzz --machine <file>  test a property of your state machine
 
 Commands:
-  init, certs      create a project, and its TLS certificates
+  init, secret     create a project, and the secret that secures its cluster
   demo, list       watch a cluster survive faults, and list built-in scenarios
   run, fuzz        run a fault scenario, or search with random ones
   status, member   show the members and their problems, and add or remove one

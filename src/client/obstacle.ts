@@ -49,7 +49,7 @@ export function findObstacle(refusals: readonly (Refusal | null)[]): Obstacle | 
 export const obstacleTexts: Readonly<Record<UnusableReason, string>> = {
   'cluster-changed':
     "another cluster has replaced the one that this client used, for example after a restore; create a new client, or connect with `whenClusterChanges: 'follow'`",
-  'not-trusted': 'every member refuses this client; check the `tls` option on both sides',
+  'not-trusted': 'every member refuses this client; check the `secret` or the `tls` option on both sides',
   'not-served': "every member refuses this client; check `group`, and the nodes' `serveClients` option",
   'other-version': 'every member refuses this client; run releases of kontiki with a common protocol version',
   'other-receiver': 'no member answers at its address; check the ids and addresses in `members`',

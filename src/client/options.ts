@@ -21,8 +21,10 @@ import {
 import type { Dial } from '../transport/client-channel.ts';
 import { tcpAddressMistake } from '../transport/tcp/address-mistake.ts';
 import { tcpDial } from '../transport/tcp/dial.ts';
+import { aSecretWithoutTls } from '../transport/tcp/tls/secret.ts';
 import { certificatesOf, type TlsOptions } from '../transport/tcp/tls/tls-options.ts';
 import { clientTls } from './client-tls.ts';
+import { secretDial } from './secret-dial.ts';
 
 /** The options of `connect`. */
 export interface ClientOptions<Command, Result, Query, Answer> {
@@ -57,8 +59,10 @@ export interface ClientOptions<Command, Result, Query, Answer> {
    * never resent, and fails with `OutcomeUnknown`. Default: `fail`.
    */
   readonly whenClusterChanges?: 'fail' | 'follow' | undefined;
+  /** The cluster's secret. Of several, the first is presented and all are trusted. */
+  readonly secret?: string | readonly string[] | undefined;
   /**
-   * The TLS settings for a cluster that uses TLS, with a client certificate issued by the cluster's
+   * The TLS settings for a cluster that uses certificates, with a client certificate issued by the cluster's
    * certificate authority. A function is called for each new connection, so it can reload renewed
    * certificates. Default: no TLS.
    */
@@ -135,7 +139,7 @@ export function clientSettings<Command, Result, Query, Answer>(
   const members = problems.length === 0 ? options.members.map(parseMember) : [];
   if (problems.length === 0) problems.push(...validateNetwork(options, members));
   if (problems.length > 0) throw new InvalidOptions(problems);
-  const { platform } = options;
+  const { platform, secret } = options;
   const clock = platform?.clock ?? systemClock;
   const timing = { clock, ...dialTiming };
   const tls = certificates === null ? null : clientTls(certificates, members, clock);
@@ -157,7 +161,7 @@ export function clientSettings<Command, Result, Query, Answer>(
     reconnectToMs: options.reconnect?.toMs ?? 2000,
     clock,
     random: platform?.random ?? nodeRandom(),
-    dial: platform?.dial ?? tcpDial({ ...timing, tls }),
+    dial: platform?.dial ?? (secret === undefined ? tcpDial({ ...timing, tls }) : secretDial(secret, timing)),
   };
 }
 
@@ -182,6 +186,7 @@ const clientOptions: OptionTable<AnyOptions> = {
   whenClusterChanges: expecting('"fail" or "follow"', (mode) => mode === 'fail' || mode === 'follow'),
   // `certificatesOf` validates this option as it loads the certificates.
   tls: unchecked,
+  secret: aSecretWithoutTls,
   reconnect: nested<NonNullable<AnyOptions['reconnect']>>('an object', {
     fromMs: aPositiveInteger,
     toMs: aPositiveInteger,

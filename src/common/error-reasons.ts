@@ -17,7 +17,7 @@ export type InterruptionReason = 'timed-out' | 'aborted';
 export type UnusableReason =
   /** Another cluster, such as one restored from a backup, has replaced the one that the client used. */
   | 'cluster-changed'
-  /** The client and the members do not accept each other's certificates, or only one side uses TLS. */
+  /** The client and the members have different secrets, do not accept each other's certificates, or only one side uses TLS. */
   | 'not-trusted'
   /** The members run the group without `serveClients`, or are single nodes of another group. */
   | 'not-served'

@@ -11,7 +11,7 @@ import { nodeStoragePlatform, type StoragePlatform } from '../storage/disk/stora
 import { RecoveryRefused, StorageRefused } from '../storage/errors.ts';
 import { type LogRecord, newLogName, REGISTRY } from '../storage/log-records.ts';
 import { lastOf } from '../storage/offline/choose-survivor.ts';
-import { namesIn, removeFolder } from '../storage/offline/folder-tree.ts';
+import { contentsAmong, namesIn, removeFolder } from '../storage/offline/folder-tree.ts';
 import { initialStateOf, writeInitialState } from '../storage/offline/new-cluster.ts';
 import { withLocks } from '../storage/offline/recover-cluster.ts';
 import { identityIn, type OpenedCopy, withCopy } from '../storage/offline/survivor.ts';
@@ -121,7 +121,7 @@ async function removeSource(disk: Disk, made: string): Promise<void> {
   await removeFolder(disk, `${made}/lock`);
   await disk.syncDirectory(made);
   await disk.remove(`${made}/${ADOPTED}`);
-  if ((await disk.list(made)).length === 0) await disk.removeDirectory(made);
+  if (contentsAmong(await disk.list(made)).length === 0) await removeFolder(disk, made);
 }
 
 /** Deletes only the storage's own files, because nothing else in the directory was copied. */

@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import { loadLevel } from '../platform/files/level-module.ts';
 import { verifyTables } from '../platform/files/leveldb/verify-tables.ts';
 import { createMarkerFile, fileNamesIn } from '../platform/files/node-file-probes.ts';
+import { protectFolder } from '../platform/files/own-folder.ts';
 import { pinnedPath } from '../platform/files/pinned-directories.ts';
 import type { AnyLevel } from './checked-database.ts';
 
@@ -16,6 +17,7 @@ export function directoryOf(level: AnyLevel): string | null {
 
 export async function createLevel(directory: string, encodings: object): Promise<AnyLevel> {
   const Level = await loadLevel();
+  protectFolder(pinnedPath(directory));
   return guardTables(new Level<unknown, unknown>(pinnedPath(directory), encodings) as AnyLevel);
 }
 

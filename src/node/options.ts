@@ -99,12 +99,12 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
   readonly resultCodec?: CommandCodec<Result> | undefined;
   /**
    * Allows processes outside the cluster to propose and read through this replica's transport (see
-   * `kontiki/client`). Unless the transport uses `tls`, any process that can connect to it has this access.
+   * `kontiki/client`). Unless the transport has `secret` or `tls`, any process that can connect to it has this access.
    * Default: false.
    */
   readonly serveClients?: boolean | undefined;
   /**
-   * Serves the admin API on this replica's transport (see docs/reference/admin.md). A caller needs a TLS certificate with the
+   * Serves the admin API on this replica's transport (see docs/reference/admin.md). A caller needs the secret, a certificate with the
    * admin right or, with `{ insecure: true }`, a connection without TLS. Default: false.
    */
   readonly serveAdmin?: ServeAdmin | undefined;

@@ -18,15 +18,16 @@ import { addressesOf, type DirectTarget } from '../sqlite/database/protocol/dire
 import { readMigrations, sqlDatabase } from '../sqlite/index.ts';
 import { listOf } from '../sqlite/migrations/steps/folder.ts';
 import { fileStorage } from '../storage/index.ts';
-import { type Address, isLoopback, parseAddress } from '../transport/address.ts';
 import { ServedClients } from '../transport/channels/served-clients.ts';
 import type { TransportIdentity } from '../transport/contract.ts';
-import { type Transport, tcpTransport } from '../transport/index.ts';
+import { memoryNetwork, type Transport, tcpTransport } from '../transport/index.ts';
 import { ALSO_IPV6 } from '../transport/node-hooks.ts';
 import { acceptBackups, acceptOwnBackups, BACKUP_CHANNEL } from './backup/backup-channel.ts';
 import { packErrors } from './errors.ts';
-import { groupsOf, tlsOf, withMachineFunction } from './inputs/module.ts';
+import { type Credentials, credentialsOf } from './inputs/credentials.ts';
+import { groupsOf, withMachineFunction } from './inputs/module.ts';
 import { checkHooks, checkNames } from './inputs/module-exports.ts';
+import { ownSecret } from './inputs/own-secret.ts';
 import type { Answers, FromMember, Opened, ToMember } from './messages.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import { warnOfSlowStart } from './monitoring/slow-start.ts';
@@ -40,6 +41,14 @@ import type { MemberSettings } from './settings.ts';
 
 const WAS_REMOVED =
   'an operator has removed this member. Stop it. To add it again, first restart it with an empty directory';
+
+/** How a member is reached. */
+interface Endpoint {
+  readonly listen: string;
+  /** Whether a connection without TLS has the admin right. */
+  readonly servesPlainAdmin: boolean;
+  create(): Transport;
+}
 
 /** Runs the replicas of a service on this thread. */
 export function serveMember(port: MessagePort, settings: MemberSettings, module: MemberModule): void {
@@ -131,36 +140,52 @@ export class Member {
   }
 
   async #open(): Promise<Opened> {
-    const { listen, module: url } = this.#settings;
+    const { id, directory, listen, alsoIpv6 = false, insecure, isTemporary, module: url } = this.#settings;
     checkHooks(this.#module, url !== null);
     checkNames(this.#module, this.#logger({}).warn);
+    const given = credentialsOf(this.#settings, this.#module);
     // The attempts share the groups' options, because the application's `machine` may open files each time it is called.
     const unused = new Map<string, AnyGroupOptions>();
-    return listen === null
-      ? openOnAnyPort(this.#settings, (chosen) => this.#openOn(chosen, unused))
-      : this.#openOn(listen, unused);
+    const openOn = (listen: string, credentials: Credentials | null): Promise<Opened> => {
+      const options = { listen, [ALSO_IPV6]: alsoIpv6, insecure, ...credentials };
+      const servesPlainAdmin = credentials === null || insecure;
+      return this.#openOn(
+        { listen, servesPlainAdmin, create: () => this.#platform.transport(options) },
+        unused,
+      );
+    };
+    if (listen !== null) return openOn(listen, given);
+    if (given !== null || insecure) return openOnAnyPort(this.#settings, (chosen) => openOn(chosen, given));
+    // Nobody could learn the secret of a temporary member, so it needs no port.
+    if (isTemporary) {
+      const create = (): Transport => memoryNetwork().transport(id);
+      return {
+        ...(await this.#openOn({ listen: id, servesPlainAdmin: false, create }, unused)),
+        address: '',
+      };
+    }
+    const secret = ownSecret(directory);
+    return {
+      ...(await openOnAnyPort(this.#settings, (chosen) => openOn(chosen, { secret }))),
+      hasOwnSecret: true,
+    };
   }
 
-  async #openOn(listen: string, unused: Map<string, AnyGroupOptions>): Promise<Opened> {
-    const { id, directory, zone, insecure, alsoIpv6 = false } = this.#settings;
+  async #openOn(
+    { listen, servesPlainAdmin, create }: Endpoint,
+    unused: Map<string, AnyGroupOptions>,
+  ): Promise<Opened> {
+    const { id, directory, zone } = this.#settings;
     const logger = this.#logger({});
-    const tls = tlsOf(this.#settings, this.#module);
     const members = this.#settings.members ?? [{ id, address: listen }];
     const { address } = members.find((member) => member.id === id) as { address: string };
-    const isServed = tls !== undefined || insecure || isLoopback(parseAddress(listen) as Address);
-    if (!isServed) {
-      logger.warn(
-        `${id} listens on ${listen}${alsoIpv6 ? ', and on IPv6 if it can,' : ''} without TLS. Any host that reaches it can act as a member, and clients and the ` +
-          'command line are refused. Set KONTIKI_CERTS, or KONTIKI_INSECURE=true on a private network',
-      );
-    }
     // An invalid setting must fail the start before any group has been created.
     for (const group of this.#groups) if (!unused.has(group)) unused.set(group, await this.#optionsOf(group));
-    const transport = this.#platform.transport({ listen, [ALSO_IPV6]: alsoIpv6, tls });
+    const transport = create();
     const isolates = this.#settings.onGroupFailure === 'isolate';
     let control!: HostControl;
     const owner: HostOwner = {
-      clients: this.#listenerFor(transport, isServed),
+      clients: this.#listenerFor(transport),
       hasNewAddress: this.#settings.listen === null,
       expendableGroups: isolates ? ['sql', 'machine'] : [],
       attach: (given) => {
@@ -175,7 +200,7 @@ export class Member {
       platform: this.#platform.host,
       storage: this.#platform.fileStorage({ ...this.#settings.storage, directory: join(directory, 'raft') }),
       transport,
-      serveAdmin: { insecure: isServed && (tls === undefined || insecure) },
+      serveAdmin: { insecure: servesPlainAdmin },
       ...{ [MEMBERS_OF_ALL_GROUPS]: members, [HOST_OWNER]: owner },
       initialGroups: this.#groups.map((name) => ({ name, members })),
       onGroupOpened: ({ group, clusterId }) => {
@@ -245,18 +270,17 @@ export class Member {
     return { ...common, ...this.#module.codecs, stateMachine };
   }
 
-  /** Offers the host's groups to the application's thread, and to the network only if `isServed`. */
-  #listenerFor(transport: Transport, isServed: boolean): ClientListener {
-    const network = isServed ? transport : null;
+  /** Offers the host's groups to the application's thread and to the network. */
+  #listenerFor(transport: Transport): ClientListener {
     return {
       serveClients: (group, accept) => {
         this.#clients.serve(group, accept);
-        network?.serveClients?.(group, accept);
+        transport.serveClients?.(group, accept);
         if (group !== ADMIN_CHANNEL) return;
         this.#clients.serve(BACKUP_CHANNEL, acceptOwnBackups(accept, this.#settings.id));
         const allowsMachine = this.#module.allowClientBackups === true;
         const policy = { allowsMachine, statusOf: (name: string) => this.#host?.nodes.get(name)?.status() };
-        network?.serveClients?.(BACKUP_CHANNEL, acceptBackups(accept, policy));
+        transport.serveClients?.(BACKUP_CHANNEL, acceptBackups(accept, policy));
       },
       stopServingClients: (group) => {
         this.#clients.stopServing(group);

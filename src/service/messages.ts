@@ -22,6 +22,8 @@ export interface Opened {
   readonly groups: readonly ServiceGroup[];
   /** Whether the application's state machine has codecs, which its client needs too. */
   readonly hasCodecs: boolean;
+  /** Whether this is a standalone member with a secret in its directory. */
+  readonly hasOwnSecret?: boolean;
 }
 
 export type FromMember =

@@ -20,6 +20,7 @@ import {
 import type { SqlClientOptions, SqlDatabaseOptions } from '../sqlite/index.ts';
 import { type FileStorageOptions, storageOptions } from '../storage/disk/file-storage-options.ts';
 import type { TlsOptions } from '../transport/index.ts';
+import { aSecret } from '../transport/tcp/tls/secret.ts';
 
 /** The groups of a service: coordination, the SQL database, and the application's own state machine. */
 export type ServiceGroup = 'default' | 'sql' | 'machine';
@@ -100,7 +101,7 @@ export interface ServiceOptions {
   readonly role?: 'member' | 'client' | undefined;
   /**
    * Runs a standalone member for a test, in a new directory that `close` deletes. The variables that would place it in a
-   * cluster are ignored. Default: false.
+   * cluster are ignored. It opens no port, unless it has `secret`, certificates, `insecure` or `listen`. Default: false.
    */
   readonly temporary?: boolean | undefined;
   /** This member's id (`KONTIKI_ID`). Default: the host name, which is the name of a StatefulSet's pod. */
@@ -108,9 +109,16 @@ export interface ServiceOptions {
   /** The directory for this member's data (`KONTIKI_DIRECTORY`). Default, in development only: `kontiki-data`. */
   readonly directory?: string | undefined;
   /**
+   * The secret that all members, clients and operators share (`KONTIKI_SECRET`, or a file in `KONTIKI_SECRET_FILE`).
+   * `kontiki secret` creates one. Of several, the first is presented and all are trusted. Default: a standalone member makes its own.
+   */
+  readonly secret?: string | readonly string[] | undefined;
+  /** The round in which a running cluster without TLS adopts a secret or certificates (`KONTIKI_PLAIN`). Default: none. */
+  readonly plain?: 'refused' | 'accepted' | 'dialled' | undefined;
+  /**
    * A directory as `kontiki certs` writes it (`KONTIKI_CERTS`), with `ca.pem`, `ID.pem` and `ID.key`. The names `ca.crt`,
    * `tls.crt` and `tls.key` of a Kubernetes secret work too. Renewed files are used without a restart. A client
-   * instance uses `client.pem` and `client.key`. Default: no TLS.
+   * instance uses `client.pem` and `client.key`. It excludes `secret`.
    */
   readonly certs?: string | undefined;
   /** The `HOST:PORT` to listen on (`KONTIKI_LISTEN`). Default: this member's port on all interfaces, or on the loopback. */
@@ -119,7 +127,7 @@ export interface ServiceOptions {
   readonly zone?: string | undefined;
   /** Allows a standalone member in production or on a hosting platform (`KONTIKI_ALLOW_STANDALONE`). Default: false. */
   readonly allowStandalone?: boolean | undefined;
-  /** Serves clients and the admin API beyond the loopback without TLS (`KONTIKI_INSECURE`). Default: false. */
+  /** Listens without credentials, so whoever reaches the port has every right (`KONTIKI_INSECURE`). Default: false. */
   readonly insecure?: boolean | undefined;
   /** Adds an SQL database. A migration is applied once all members have it. */
   readonly sql?:
@@ -226,6 +234,8 @@ export const serviceOptions: OptionTable<ServiceOptions> = {
   temporary: aBoolean,
   id: aText,
   directory: aText,
+  secret: aSecret,
+  plain: aText,
   certs: aText,
   listen: aText,
   zone: aText,

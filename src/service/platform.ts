@@ -1,13 +1,14 @@
 import type { EventMessage } from '../node/base/channels.ts';
 import type { Clock } from '../platform/clock.ts';
+import type { writeIgnoreFile } from '../platform/files/own-folder.ts';
 import type { DialChild } from '../platform/processes.ts';
 import type { Random } from '../platform/random.ts';
 import type { sqlDatabase } from '../sqlite/index.ts';
 import type { fileStorage } from '../storage/index.ts';
 import type { Dial } from '../transport/client-channel.ts';
-import type { TlsOptions, Transport } from '../transport/index.ts';
+import type { TcpTransportOptions, Transport } from '../transport/index.ts';
 import type { ALSO_IPV6 } from '../transport/node-hooks.ts';
-import type { writeIgnoreFile } from './inputs/ignore-file.ts';
+import type { protectDirectory } from './inputs/data-directory.ts';
 import type { deleteStandaloneFile, writeStandaloneFile } from './inputs/standalone-file.ts';
 import type { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { DirectoryWaiter } from './replicas/directory-wait.ts';
@@ -37,6 +38,7 @@ export interface ServicePlatform {
   readonly deleteStandaloneFile?: typeof deleteStandaloneFile;
   /** Absent in a simulation, which has no real directory. */
   readonly writeIgnoreFile?: typeof writeIgnoreFile;
+  readonly protectDirectory?: typeof protectDirectory;
   /** Connects a client instance to the members, in place of TCP. */
   readonly dial?: Dial;
   /** Connects to a query process of the member. */
@@ -57,11 +59,7 @@ export interface MemberPlatform {
   warnOfSlowStart?(settings: MemberSettings, warn: (message: string) => void): () => void;
   readonly fileStorage: typeof fileStorage;
   readonly sqlDatabase: typeof sqlDatabase;
-  transport(options: {
-    readonly listen: string;
-    readonly [ALSO_IPV6]: boolean;
-    readonly tls: (() => TlsOptions) | undefined;
-  }): Transport;
+  transport(options: TcpTransportOptions & { readonly [ALSO_IPV6]: boolean }): Transport;
   /** Passes the events of all nodes on this thread to `listener`, until the returned function is called. */
   subscribe(listener: (message: EventMessage) => void): () => void;
 }

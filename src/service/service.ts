@@ -12,6 +12,7 @@ import type { RequestOptions } from '../common/requests/request.ts';
 import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
+import { writeIgnoreFile } from '../platform/files/own-folder.ts';
 import { labHooks } from '../platform/lab-hooks.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { dialChild } from '../platform/system/node-direct.ts';
@@ -24,9 +25,10 @@ import type { AddressOf } from '../sqlite/database/protocol/direct-address.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
-import { writeIgnoreFile } from './inputs/ignore-file.ts';
+import { protectDirectory } from './inputs/data-directory.ts';
 import { loadModule } from './inputs/module.ts';
 import { checkNames } from './inputs/module-exports.ts';
+import { OWN_SECRET_FILE } from './inputs/own-secret.ts';
 import { deleteStandaloneFile, writeStandaloneFile } from './inputs/standalone-file.ts';
 import { createTemporaryDirectory } from './inputs/temporary-directory.ts';
 import type { Answers, Opened } from './messages.ts';
@@ -235,7 +237,7 @@ export class Service<Value = unknown, Module = unknown>
     } = this.coordinator);
   }
 
-  /** The `HOST:PORT` at which the other members and the command line reach this member. It is empty for a client. */
+  /** The `HOST:PORT` at which the other members and the command line reach this member. It is empty for an instance without a port. */
   get address(): string {
     return this.#opened?.address ?? '';
   }
@@ -379,6 +381,7 @@ export class Service<Value = unknown, Module = unknown>
     const { address, groups, hasCodecs } = this.#opened;
     const { codecs } = hasCodecs ? await loadModule(settings, options) : { codecs: {} };
     if (this.#closing !== null) throw new Closed();
+    if (this.#member.hasReplicas) this.#platform.protectDirectory?.(settings.directory);
     // The member holds its directory by now, so the file cannot be that of a running member.
     if (this.#member.hasReplicas && !isForDevelopment(settings))
       this.#platform.deleteStandaloneFile?.(settings.directory);
@@ -415,7 +418,10 @@ export class Service<Value = unknown, Module = unknown>
       await client.waitForLeader();
       if (this.#areClientsClosed || client.clusterId === null) return;
       const connection = { endpoints: `${this.id}=${this.address}`, clusterId: client.clusterId };
-      write(this.#settings.directory, connection);
+      write(this.#settings.directory, {
+        ...connection,
+        ...(this.#opened?.hasOwnSecret && { secretFile: OWN_SECRET_FILE }),
+      });
     } catch (error) {
       if (this.#closing === null)
         this.#logger.warn({}, `the command line will need --endpoints for this member: ${messageOf(error)}`);
@@ -534,6 +540,7 @@ const nodePlatform = (clock: Clock): ServicePlatform => ({
   writeStandaloneFile,
   deleteStandaloneFile,
   writeIgnoreFile,
+  protectDirectory,
   channel: () => new MessageChannel(),
   dialChild,
 });

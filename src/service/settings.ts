@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { resolve } from 'node:path';
@@ -5,12 +6,15 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
 import { anId, assertOptions, validateMembers } from '../common/option-checks.ts';
 import { log } from '../common/plain-logger.ts';
+import { utf8Text } from '../platform/bytes/utf8-text.ts';
 import { randomHex } from '../platform/system/node-random.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { formatValue } from '../raft/option-validation.ts';
 import { stepsOf } from '../sqlite/migrations/steps/folder.ts';
 import type { StepList } from '../sqlite/migrations/steps/steps.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../transport/address.ts';
+import type { Secret } from '../transport/tcp/tls/secret.ts';
+import { aRound, type TlsOptions } from '../transport/tcp/tls/tls-options.ts';
 import { deletedByBuild } from './inputs/build-output.ts';
 import { type CertificateFile, findCertificateFile } from './inputs/certificate-files.ts';
 import { DEFAULT_DIRECTORY, dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
@@ -24,6 +28,7 @@ import {
   typographicQuoteIn,
   type Variables,
 } from './inputs/reader.ts';
+import { findSecret } from './inputs/secret-setting.ts';
 import { withSourceFallback } from './inputs/tsx.ts';
 import { defaultLogger } from './monitoring/default-logger.ts';
 import { isUrl, type ServiceOptions, serviceOptions } from './options.ts';
@@ -49,6 +54,8 @@ export interface MemberSettings {
   readonly waitForDirectoryMs?: number | undefined;
   readonly zone: string | undefined;
   readonly certs: Readonly<Record<CertificateFile, string>> | null;
+  readonly secret?: Secret | undefined;
+  readonly plain?: TlsOptions['plain'];
   readonly insecure: boolean;
   readonly storage?: ServiceOptions['storage'];
   readonly sql: {
@@ -67,6 +74,9 @@ type Shared =
   | 'id'
   | 'directory'
   | 'certs'
+  | 'secret'
+  | 'secretFile'
+  | 'plain'
   | 'listen'
   | 'zone'
   | 'allowStandalone'
@@ -116,6 +126,8 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     allowStandalone: members === null && problems.length === 0 && sources.isOn('allowStandalone'),
     zone: zone?.value,
     certs: certsOf(sources, role === 'client' ? 'client' : place.id),
+    secret: secretOf(sources),
+    plain: plainOf(sources),
     insecure: sources.isOn('insecure'),
     sql: options.sql === undefined ? null : sqlSettings(options.sql),
     storage: options.storage,
@@ -135,11 +147,21 @@ export function isForDevelopment({ members, allowStandalone, isTemporary }: Memb
 /**
  * Refuses a misnamed variable if the default in its place would do harm, and logs any other.
  *
- * @param harms - What would happen without each setting, besides the certificates.
+ * @param harms - What would happen without each setting, besides the credentials.
  */
-function checkMisnamed({ misnamed, options, problems }: Sources, harms: Variables): void {
+function checkMisnamed(sources: Sources, harms: Variables): void {
+  const { misnamed, options, problems } = sources;
   // A module can export `tls`, which may read variables of its own.
-  const all: Variables = { ...harms, ...(options.module === undefined && { KONTIKI_CERTS: 'use no TLS' }) };
+  const mayHaveTls =
+    options.module !== undefined ||
+    (['certs', 'secret', 'secretFile'] as const).some((name) => sources.read(name).value !== '');
+  const noTls = mayHaveTls ? undefined : 'use no TLS';
+  const all: Variables = {
+    ...harms,
+    KONTIKI_CERTS: noTls,
+    KONTIKI_SECRET: noTls,
+    KONTIKI_SECRET_FILE: noTls,
+  };
   for (const { meant, description } of misnamed) {
     if (all[meant] === undefined) log(options.logger ?? defaultLogger(), 'warn', {}, description);
     else
@@ -253,6 +275,20 @@ function checkDeployment(sources: Sources, isStandalone: boolean, hasDirectory: 
     problems.push(
       'KONTIKI_DIRECTORY: it is not set; name a directory that outlives this process and its container',
     );
+}
+
+function secretOf(sources: Sources): MemberSettings['secret'] {
+  const found = findSecret(sources, sources.problems, (path) => utf8Text(readFileSync(path)));
+  const certs = sources.find('certs');
+  if (found !== null && certs !== undefined)
+    sources.problems.push(`${found.source}: ${certs.source} is set too; use one of them`);
+  return found?.secret;
+}
+
+function plainOf(sources: Sources): MemberSettings['plain'] {
+  const found = sources.find('plain');
+  if (found !== undefined) sources.problems.push(...aRound(found.source, found.value, found));
+  return found?.value as MemberSettings['plain'];
 }
 
 function certsOf(sources: Sources, name: string): MemberSettings['certs'] {

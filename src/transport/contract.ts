@@ -276,8 +276,10 @@ export interface TransportStats {
   readonly clients?: number;
   /** The number of connections that those clients use. Omitted if the transport has no connections. */
   readonly clientConnections?: number;
-  /** The TLS certificates in use. Omitted if the transport has none. */
+  /** The TLS certificates in use. Empty with a secret, and omitted without TLS. */
   readonly certificates?: readonly CertificateStatus[];
+  /** Present while a transport with TLS still accepts unencrypted connections. */
+  readonly plain?: 'accepted' | 'dialled';
   /** Bytes waiting in the send queues of all peers. */
   readonly queuedBytes: number;
 }

@@ -177,5 +177,6 @@ function checksum(bodyLength: number, body: Uint8Array): number {
 
 const lengthBytes = new Uint8Array(4);
 
+export const SAME_CREDENTIALS = 'give both sides the same secret, or certificates of one authority';
 /** Ends the reason of a malformed frame that looks like the start of a TLS connection. */
-export const tlsHint = '; the other side may use TLS, so set the `tls` option on both sides';
+export const tlsHint = `; the other side may use TLS, so ${SAME_CREDENTIALS}`;

@@ -3,6 +3,8 @@ import type { Random } from '../platform/random.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import {
+  aBoolean,
+  andThen,
   anInteger,
   formatValue,
   isOptions,
@@ -17,8 +19,9 @@ import { TransportFailed } from './errors.ts';
 import { defaultFrameBytesMax } from './frame.ts';
 import { ALSO_IPV6 } from './node-hooks.ts';
 import type { Net } from './tcp/open-socket.ts';
+import { aSecretWithoutTls, certificatesFor } from './tcp/tls/secret.ts';
 import { TlsLinks } from './tcp/tls/tls.ts';
-import { certificatesOf, type TlsOptions } from './tcp/tls/tls-options.ts';
+import { aRound, certificatesOf, type TlsOptions } from './tcp/tls/tls-options.ts';
 
 export interface TcpTransportOptions {
   /** The `host:port` to listen on. Port 0 lets the operating system choose. */
@@ -56,11 +59,22 @@ export interface TcpTransportOptions {
     | { readonly fromMs?: number | undefined; readonly toMs?: number | undefined }
     | undefined;
   /**
-   * Encrypts all connections with mutual TLS, and accepts only peers with a certificate of the cluster. A
-   * function is called for each connection and once a minute, so it can reload certificates from their files. By default
-   * connections are not encrypted, which is safe only if every host on the network is trusted.
+   * Encrypts all connections, and accepts only peers with the same secret, which gives every right. `kontiki secret` creates
+   * one. Of several, the first is presented and all are trusted. See docs/guide/secret.md.
+   */
+  readonly secret?: string | readonly string[] | undefined;
+  /** Lets a running cluster without TLS adopt a `secret`, in the rounds that `tls.plain` describes. */
+  readonly plain?: TlsOptions['plain'];
+  /**
+   * Encrypts all connections, and accepts only peers with a certificate of the cluster. Use it in place of `secret` for separate
+   * rights. A function is called for each connection and once a minute, so it can reload certificates from their files.
    */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
+  /**
+   * Allows listening beyond the loopback with neither `secret` nor `tls`. Every host that reaches the port can then act as a
+   * member. Default: false.
+   */
+  readonly insecure?: boolean | undefined;
   /** Replaces the clock and the random number generator. Defaults to those of the system. */
   readonly platform?:
     | { readonly clock?: Clock | undefined; readonly random?: Random | undefined }
@@ -80,8 +94,11 @@ export interface TcpSettings {
   readonly keepAliveMs: number;
   readonly reconnectFromMs: number;
   readonly reconnectToMs: number;
-  /** Null if connections are not encrypted. */
+  /** Null if connections are not encrypted, and until `derive` has replaced it. */
   readonly tls: TlsLinks | null;
+  /** Present with the option `secret`. */
+  readonly derive?: () => Promise<TlsLinks>;
+  readonly insecure: boolean;
   readonly clock: Clock;
   readonly random: Random;
   /** Default: `node:net`. */
@@ -96,7 +113,7 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
     const list = problems.map((problem) => `  - ${problem}`).join('\n');
     throw new TransportFailed(`invalid options for tcpTransport:\n${list}`, { reason: 'wrong-options' });
   }
-  const { platform } = options;
+  const { platform, secret, plain } = options;
   const settings: Omit<TcpSettings, 'tls'> = {
     listen: parseAddress(options.listen) as Address,
     alsoIpv6: Reflect.get(options, ALSO_IPV6) === true,
@@ -108,9 +125,15 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
     keepAliveMs: options.keepAliveMs ?? 2000,
     reconnectFromMs: options.reconnect?.fromMs ?? defaultReconnect.fromMs,
     reconnectToMs: options.reconnect?.toMs ?? defaultReconnect.toMs,
+    insecure: options.insecure ?? false,
     clock: platform?.clock ?? nodeClock(),
     random: platform?.random ?? nodeRandom(),
   };
+  if (secret !== undefined) {
+    const derive = async (): Promise<TlsLinks> =>
+      new TlsLinks(await certificatesFor(secret, plain), settings);
+    return { ...settings, tls: null, derive };
+  }
   return { ...settings, tls: certificates === null ? null : new TlsLinks(certificates, settings) };
 }
 
@@ -133,8 +156,25 @@ const tcpOptions: OptionTable<TcpTransportOptions> = {
   reconnect: validateReconnect,
   // `certificatesOf` validates this option as it loads the certificates.
   tls: unchecked,
+  secret: aSecretWithoutTls,
+  plain: andThen(aRound, (name, _round, options) =>
+    (options as TcpTransportOptions).secret === undefined
+      ? [`${name}: this option needs \`secret\`; with certificates, set \`tls.plain\``]
+      : [],
+  ),
+  insecure: andThen(aBoolean, validateInsecure),
   platform: aPlatform,
 };
+
+/** A setting that is left over from the rounds would open the member as soon as its secret went missing. */
+function validateInsecure(name: string, insecure: unknown, options: object): string[] {
+  const { secret, plain = 'refused' } = options as TcpTransportOptions;
+  if (!insecure || secret === undefined || plain !== 'refused') return [];
+  return [
+    `${name}: the member has a secret, so remove this option, or KONTIKI_INSECURE. To let a running cluster adopt the secret, ` +
+      'set `plain`, or KONTIKI_PLAIN, as docs/guide/secret.md describes',
+  ];
+}
 
 function anAddress(name: string, text: unknown): string[] {
   const parsed = typeof text === 'string' ? parseAddress(text) : `${formatValue(text)} is not a string`;

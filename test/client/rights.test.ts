@@ -23,7 +23,7 @@ describe('client authentication over TLS', () => {
     [
       'without a certificate',
       undefined,
-      /only TLS connections are accepted: set the `tls` option on both sides/,
+      /only TLS connections are accepted: give both sides the same secret, or certificates of one authority/,
     ],
     ['with a certificate from another authority', certificateOf('strange-client'), /n1 at/],
     ["with a member's certificate", certificateOf('n2'), /is not a client certificate: it has DNS:n2/],
@@ -42,7 +42,7 @@ describe('client authentication over TLS', () => {
     const client = cluster.connect({ tls: certificateOf('client'), requestTimeoutMs: 3000 });
     await expect(client.propose(5)).rejects.toMatchObject({
       reason: 'not-trusted',
-      message: expect.stringContaining('set the `tls` option on both sides'),
+      message: expect.stringContaining('give both sides the same secret, or certificates of one authority'),
     });
   });
 

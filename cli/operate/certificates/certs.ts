@@ -1,10 +1,9 @@
-import { generateKeyPairSync, type KeyObject, type X509Certificate } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject, randomBytes, type X509Certificate } from 'node:crypto';
 import {
   closeSync,
   existsSync,
   fsyncSync,
   mkdirSync,
-  mkdtempSync,
   openSync,
   readdirSync,
   rmdirSync,
@@ -14,17 +13,17 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { table } from '../../../src/tooling/table.ts';
+import { type Issuer, issueCertificate } from '../../../src/transport/tcp/tls/certificate-writer.ts';
 import type { ArgumentsOf } from '../../command.ts';
-import { type CliEnvironment, FileRefused, interruptible, messageOf, refuse } from '../../environment.ts';
+import { type CliEnvironment, FileRefused, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
 import { readCertificate, readPrivateKey } from '../../pem-file.ts';
-import { ProgressLine } from '../../progress-line.ts';
 import type { certs } from './commands.ts';
-import { type Authority, issueCertificate, pemOf } from './openssl.ts';
 import { authorityProfile, fitsProfile, leafProfiles, memberIdProblems, type Profile } from './profiles.ts';
 
 const AUTHORITY_DAYS = 3650;
+const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** A certificate and its key. Each is null if its file does not exist. */
 interface Pair {
@@ -42,28 +41,22 @@ interface Outcome extends Pair {
 }
 
 /** `kontiki certs`: creates the certificates and keys that a directory does not hold yet. */
-export async function certsCommand(args: ArgumentsOf<typeof certs>, env: CliEnvironment): Promise<ExitCode> {
+export function certsCommand(args: ArgumentsOf<typeof certs>, env: CliEnvironment): ExitCode {
   const { directory } = args;
   const ids = args.members.flatMap((list) => list.split(',')).map((id) => id.trim());
   const problems = memberIdProblems(ids);
   const days = integerOption('--days', args.days, 1, AUTHORITY_DAYS, problems);
   if (problems.length > 0) return refuse(env, 'certs', problems, 'created');
-  return interruptible(env, async (signal) => {
-    try {
-      const pairs = readPairs(env, directory, ids);
-      const outcomes = await withDirectory(directory, async () => {
-        const issued = await issueMissing(pairs, { directory, days, env, signal });
-        writeNewFiles(directory, issued);
-        return issued;
-      });
-      env.print(args.json ? formatJson(outcomes) : formatText(outcomes));
-      return exitCode.ok;
-    } catch (error) {
-      if (error instanceof FileRefused) return refuse(env, 'certs', error.message.split('\n'), 'created');
-      env.printError(`${signal.aborted ? 'Interrupted.' : messageOf(error)}\nNothing was created.\n`);
-      return signal.aborted ? exitCode.interrupted : exitCode.machineFailed;
-    }
-  });
+  try {
+    const outcomes = issueMissing(readPairs(env, directory, ids), days);
+    writeNewFiles(directory, outcomes);
+    env.print(args.json ? formatJson(outcomes) : formatText(outcomes));
+    return exitCode.ok;
+  } catch (error) {
+    if (error instanceof FileRefused) return refuse(env, 'certs', error.message.split('\n'), 'created');
+    env.printError(`${messageOf(error)}\nNothing was created.\n`);
+    return exitCode.machineFailed;
+  }
 }
 
 /**
@@ -75,7 +68,7 @@ function readPairs(env: CliEnvironment, directory: string, ids: readonly string[
   if (existsSync(directory) && !statSync(directory).isDirectory()) {
     throw new FileRefused(`${directory}: found a file, expected a directory`);
   }
-  const authority = readPair(env, directory, authorityProfile());
+  const authority = readPair(env, directory, authorityProfile);
   const leaves = leafProfiles(ids).map((profile) => readPair(env, directory, profile));
   const problems = problemsOf(authority, leaves);
   if (problems.length > 0) throw new FileRefused(problems.join('\n'));
@@ -115,49 +108,26 @@ function problemsOf(authority: Pair, leaves: readonly Pair[]): string[] {
   return problems;
 }
 
-/** Creates the directory if necessary, and removes it again if `work` fails and leaves it empty. */
-async function withDirectory<T>(directory: string, work: () => Promise<T>): Promise<T> {
-  const isNew = mkdirSync(directory, { recursive: true }) !== undefined;
-  try {
-    return await work();
-  } catch (error) {
-    if (isNew && readdirSync(directory).length === 0) rmdirSync(directory);
-    throw error;
-  }
+/** @param pairs - The authority's comes first. */
+function issueMissing([first, ...leaves]: readonly Pair[], days: number): Outcome[] {
+  const authority = completed(first as Pair, null, AUTHORITY_DAYS);
+  // Without its key, `readPairs` has made sure that no certificate is missing.
+  return [authority, ...leaves.map((leaf) => completed(leaf, authority as Issuer, days))];
 }
 
-async function issueMissing(
-  pairs: readonly Pair[],
-  context: { directory: string; days: number; env: CliEnvironment; signal: AbortSignal },
-): Promise<Outcome[]> {
-  // The scratch folder holds copies of keys, so it stays on the disk that the user chose for them.
-  const scratch = mkdtempSync(join(context.directory, '.kontiki-certs-'));
-  const progressLine = new ProgressLine(context.env);
-  const outcomes: Outcome[] = [];
-  let issuer: Authority | null = null;
-  try {
-    for (const pair of pairs) {
-      const isAuthority = pair.profile.role === 'authority';
-      let { certificate, key } = pair;
-      const action = certificate !== null ? 'kept' : key === null ? 'created' : 'renewed';
-      if (certificate === null) {
-        progressLine.update(() => `creating certificate ${outcomes.length + 1} of ${pairs.length}`);
-        key ??= generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).privateKey;
-        const days = isAuthority ? AUTHORITY_DAYS : context.days;
-        certificate = await issueCertificate({ ...pair.profile, days, key, issuer }, scratch, context.signal);
-      }
-      if (isAuthority && key !== null) issuer = { certificate, key };
-      outcomes.push({ ...pair, certificate, key, action });
-    }
-    return outcomes;
-  } finally {
-    progressLine.clear();
-    rmSync(scratch, { recursive: true, force: true });
-  }
+function completed(pair: Pair, issuer: Issuer | null, days: number): Outcome {
+  if (pair.certificate !== null) return { ...pair, certificate: pair.certificate, action: 'kept' };
+  const key = pair.key ?? generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).privateKey;
+  // The random part tells the authorities of two clusters apart, in messages and when both are trusted.
+  const name = issuer === null ? `Kontiki authority ${randomBytes(4).toString('hex')}` : pair.profile.name;
+  const validity = { validFromMs: Date.now(), validToMs: Date.now() + days * DAY_MS };
+  const certificate = issueCertificate({ role: pair.profile.role, name, key, issuer, ...validity });
+  return { ...pair, certificate, key, action: pair.key === null ? 'created' : 'renewed' };
 }
 
 /** Writes all new files or none. A file that has appeared in the meantime is an error, and is not replaced. */
 function writeNewFiles(directory: string, outcomes: readonly Outcome[]): void {
+  const isNew = mkdirSync(directory, { recursive: true }) !== undefined;
   const written: string[] = [];
   const write = (path: string, text: string, mode: number): void => {
     const handle = openSync(path, 'wx', mode);
@@ -174,11 +144,13 @@ function writeNewFiles(directory: string, outcomes: readonly Outcome[]): void {
     if (outcomes.some(({ action }) => action === 'created') && !existsSync(ignoreFile))
       write(ignoreFile, '*.key\n', 0o644);
     for (const { action, key, keyPath, certificate, certificatePath } of outcomes) {
-      if (action === 'created' && key !== null) write(keyPath, pemOf(key), 0o600);
+      if (action === 'created' && key !== null)
+        write(keyPath, String(key.export({ type: 'pkcs8', format: 'pem' })), 0o600);
       if (action !== 'kept') write(certificatePath, certificate.toString(), 0o644);
     }
   } catch (error) {
     for (const path of written) rmSync(path, { force: true });
+    if (isNew && readdirSync(directory).length === 0) rmdirSync(directory);
     throw error;
   }
 }

@@ -1,4 +1,4 @@
-import { randomBytes, type X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { isId } from '../../../src/common/option-checks.ts';
 import { fileNameProblem } from '../../../src/platform/file-names.ts';
 import { invalidOption } from '../../option-values.ts';
@@ -8,46 +8,18 @@ export interface Profile {
   /** The name of its files, without the extension. */
   readonly name: string;
   readonly role: 'authority' | 'member' | 'client' | 'admin';
-  readonly subject: string;
-  readonly extensions: readonly string[];
 }
 
-const LEAF = [
-  'basicConstraints = critical, CA:FALSE',
-  'keyUsage = critical, digitalSignature',
-  'subjectKeyIdentifier = hash',
-  'authorityKeyIdentifier = keyid',
-];
-const CLIENT = [...LEAF, 'extendedKeyUsage = clientAuth'];
 const RESERVED_NAMES = ['ca', 'client', 'admin'];
 
-export function authorityProfile(): Profile {
-  return {
-    name: 'ca',
-    role: 'authority',
-    // The random part tells the authorities of two clusters apart, in messages and when both are trusted.
-    subject: `/CN=Kontiki authority ${randomBytes(4).toString('hex')}`,
-    extensions: [
-      'basicConstraints = critical, CA:TRUE, pathlen:0',
-      'keyUsage = critical, keyCertSign, cRLSign',
-      'subjectKeyIdentifier = hash',
-    ],
-  };
-}
+export const authorityProfile: Profile = { name: 'ca', role: 'authority' };
 
 /** @param ids - Member ids that `memberIdProblems` accepts. */
 export function leafProfiles(ids: readonly string[]): Profile[] {
   return [
-    ...ids.map(
-      (id): Profile => ({
-        name: id,
-        role: 'member',
-        subject: `/CN=${id}`,
-        extensions: [...LEAF, 'extendedKeyUsage = serverAuth, clientAuth', `subjectAltName = DNS:${id}`],
-      }),
-    ),
-    { name: 'client', role: 'client', subject: '/CN=client', extensions: CLIENT },
-    { name: 'admin', role: 'admin', subject: '/OU=kontiki-admin/CN=admin', extensions: CLIENT },
+    ...ids.map((id): Profile => ({ name: id, role: 'member' })),
+    { name: 'client', role: 'client' },
+    { name: 'admin', role: 'admin' },
   ];
 }
 
@@ -60,10 +32,7 @@ export function fitsProfile(certificate: X509Certificate, { name, role }: Profil
   return names.length === 0 && isAdmin === (role === 'admin');
 }
 
-/**
- * Returns why these ids cannot have certificates. A valid id has no character with a meaning in a path, a
- * subject or OpenSSL's configuration, so it needs no escaping there.
- */
+/** Returns why these ids cannot have certificates. A valid id has no character with a meaning in a path. */
 export function memberIdProblems(ids: readonly string[]): string[] {
   // Case is ignored, because some file systems ignore it, and so does the matching of DNS names.
   const folded = ids.map((id) => id.toLowerCase());

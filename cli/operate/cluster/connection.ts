@@ -12,9 +12,11 @@ import { correctionOf, doubtAboutHost, parseEndpoints } from '../../../src/servi
 import { existingPath, expandPath } from '../../../src/service/inputs/paths.ts';
 import { type Found, SettingsReader } from '../../../src/service/inputs/reader.ts';
 import { runningStandalone } from '../../../src/service/inputs/running-standalone.ts';
+import { findSecret } from '../../../src/service/inputs/secret-setting.ts';
 import { standaloneFileIn } from '../../../src/service/inputs/standalone-file.ts';
 import { normalisePastedText } from '../../../src/tooling/pasted-text.ts';
 import { tcpAddressMistake } from '../../../src/transport/tcp/address-mistake.ts';
+import type { Secret } from '../../../src/transport/tcp/tls/secret.ts';
 import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
 import { durationOption } from '../../option-values.ts';
 import { holdsPem } from '../../secrets.ts';
@@ -28,7 +30,7 @@ export const connectionParameters = {
   '--ca <file>': "certificate of the cluster's authority",
   '--cert <file>': 'certificate to present',
   '--key <file>': 'private key of that certificate',
-  '--config <file>': 'YAML or JSON file with endpoints, group, clusterId, ca, cert and key',
+  '--config <file>': 'YAML or JSON file with endpoints, group, clusterId, and secretFile or ca, cert and key',
   '--timeout <duration>': 'how long to wait for the cluster, such as 30s or 5m',
   '--json': 'print the result or the error as JSON',
 } as const;
@@ -46,14 +48,16 @@ export const connectionHelp = `
 Each connection setting comes from its flag, or else from its environment
 variable (KONTIKI_ENDPOINTS, KONTIKI_GROUP, KONTIKI_CA, KONTIKI_CERT,
 KONTIKI_KEY, KONTIKI_CONFIG, KONTIKI_TIMEOUT), or else from the config file.
+The cluster's secret has no flag. It comes from KONTIKI_SECRET, or from the file
+that KONTIKI_SECRET_FILE or the config file's secretFile names.
 KONTIKI_CERTS names a directory of \`kontiki certs\`, whose ca.pem, admin.pem and
 admin.key are used if nothing else names these files. The names of a Kubernetes
 secret work too: ca.crt, tls.crt and tls.key.
 Paths in the config file are relative to that file. A command that changes
 something is refused if the settings lead to more than one cluster.`;
 
-const FILE_SETTINGS = ['endpoints', 'group', 'ca', 'cert', 'key', 'clusterId'] as const;
-const PATH_SETTINGS: readonly string[] = ['ca', 'cert', 'key', 'certs', 'config'];
+const FILE_SETTINGS = ['endpoints', 'group', 'ca', 'cert', 'key', 'clusterId', 'secretFile'] as const;
+const PATH_SETTINGS: readonly string[] = ['ca', 'cert', 'key', 'certs', 'config', 'secretFile'];
 const TARGET_VARIABLES: readonly string[] = ['KONTIKI_ENDPOINTS', 'KONTIKI_GROUP', 'KONTIKI_CONFIG'];
 /** The parser's time grows with the square of the number of keys. */
 const CONFIG_BYTES_MAX = 64 * 1024;
@@ -69,6 +73,7 @@ export type ConnectionArguments = { readonly [Name in Setting]?: string | undefi
 export interface ConnectionOptions {
   readonly members: readonly string[];
   readonly group?: string | undefined;
+  readonly secret?: Secret | undefined;
   readonly tls?: TlsOptions | undefined;
   /** Undefined unless the user set a timeout, so that a long operation can choose a longer default. */
   readonly requestTimeoutMs?: number | undefined;
@@ -101,7 +106,7 @@ export async function resolveConnection(
   problems: string[],
   findsStandalone = false,
 ): Promise<ResolvedConnection> {
-  const reader = new SettingsReader<Setting | 'certs'>(args, env.variables, '--');
+  const reader = new SettingsReader<Setting | 'certs' | 'secret'>(args, env.variables, '--');
   const given = (name: Setting | 'certs'): Found | undefined => {
     // The pin has no variable, because it guards against stale variables.
     if (name === 'clusterId')
@@ -155,7 +160,11 @@ export async function resolveConnection(
     clusterId: clusterId?.value,
     allowUnrelatedHosts: args.allowUnrelatedHosts,
     overridden: configFile && by !== '' ? { file: configFile.value, by, settings } : undefined,
-    tls: readTls({ ca, cert, key }, certs, env, problems),
+    ...readCredentials(
+      { reader, files: { ca, cert, key }, certs, secretFile: config.secretFile ?? standalone.secretFile },
+      env,
+      problems,
+    ),
     requestTimeoutMs: timeoutMs && Math.ceil(timeoutMs),
     platform: env.clientPlatform,
   };
@@ -191,7 +200,12 @@ async function standaloneSettings(
   }
   env.printError(`Using the standalone member with its data in ${printable(path)}.\n`);
   const found = (value: string): Found => ({ value, source: standaloneFileIn(path), literal: value });
-  return { endpoints: found(connection.endpoints), clusterId: found(connection.clusterId) };
+  const { endpoints, clusterId, secretFile } = connection;
+  return {
+    endpoints: found(endpoints),
+    clusterId: found(clusterId),
+    ...(secretFile !== undefined && { secretFile: found(resolve(path, secretFile)) }),
+  };
 }
 
 const membersOf = (endpoints: Found | undefined): string[] =>
@@ -280,6 +294,40 @@ async function readConfig(
     }
   }
   return config;
+}
+
+interface CredentialSettings {
+  readonly reader: SettingsReader<CertificateFile | 'secret' | 'secretFile'>;
+  readonly files: Readonly<Record<CertificateFile, Found | undefined>>;
+  readonly certs: Found | undefined;
+  /** The file that a config file names. */
+  readonly secretFile: Found | undefined;
+}
+
+/** A secret and certificates exclude each other. As for any setting, a flag precedes a variable, and that a config file. */
+function readCredentials(
+  { reader, files, certs, secretFile }: CredentialSettings,
+  env: CliEnvironment,
+  problems: string[],
+): Pick<ConnectionOptions, 'secret' | 'tls'> {
+  const rankOf = ({ source }: Pick<Found, 'source'>): number =>
+    source.startsWith('--') ? 2 : source.startsWith('KONTIKI_') ? 1 : 0;
+  const [certificate] = [...Object.values(files), certs]
+    .filter((found) => found !== undefined)
+    .sort((a, b) => rankOf(b) - rankOf(a));
+  const ofSecret: string[] = [];
+  const found = findSecret(
+    reader,
+    ofSecret,
+    (path) => env.readText(path, 'text', CONFIG_BYTES_MAX),
+    secretFile,
+  );
+  if (found === null || (certificate !== undefined && rankOf(certificate) > rankOf(found)))
+    return { tls: readTls(files, certs, env, problems) };
+  problems.push(...ofSecret);
+  if (certificate !== undefined && rankOf(certificate) === rankOf(found))
+    problems.push(`${found.source}: ${certificate.source} is set too; use one of them`);
+  return { secret: found.secret };
 }
 
 /** @param directory - Holds the files that no setting names. `kontiki/service` reads the same variable. */

@@ -40,13 +40,16 @@ export interface Failure {
 /** The reasons for which a call did not reach a cluster that could serve it, with the advice for each. */
 const UNAVAILABLE: ReadonlyMap<string | null, string> = new Map([
   ['timed-out', 'Run `kontiki status` to see which members answer, or raise --timeout.'],
-  ['not-trusted', 'Check --ca, --cert and --key (or KONTIKI_CERTS), and the ids in --endpoints.'],
-  ['not-admin', 'Pass an admin certificate and its key with --cert and --key.'],
-  ['not-secure', 'Pass --ca, --cert and --key, or open the members with `serveAdmin: { insecure: true }`.'],
   [
-    'not-enabled',
-    'See docs/reference/admin.md. A service without TLS refuses commands beyond the loopback, but still accepts any peer: set KONTIKI_CERTS.',
+    'not-trusted',
+    'Check KONTIKI_SECRET. With certificates, check --ca, --cert and --key (or KONTIKI_CERTS), and the ids in --endpoints.',
   ],
+  ['not-admin', 'Pass an admin certificate and its key with --cert and --key.'],
+  [
+    'not-secure',
+    'Set KONTIKI_SECRET, pass --ca, --cert and --key, or open the members with `serveAdmin: { insecure: true }`.',
+  ],
+  ['not-enabled', 'Open the members with `serveAdmin`: see docs/reference/admin.md.'],
   [
     'unknown-group',
     'Check --group. If a group of a service has stopped, `--group default` still reaches its keys.',

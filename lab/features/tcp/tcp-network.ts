@@ -107,7 +107,12 @@ export class TcpNetwork implements Wiring {
       this.examined.add(connectionsKept);
       this.#report(connectionsKept, problem);
     });
-    const settings = tcpSettings({ ...options, listen, platform: { clock: checked.clock, random } });
+    const settings = tcpSettings({
+      ...options,
+      listen,
+      insecure: true,
+      platform: { clock: checked.clock, random },
+    });
     const transport = new TcpEndpoint({ ...settings, net: checked.net });
     this.#servers.push({ net, transport });
     net.aroundRead = this.#checkReads({ net, transport });

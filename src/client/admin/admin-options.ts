@@ -8,7 +8,7 @@ import type { AdminSettings } from './admin-servers.ts';
 /** The options of `connectAdmin`. Those that `connect` also has mean the same there. */
 export type AdminOptions = Pick<
   ConnectOptions<unknown, unknown, unknown, unknown>,
-  'members' | 'group' | 'tls' | 'requestTimeoutMs' | 'reconnect' | 'platform'
+  'members' | 'group' | 'secret' | 'tls' | 'requestTimeoutMs' | 'reconnect' | 'platform'
 > & {
   /** The only cluster that calls for `group` may run on. For `hosts`, one of the hosts' groups must have this id. */
   readonly clusterId?: ClusterId | undefined;

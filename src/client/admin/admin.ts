@@ -58,7 +58,7 @@ export interface AdminRepairOptions extends RepairStateOptions {
  * Creates a client of the admin API (see docs/reference/admin.md). It connects when the first call is made.
  *
  * ```ts
- * await using admin = connectAdmin({ members: ['n1=10.0.0.1:7001'], tls });
+ * await using admin = connectAdmin({ members: ['n1=10.0.0.1:7001'], secret });
  * await admin.changeMembership({ add: [{ id: 'n4' }] });
  * ```
  *

@@ -94,8 +94,10 @@ export interface NodeStatus {
   readonly quarantined?: readonly QuarantinedCopy[];
   /** The `zone` of the replica's `RaftHost`. Absent if it has declared none. */
   readonly zone?: string;
-  /** The TLS certificates that the transport uses for new connections. Absent without TLS. */
+  /** The TLS certificates that the transport uses for new connections. Empty with a secret, and absent without TLS. */
   readonly certificates?: readonly CertificateStatus[];
+  /** Present while the member adopts TLS, and still accepts unencrypted connections. */
+  readonly plain?: 'accepted' | 'dialled';
   /** Present if the transport listens on all interfaces, and advertises no other address. */
   readonly listensEverywhere?: true;
   /** The replica's `raft` options of these names. */

@@ -40,7 +40,7 @@ export function statusOf({
   const quarantined = running?.quarantines.copies ?? [];
   const rolledBack = running?.boots.rollbacks.members ?? [];
   const memory = running?.memory?.status();
-  const { certificates } = settings.transport.stats();
+  const { certificates, plain } = settings.transport.stats();
   const { heartbeatIntervalMs, electionTimeoutMinMs } = settings.raft;
   const notReady = whyNotReady(
     replica,
@@ -90,6 +90,7 @@ export function statusOf({
     ...(memory && { memory }),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
+    ...(plain && { plain }),
     ...(settings.transport.listensEverywhere === true && { listensEverywhere: true }),
     timing: { heartbeatIntervalMs, electionTimeoutMinMs },
   };

@@ -3,6 +3,7 @@ import type { Database, OpenDatabase } from '../database.ts';
 import { loadLevel } from './level-module.ts';
 import { verifyTables } from './leveldb/verify-tables.ts';
 import { MappedTables } from './mapped-tables.ts';
+import { closeToOthers } from './own-folder.ts';
 import { pinnedPath } from './pinned-directories.ts';
 
 interface Range {
@@ -44,6 +45,8 @@ function prereading(Level: ExtensibleLevel): DatabaseClass {
     override async _open(options: object): Promise<void> {
       // The log's blocks have checksums of their own, so a damaged value costs one block and not the whole database.
       await verifyTables(this.location, 'key-order');
+      // LevelDB makes its files readable for every user.
+      closeToOthers(this.location);
       return super._open(options);
     }
 

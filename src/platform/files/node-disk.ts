@@ -6,6 +6,7 @@ import { nodeRandom } from '../system/node-random.ts';
 import { codeOf, messageOf } from '../thrown-value.ts';
 import { spaceOf } from './free-space.ts';
 import { lock } from './node-lock.ts';
+import { closeToOthers, writeIgnoreFile } from './own-folder.ts';
 import { pinnedPath } from './pinned-directories.ts';
 import { isUnflushableDirectory, windowsDisk } from './windows-disk.ts';
 
@@ -85,8 +86,9 @@ function systemDisk(): Disk {
     },
     async makeDirectory(directory) {
       const first = await fs.promises.mkdir(directory, { recursive: true });
-      // Each new directory is an entry in its parent, and is durable only after that parent is synced.
       if (first === undefined) return;
+      closeToOthers(directory);
+      // Each new directory is an entry in its parent, and is durable only after that parent is synced.
       // On Windows, some Node versions return the path with the prefix `\\?\`.
       const lengthOf = (path: string): number => toNamespacedPath(resolve(path)).length;
       for (let made = resolve(directory); lengthOf(made) >= lengthOf(first); made = dirname(made)) {
@@ -106,7 +108,13 @@ function systemDisk(): Disk {
         ignoresTrailingDots: await reaches(`${name}.`),
       };
     },
-    lock,
+    async lock(directory, options) {
+      // A directory with other files may be the user's project, which git must not ignore.
+      const isNew =
+        !options?.unchanged && (await fs.promises.readdir(directory).catch(() => null))?.length === 0;
+      if (isNew) writeIgnoreFile(directory);
+      return lock(directory, options);
+    },
   };
 }
 

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { closeToOthers, protectFolder } from '../../platform/files/own-folder.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { expandPath } from './paths.ts';
 import { type Found, typographicQuoteIn, type Variables } from './reader.ts';
@@ -39,6 +40,15 @@ export function dataDirectory({ value, literal, source }: Found, variables: Vari
 /** Whether a member has run in this directory. Its storage may be damaged, so no single file is required. */
 export function hasData(path: string): boolean {
   return ['raft', 'sql', 'machine'].some((name) => existsSync(join(path, name)));
+}
+
+/**
+ * Keeps a member's folders from other users and from git, also those that a restore or an earlier release has created. The directory
+ * itself may be shared with the application, and the files in `machine` are the application's.
+ */
+export function protectDirectory(path: string): void {
+  for (const folder of [join(path, 'raft'), join(path, 'sql')]) if (existsSync(folder)) protectFolder(folder);
+  closeToOthers(join(path, 'machine'));
 }
 
 /**

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { InvalidOptions } from '../../common/errors.ts';
@@ -6,10 +5,8 @@ import type { Definition } from '../../definition/define.ts';
 import { isDefinition } from '../../node/base/defined-hooks.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import { formatValue } from '../../raft/option-validation.ts';
-import type { TlsOptions } from '../../transport/index.ts';
 import type { MemberModule, ServiceGroup, ServiceOptions } from '../options.ts';
 import type { MemberSettings } from '../settings.ts';
-import { encryptedKeyProblem } from './certificate-files.ts';
 
 /** Loads the application's module on this thread. */
 export async function loadModule(settings: MemberSettings, options: ServiceOptions): Promise<MemberModule> {
@@ -68,28 +65,4 @@ export function groupsOf(settings: MemberSettings, module: MemberModule): Servic
   if (settings.sql !== null) groups.push('sql');
   if (module.machine !== undefined) groups.push('machine');
   return groups;
-}
-
-export function tlsOf({ certs }: MemberSettings, module: MemberModule): (() => TlsOptions) | undefined {
-  if (certs === null) return module.tls;
-  if (module.tls !== undefined)
-    throw new InvalidOptions([
-      'module: it exports `tls`, and KONTIKI_CERTS or `certs` is set too; use one of them',
-    ]);
-  return () => {
-    const key = readPem(certs.key);
-    const problem = encryptedKeyProblem(certs.key, String(key));
-    if (problem !== null)
-      throw new Error(
-        `${problem}. To keep it encrypted, export \`tls\` from \`module\` instead of setting KONTIKI_CERTS`,
-      );
-    return { ca: readPem(certs.ca), cert: readPem(certs.cert), key };
-  };
-}
-
-/** OpenSSL decodes the bytes and skips whatever surrounds the blocks, but its errors name no file. */
-function readPem(path: string): Buffer {
-  const bytes = readFileSync(path);
-  if (bytes.includes('-----BEGIN ')) return bytes;
-  throw new Error(`${path} has no line "-----BEGIN ...": save it in PEM format, as UTF-8`);
 }

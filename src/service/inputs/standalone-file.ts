@@ -10,12 +10,14 @@ import { parseEndpoints } from './endpoints.ts';
 export interface StandaloneConnection {
   readonly endpoints: string;
   readonly clusterId: string;
+  /** The path of the member's own secret, relative to this file. */
+  readonly secretFile?: string;
 }
 
 export const standaloneFileIn = (directory: string): string => join(directory, 'connection.json');
 
-const textOf = ({ endpoints, clusterId }: StandaloneConnection): string =>
-  `${JSON.stringify({ endpoints, clusterId })}\n`;
+const textOf = ({ endpoints, clusterId, secretFile }: StandaloneConnection): string =>
+  `${JSON.stringify({ endpoints, clusterId, secretFile })}\n`;
 
 /** Writes the file, unless it already has these settings. */
 export function writeStandaloneFile(directory: string, connection: StandaloneConnection): void {
@@ -44,8 +46,11 @@ export function addressIn({ endpoints }: StandaloneConnection): Address | null {
 /** Returns null unless the directory has a complete file. */
 export function readStandaloneFile(directory: string): StandaloneConnection | null {
   try {
-    const { endpoints, clusterId } = JSON.parse(readFileSync(standaloneFileIn(directory), 'utf8'));
-    return typeof endpoints === 'string' && typeof clusterId === 'string' ? { endpoints, clusterId } : null;
+    const { endpoints, clusterId, secretFile } = JSON.parse(
+      readFileSync(standaloneFileIn(directory), 'utf8'),
+    );
+    if (typeof endpoints !== 'string' || typeof clusterId !== 'string') return null;
+    return { endpoints, clusterId, ...(typeof secretFile === 'string' && { secretFile }) };
   } catch {
     return null;
   }

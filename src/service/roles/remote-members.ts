@@ -8,7 +8,8 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import type { DialledReplica } from '../../transport/client-channel.ts';
 import type { CertificateStatus } from '../../transport/contract.ts';
 import { type Certificates, certificatesOf } from '../../transport/tcp/tls/tls-options.ts';
-import { groupsOf, tlsOf } from '../inputs/module.ts';
+import { type Credentials, credentialsOf } from '../inputs/credentials.ts';
+import { groupsOf } from '../inputs/module.ts';
 import type { Opened } from '../messages.ts';
 import type { MemberModule, ServiceGroup } from '../options.ts';
 import type { ServicePlatform } from '../platform.ts';
@@ -31,8 +32,8 @@ export class RemoteMembers implements Role {
   readonly pollIntervalMs = 250;
   readonly #platform: ServicePlatform;
   readonly #instance: ClientInstance;
-  /** One function for all groups, so that their clients share a connection to each member. */
-  readonly #tls: ReturnType<typeof tlsOf>;
+  /** One value for all groups, so that their clients share a connection to each member. */
+  readonly #credentials: Omit<Credentials, 'plain'>;
   readonly #certificates: Certificates | null;
   #reloadedAt: number;
   #clusterId: string | null = null;
@@ -40,9 +41,10 @@ export class RemoteMembers implements Role {
   constructor(platform: ServicePlatform, instance: ClientInstance) {
     this.#platform = platform;
     this.#instance = instance;
-    this.#tls = tlsOf(instance.settings, instance.module);
+    const { secret, plain, tls } = credentialsOf(instance.settings, instance.module) ?? {};
+    this.#credentials = { secret: plain === 'dialled' ? undefined : secret, tls };
     // `clientSettings` refuses invalid certificates.
-    this.#certificates = certificatesOf(this.#tls, []);
+    this.#certificates = certificatesOf(tls, []);
     this.#reloadedAt = platform.clock.now();
   }
 
@@ -60,7 +62,7 @@ export class RemoteMembers implements Role {
     return clientSettings({
       ...options,
       members: this.#instance.settings.members ?? [],
-      tls: this.#tls,
+      ...this.#credentials,
       whenClusterChanges: 'follow',
       platform: { clock, random, dial },
     });
@@ -131,9 +133,9 @@ export class RemoteMembers implements Role {
 function adviceFor(error: unknown): string {
   switch (Object(error).reason) {
     case 'not-trusted':
-      return 'Set KONTIKI_CERTS on the members and on this instance, to certificates of the same authority';
+      return 'Give the members and this instance the same KONTIKI_SECRET, or KONTIKI_CERTS of the same authority';
     case 'not-served':
-      return 'Members serve clients only with KONTIKI_CERTS or KONTIKI_INSECURE=true, and need the same `sql` and `module` as this instance';
+      return 'The members need the same `sql` and `module` as this instance';
     default:
       return 'Check that a majority of the members is running. If the cluster was restored or recovered with other members, restart this instance with their KONTIKI_ENDPOINTS';
   }

@@ -3,7 +3,7 @@ import { sizes } from '../../platform/sizes.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
 import { retryOnIoError } from '../disk/backends/unreadable.ts';
 
-/** A service writes this file into its default directory, where it outlasts `rm -r kontiki-data/*`. */
+/** Kontiki writes this file into its directories, where it outlasts `rm -r data/*`. */
 export const IGNORE_FILE = '.gitignore';
 
 /** Returns the names that keep a folder from counting as empty. */

@@ -1,11 +1,30 @@
-import type { Server, Socket } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import { messageOf } from '../../platform/thrown-value.ts';
-import { type Address, formatAddress } from '../address.ts';
+import { type Address, formatAddress, isLoopback } from '../address.ts';
 import { TransportFailed } from '../errors.ts';
 import type { TcpSettings } from '../tcp-settings.ts';
 
-/** @throws TransportFailed */
+/**
+ * Judges the address that the server has bound, because only that shows what a host name means. No connection is accepted before
+ * the refusal, which follows in the same turn of the event loop.
+ *
+ * @throws TransportFailed
+ */
 export async function listen(server: Server, settings: TcpSettings): Promise<void> {
+  await bindBothFamilies(server, settings);
+  if (settings.tls !== null || settings.insecure) return;
+  const { address: host, port } = server.address() as AddressInfo;
+  if (isLoopback({ host, port })) return;
+  server.close();
+  throw new TransportFailed(
+    `cannot listen on ${formatAddress(settings.listen)} without credentials, because every host that reaches the port could act as ` +
+      'a member. Create a secret with `npx kontiki secret`, and give it to all members and clients, as the option `secret` or, in ' +
+      'a service, as KONTIKI_SECRET. On a private network, `insecure: true` or KONTIKI_INSECURE=true allows this',
+    { reason: 'wrong-options' },
+  );
+}
+
+async function bindBothFamilies(server: Server, settings: TcpSettings): Promise<void> {
   // A socket on `::` accepts both families, except on OpenBSD. Only an attempt shows whether the kernel, a
   // sandbox and the other users of the port allow it.
   const triesBoth = settings.alsoIpv6 && process.platform !== 'openbsd';

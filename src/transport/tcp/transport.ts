@@ -29,6 +29,7 @@ import type { LinkTarget, TcpLink } from './link.ts';
 import { TcpLinks } from './links.ts';
 import { listen } from './listen.ts';
 import { TcpSelfProbe } from './self-probe.ts';
+import type { Certificates } from './tls/tls-options.ts';
 import { CertificateWatch } from './tls/tls-watch.ts';
 
 /** A transport over TCP. */
@@ -43,8 +44,8 @@ export interface TcpTransport extends Transport {
 /**
  * Creates a transport that sends messages as checksummed frames over TCP. The sender opens two connections to
  * each peer, one of them for urgent messages such as heartbeats. Each connection starts with a handshake that
- * carries the protocol version, cluster, sender and receiver. Without `tls` there is no encryption or
- * authentication, so every host on the network must be trusted.
+ * carries the protocol version, cluster, sender and receiver. To listen beyond the loopback, it
+ * needs `secret`, `tls` or `insecure`.
  *
  * @throws TransportFailed if the options are invalid. The message lists every problem.
  */
@@ -54,7 +55,7 @@ export function tcpTransport(options: TcpTransportOptions): TcpTransport {
 }
 
 export class TcpEndpoint implements TcpTransport, NewCallers {
-  readonly #settings: TcpSettings;
+  #settings: TcpSettings;
   readonly #counters = newCounters();
   #state: 'new' | 'opening' | 'open' | 'closed' = 'new';
   #context: TcpContext | null = null;
@@ -112,6 +113,8 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
       });
     }
     this.#state = 'opening';
+    if (this.#settings.derive !== undefined)
+      this.#settings = { ...this.#settings, tls: await this.#settings.derive() };
     const context = new TcpContext(this.#settings, this.#counters, local, this.#servedGroups);
     this.#context = context;
     const admission = new TcpAdmission(context);
@@ -143,7 +146,7 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
     this.#selfProbe = new TcpSelfProbe(context);
     this.#connect(context);
     const { tls } = this.#settings;
-    if (tls === null) return;
+    if (tls === null || tls.certificates.areDerived) return;
     tls.knownIds = () => [context.identity, ...this.#peers.peers].map(({ id }) => id);
     this.#certificateWatch = new CertificateWatch(tls, context, this.address);
     this.#certificateWatch.start();
@@ -207,7 +210,7 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
       clients: [...this.#clients].reduce((sum, { client }) => sum + (client?.channels ?? 0), 0),
       clientConnections: this.#clients.size,
       queuedBytes: this.#links?.queuedBytes ?? 0,
-      ...(this.#settings.tls && { certificates: this.#settings.tls.certificates.credentials.statuses }),
+      ...(this.#settings.tls && tlsStatsOf(this.#settings.tls.certificates)),
     };
   }
 
@@ -318,6 +321,15 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
     older?.destroy('replaced by a newer connection');
     this.#links?.wake(inbound.sender.id);
   }
+}
+
+function tlsStatsOf({
+  areDerived,
+  credentials,
+  policy,
+}: Certificates): Pick<TransportStats, 'certificates' | 'plain'> {
+  const { plain = 'refused' } = policy;
+  return { certificates: areDerived ? [] : credentials.statuses, ...(plain !== 'refused' && { plain }) };
 }
 
 const lengthOf = (pieces: readonly Uint8Array[]): number =>

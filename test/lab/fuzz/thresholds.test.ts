@@ -83,7 +83,11 @@ const FIXED: Readonly<Record<string, readonly string[]>> = {
   'belongs to TLS, which the simulator does not run': [
     'authorities:CHAIN_LENGTH_MAX',
     'authorities:FULL_READS_MAX',
+    'certificate-writer:CONTEXT_SPECIFIC',
     'handshake-pacer:STARTS_PER_TURN_MAX',
+    'secret:LENGTH_MIN',
+    'secret:REMEMBERED_MAX',
+    'secret:SECRETS_MAX',
     'tls:AWAITED_BYTES_MAX',
     'tls:TLS_FIRST_BYTE',
   ],

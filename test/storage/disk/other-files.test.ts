@@ -145,7 +145,7 @@ describe('adoptGroup', () => {
     await adoptGroup({ made: join(home, 'made/n1'), into: join(home, 'made/n1/host') });
     await expectUnchanged(...others);
     expect(await namesIn('made')).toEqual(['n1', 'n1.partial']);
-    expect(await namesIn('made/n1')).toEqual(['certs', 'host', 'monday.backup']);
+    expect(await namesIn('made/n1')).toEqual(['.gitignore', 'certs', 'host', 'monday.backup']);
   });
 
   it('refuses the directory of a replica that has run once', async () => {

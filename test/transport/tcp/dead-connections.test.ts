@@ -36,7 +36,10 @@ async function connected({ latencyMs = 1, bytesPerSecond = null as number | null
   const open = (id: string, peer: string) => {
     const { process, clock, net } = start(id, id);
     const platform = { clock, random: simulation.random.stream(id) };
-    const transport = new TcpEndpoint({ ...tcpSettings({ listen: `${id}:1`, platform }), net });
+    const transport = new TcpEndpoint({
+      ...tcpSettings({ listen: `${id}:1`, insecure: true, platform }),
+      net,
+    });
     const replica = { process, net, transport, received: 0, events: [] as string[] };
     transport.serveClients('g', (channel) => ({ receive: (message) => channel.send(message), closed() {} }));
     transport.setPeers([{ id: peer, incarnation: null, address: `${peer}:1` }]);

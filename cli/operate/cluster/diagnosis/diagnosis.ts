@@ -58,7 +58,9 @@ export function diagnose(view: ClusterView, nowMs: number, group?: string): Diag
   ];
   const health = outage !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy';
   const notes =
-    view.reference === null ? [] : [...notesOf(view, view.reference, members), ...tlsNotesOf(members)];
+    view.reference === null
+      ? []
+      : [...notesOf(view, view.reference, members), ...tlsNotesOf(members), ...roundNotesOf(members)];
   return {
     health,
     problems: problems.map((one) => inGroup(one, group)),
@@ -111,7 +113,7 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
     return outage(
       'no-answer',
       'No member answered.',
-      'Check that the servers are running, and check --endpoints, --group and the certificates.',
+      'Check that the servers are running, and check --endpoints, --group and the secret or the certificates.',
     );
   }
   if (reference === null) {
@@ -372,7 +374,15 @@ function tlsNotesOf(members: readonly MemberView[]): Finding[] {
   if (exposed.length === 0) return [];
   const subject = `${exposed.map(({ id }) => id).join(', ')} ${exposed.length === 1 ? 'accepts' : 'accept'}`;
   const message = `${subject} peers beyond the loopback without TLS, so any host that reaches the port can act as a member.`;
-  return [finding('no-tls', null, message, 'Turn on TLS: see docs/guide/tls.md.')];
+  return [finding('no-tls', null, message, 'Give the cluster a secret: see docs/guide/secret.md.')];
+}
+
+function roundNotesOf(members: readonly MemberView[]): Finding[] {
+  return members.flatMap(({ id, status }) => {
+    if (status?.plain === undefined) return [];
+    const message = `${id} is in the round '${status.plain}', so it still accepts connections without credentials.`;
+    return finding('plain-round', id, message, 'Finish the rounds: see docs/guide/secret.md.');
+  });
 }
 
 function migrationNotesOf(members: readonly MemberView[]): Finding[] {

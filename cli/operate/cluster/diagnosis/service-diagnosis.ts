@@ -28,7 +28,8 @@ export async function viewService(
   { connection }: ClusterContext,
   limits: Limits,
 ): Promise<ServiceView> {
-  const options = { members: service.members, tls: connection.tls, platform: connection.platform };
+  const { secret, tls, platform } = connection;
+  const options = { members: service.members, secret, tls, platform };
   const admin = connectAdmin(options);
   try {
     const groups = await Promise.all(

@@ -173,7 +173,7 @@ export class AdminService {
     }
     if (this.#isInsecure) return null;
     return new AdminRefused(
-      'admin calls need TLS and an admin certificate, unless the replica sets `serveAdmin: { insecure: true }`',
+      'admin calls need a secret or an admin certificate, unless the replica sets `serveAdmin: { insecure: true }`',
       { reason: 'not-secure' },
     );
   }

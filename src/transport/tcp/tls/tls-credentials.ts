@@ -27,8 +27,11 @@ export class Credentials {
   readonly #own: X509Certificate;
   #statuses: readonly CertificateStatus[];
 
-  /** @throws Error if no connection could ever be made with `material`. */
-  constructor(material: SecureContextOptions) {
+  /**
+   * @param own - The certificate in `material`, if it is known to belong to the key.
+   * @throws Error if no connection could ever be made with `material`.
+   */
+  constructor(material: SecureContextOptions, own?: X509Certificate) {
     const { ca = [], cert, key, pfx } = material;
     this.authorities = new Authorities(ca, { hasPfx: Boolean(pfx) });
     this.material = material;
@@ -39,7 +42,7 @@ export class Credentials {
       key: withSeparateBlocks(key),
     };
     this.context = contextOf(this.#options);
-    this.#own = ownCertificate(this.context);
+    this.#own = own ?? ownCertificate(this.context);
     this.#statuses = this.#statusesWith(parseCertificates(cert));
   }
 

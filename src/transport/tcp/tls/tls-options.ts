@@ -14,6 +14,7 @@ import {
   validateOptions,
 } from '../../../raft/option-validation.ts';
 import { Credentials } from './tls-credentials.ts';
+import { parseCertificates } from './x509.ts';
 
 /**
  * The certificates with which members authenticate each other, as PEM strings or Buffers in the format of
@@ -57,13 +58,16 @@ export interface TlsOptions
 export class Certificates {
   /** Called after every reload, with the reason if the new certificates cannot be used. */
   onReloaded: (problem: string | null) => void = () => {};
+  /** Whether the certificates are derived from a secret. The user then knows of no certificate, and none expires. */
+  readonly areDerived: boolean;
   readonly #read: () => TlsOptions;
   #usable: LoadedTls;
   /** The latest material and the outcome of parsing it, so that neither outcome is computed twice. */
   #parsed: { readonly material: SecureContextOptions; readonly outcome: Credentials | string } | null = null;
 
   /** @throws Error if the first result of `read` is invalid. */
-  constructor(read: () => TlsOptions) {
+  constructor(read: () => TlsOptions, areDerived = false) {
+    this.areDerived = areDerived;
     this.#read = read;
     const first = this.#load();
     if (typeof first === 'string') throw new Error(first);
@@ -101,7 +105,7 @@ export class Certificates {
       const { isOf, isClient, isAdmin, plain } = given;
       const material = materialOf(given);
       if (this.#parsed === null || !isDeepStrictEqual(material, this.#parsed.material))
-        this.#parsed = { material, outcome: parse(material) };
+        this.#parsed = { material, outcome: parse(material, this.areDerived) };
       const { outcome } = this.#parsed;
       return typeof outcome === 'string'
         ? outcome
@@ -141,10 +145,13 @@ export function certificatesOf(given: unknown, problems: string[]): Certificates
 let lastParsed: WeakRef<Credentials> | null = null;
 
 /** Returns an error message if no connection could ever be made with `material`. */
-function parse(material: SecureContextOptions): Credentials | string {
+function parse(material: SecureContextOptions, isDerived: boolean): Credentials | string {
   try {
     const last = lastParsed?.deref();
-    const credentials = last && isDeepStrictEqual(material, last.material) ? last : new Credentials(material);
+    // Bun cannot read the certificate of a context.
+    const own = isDerived ? parseCertificates(material.cert)[0] : undefined;
+    const credentials =
+      last && isDeepStrictEqual(material, last.material) ? last : new Credentials(material, own);
     lastParsed = new WeakRef(credentials);
     const { certificates } = credentials.authorities;
     if (certificates.length === 0) return 'tls.ca: every certificate in it is incomplete or malformed';
@@ -161,6 +168,9 @@ function parse(material: SecureContextOptions): Credentials | string {
   }
 }
 
+export const aRound: Check = expecting('refused, accepted or dialled', (mode) =>
+  ['refused', 'accepted', 'dialled'].includes(mode as string),
+);
 const aCertificate = expecting('the text of a PEM file', (pem) => isCertificate(pem));
 const pemUnlessPfx: Check<TlsOptions> = (name, pem, { pfx }) =>
   pem || pfx
@@ -177,9 +187,7 @@ const tlsOptions: OptionTable<TlsOptions> = {
   isOf: aFunction,
   isClient: aFunction,
   isAdmin: aFunction,
-  plain: expecting('refused, accepted or dialled', (mode) =>
-    ['refused', 'accepted', 'dialled'].includes(mode as string),
-  ),
+  plain: aRound,
 };
 
 function validateTlsOptions(options: unknown): string[] {

@@ -5,6 +5,7 @@ import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import type { Address } from '../../address.ts';
 import type { ClientRefusal } from '../../client-channel.ts';
+import { SAME_CREDENTIALS } from '../../frame.ts';
 import { HandshakePacer } from '../handshake-pacer.ts';
 import type { Credentials } from './tls-credentials.ts';
 import type { Certificates, LoadedTls } from './tls-options.ts';
@@ -72,7 +73,7 @@ export class TlsLinks {
     socket.once('error', explain).once('secureConnect', () => {
       socket.off('error', explain);
       const certificate = socket.getPeerCertificate();
-      const distrust = trustProblem(socket, credentials.authorities, 'serverAuth', this.#clock.wall());
+      const distrust = this.#distrustOf(socket, credentials, 'serverAuth');
       const problem = distrust ?? memberProblem(policy, certificate, receiver, this.knownIds());
       if (problem !== null)
         socket.destroy(new CertificateRefused(problem, distrust === null ? 'other-receiver' : 'not-trusted'));
@@ -100,7 +101,7 @@ export class TlsLinks {
         );
       } else if ((this.certificates.reload().policy.plain ?? 'refused') !== 'refused')
         acceptor.onReady(socket);
-      else refuse(socket, 'only TLS connections are accepted: set the `tls` option on both sides', acceptor);
+      else refuse(socket, `only TLS connections are accepted: ${SAME_CREDENTIALS}`, acceptor);
     });
   }
 
@@ -148,7 +149,7 @@ export class TlsLinks {
           secured.destroy();
           return;
         }
-        const problem = trustProblem(secured, credentials.authorities, 'clientAuth', this.#clock.wall());
+        const problem = this.#distrustOf(secured, credentials, 'clientAuth');
         this.#verifiedWith.set(secured, credentials);
         if (problem === null) acceptor.onReady(secured);
         else refuse(secured, problem, acceptor);
@@ -157,6 +158,15 @@ export class TlsLinks {
         if (!isHangUp(error)) this.#take(connectionKey(secured))?.onRefused(handshakeFailure(error), null);
         secured.destroy();
       });
+  }
+
+  #distrustOf(
+    socket: TLSSocket,
+    { authorities }: Credentials,
+    usage: 'clientAuth' | 'serverAuth',
+  ): string | null {
+    const problem = trustProblem(socket, authorities, usage, this.#clock.wall());
+    return problem !== null && this.certificates.areDerived ? OTHER_SECRET : problem;
   }
 
   #take(key: string): Acceptor | undefined {
@@ -198,7 +208,10 @@ function refuse(socket: Socket, message: string, acceptor: Acceptor): void {
 
 /** Node sends no TLS alert when it rejects a certificate, so the accepting side sees only this. */
 export const CLOSED_BY_DIALLER =
-  "the other side closed the connection during the TLS handshake: it may not trust this replica's certificate, or have timed out";
+  "the other side closed the connection during the TLS handshake: it may have another secret, not trust this replica's certificate, or have timed out";
+
+const OTHER_SECRET =
+  'the other side has another secret, or certificates in place of one: give both sides the same secret';
 
 const isHangUp = (error: Error): boolean => ['ECONNRESET', 'EPIPE'].includes(codeOf(error) ?? '');
 
@@ -209,9 +222,9 @@ export const isPlaintextPeer = (error: Error): boolean =>
 /** Explains an error that occurred before the TLS handshake finished. */
 export function handshakeFailure(error: Error): string {
   if (isHangUp(error)) {
-    return 'the other side closed the connection during the TLS handshake: it may not have the `tls` option, or be overloaded';
+    return 'the other side closed the connection during the TLS handshake: it may have neither a secret nor certificates, or be overloaded';
   }
-  if (isPlaintextPeer(error)) return 'the other side does not use TLS: set the `tls` option on both sides';
+  if (isPlaintextPeer(error)) return `the other side does not use TLS: ${SAME_CREDENTIALS}`;
   // The message of an OpenSSL error includes addresses and source files, but its `reason` is readable.
   const { reason } = error as { readonly reason?: unknown };
   if (typeof reason !== 'string') return messageOf(error);

@@ -1,20 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectAdmin } from '../../../../src/client/index.ts';
 import { ServedCluster } from '../../../client/served-cluster.ts';
-import { type TestEnvironment, testMachine } from '../../../lab/cli/test-machine.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { type Outcome, runCli } from '../../../support/cli.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 
@@ -53,17 +44,9 @@ describe('kontiki certs, before it signs anything', () => {
     expect(result).toEqual({ code: 2, out: '', err: expect.stringContaining(message) });
     expect(readdirSync(folder)).toEqual([]);
   });
-
-  it('explains that openssl is missing, and leaves nothing behind', async () => {
-    const folder = temporaryFolder();
-    vi.stubEnv('PATH', folder);
-    const result = await certs([join(folder, 'certs'), '--members', 'n1']);
-    expect(result).toEqual({ code: 3, out: '', err: expect.stringMatching(/openssl .* not found.*Install/) });
-    expect(readdirSync(folder)).toEqual([]);
-  });
 });
 
-describe.runIf(hasOpenssl)('kontiki certs', () => {
+describe('kontiki certs', () => {
   /** An id that looks like an option, and is not a valid host name. */
   const ID = '-Node_1.';
   const members = `--members=${ID}`;
@@ -178,27 +161,36 @@ describe.runIf(hasOpenssl)('kontiki certs', () => {
     expect(filesIn(directory)).toEqual(before);
   });
 
-  /** Returns an environment that calls back when the command reads the clock for its progress line. */
-  const whileSigning = (callback: (machine: TestEnvironment) => void): TestEnvironment => {
-    const machine = testMachine();
-    machine.now = () => {
-      callback(machine);
-      return 0;
-    };
-    return machine;
-  };
-
-  it('keeps a file that appears while it signs, and removes its own files', async () => {
+  it('keeps a file that appears after it has read the folder, and removes its own files', async () => {
     const directory = await existing();
-    const machine = whileSigning(() => writeFileSync(join(directory, 'n2.pem'), 'precious'));
+    const machine = testMachine();
+    const readText = machine.readText.bind(machine);
+    machine.readText = (path, ...rest) => {
+      if (path.endsWith('admin.key')) writeFileSync(join(directory, 'n2.pem'), 'precious');
+      return readText(path, ...rest);
+    };
     expect((await certs([directory, '--members', 'n2'], machine)).code).toBe(3);
     expect(filesIn(directory)).toEqual({ ...template, 'n2.pem': 'precious' });
   });
 
-  it('leaves nothing behind after Ctrl-C', async () => {
-    const directory = join(temporaryFolder(), 'certs');
-    const machine = whileSigning(({ interrupt }) => interrupt());
-    expect((await certs([directory, members], machine)).code).toBe(130);
-    expect(existsSync(directory)).toBe(false);
+  it('needs no other program', async () => {
+    vi.stubEnv('PATH', '');
+    expect((await certs([temporaryFolder(), members])).code).toBe(0);
+  });
+
+  describe.runIf(hasOpenssl)('with an authority from openssl', () => {
+    it.each(['rsa:2048', 'ed25519', 'ec -pkeyopt ec_paramgen_curve:secp384r1'])(
+      'signs with a key of the type %s',
+      async (type) => {
+        const cwd = temporaryFolder();
+        const openssl = (line: string) => spawnSync('openssl', line.split(' '), { cwd }).status;
+        const made = openssl(
+          `req -x509 -newkey ${type} -nodes -subj /C=NO/O=Raft/CN=ca -keyout ca.key -out ca.pem`,
+        );
+        expect([made, (await certs([cwd, '--members', 'n1'])).code]).toEqual([0, 0]);
+        expect(openssl('verify -CAfile ca.pem -purpose sslserver n1.pem')).toBe(0);
+        expect(openssl('verify -CAfile ca.pem -purpose sslserver client.pem')).not.toBe(0);
+      },
+    );
   });
 });

@@ -106,11 +106,11 @@ describe('the connection settings', () => {
     ['', 'expected a mapping'],
     ['{"endpoints": "a=b:1", "group": null}', 'group: expected a string, found no value'],
     ['```yaml\nendpoints: a=b:1\n```', 'found a Markdown code fence'],
-    ['key: |\n  -----BEGIN PRIVATE KEY-----\n  secret', 'expected the path of a file'],
-    ['a: [secret', 'kontiki.yaml: '],
+    ['key: |\n  -----BEGIN PRIVATE KEY-----\n  hidden', 'expected the path of a file'],
+    ['a: [hidden', 'kontiki.yaml: '],
   ])('refuse the config file %j', async (content, message) => {
     const { problems } = await resolve({ config: configFile(content) });
     expect(problems).toEqual([expect.stringContaining(message)]);
-    expect(problems[0]).not.toContain('secret');
+    expect(problems[0]).not.toContain('hidden');
   });
 });

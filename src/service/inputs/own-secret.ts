@@ -1,0 +1,17 @@
+// Every user of a machine can reach its loopback, so a standalone member without other credentials makes a secret for itself.
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { protectFolder } from '../../platform/files/own-folder.ts';
+import { aSecret, newSecret } from '../../transport/tcp/tls/secret.ts';
+
+/** The path of the secret inside a member's directory, with slashes. */
+export const OWN_SECRET_FILE = 'standalone/secret';
+
+/** Returns the secret of the last start, so that running clients reconnect. A file that a crash has left incomplete is replaced. */
+export function ownSecret(directory: string): string {
+  const path = join(directory, OWN_SECRET_FILE);
+  protectFolder(dirname(path));
+  const stored = existsSync(path) ? readFileSync(path, 'utf8') : '';
+  if (aSecret(path, stored).length > 0) writeFileSync(path, `${newSecret()}\n`, { mode: 0o600 });
+  return readFileSync(path, 'utf8');
+}
