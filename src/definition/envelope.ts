@@ -62,6 +62,18 @@ export function isEnvelope(call: unknown): call is Envelope {
   );
 }
 
+/** `[3, '', null]`, in the default codec. */
+const WITHOUT_INPUT = Uint8Array.of(0x93, ORIGINAL_FORMAT, 0xa0, 0xc0);
+
+/**
+ * An original input can hold what its schema would remove, such as a password. Replicas that replay commands refuse its format
+ * whatever follows, so their log gets a call without that input.
+ */
+export function loggedCall(call: Uint8Array): Uint8Array {
+  const isShortList = (call[0] ?? 0) >> 4 === 0x9;
+  return isShortList && call[1] === ORIGINAL_FORMAT ? WITHOUT_INPUT : call;
+}
+
 /** @throws CommandRefused */
 export function checkIdempotencyKey(key: unknown): void {
   if (typeof key !== 'string' || key === '' || key.length > IDEMPOTENCY_KEY_LENGTH_MAX)

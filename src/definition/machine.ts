@@ -15,7 +15,7 @@ import type { Index } from '../raft/log/entry.ts';
 import { readRows } from './admin/read-rows.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
-import type { DefinedCall, Outcome } from './envelope.ts';
+import { type DefinedCall, loggedCall, type Outcome } from './envelope.ts';
 import { Handlers } from './handlers.ts';
 import { type Plan, whyNoReplay } from './plan.ts';
 import type { Slips } from './slips.ts';
@@ -100,6 +100,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         checkOptions: (options) => this.#checkOptions(options),
         manifestOf: (version) => (writes === null ? manifestOf(plan, version) : WRITES_MANIFEST),
         prepare: (version, manifest, index) => this.#prepare(version, manifest, index),
+        loggedCall,
         checkTimer: (name) => this.#replayed?.checkTimer(name),
         // The parts of a migration use the reserve for a second copy.
         memoryBytes: () => database.memoryBytes() - (writes?.migrations.partsBytes ?? 0),

@@ -174,6 +174,14 @@ export function isTimestampOnly(bytes: Uint8Array): boolean {
   return bytes[0] === VERSION && kinds[bytes[1] ?? kinds.length] === 'time';
 }
 
+/** Returns the payload of a session entry with `replace` applied to its command. Any other payload stays as it is. */
+export function withCommand(bytes: Uint8Array, replace: (command: Uint8Array) => Uint8Array): Uint8Array {
+  if (bytes[0] !== VERSION || kinds[bytes[1] ?? kinds.length] !== 'command') return bytes;
+  const command = bytes.subarray(lengths.command);
+  const other = replace(command);
+  return other === command ? bytes : Buffer.concat([bytes.subarray(0, lengths.command), other]);
+}
+
 /** Thrown for a session record whose format version is newer than this release supports. */
 export class UnknownRecordVersion extends Error {
   constructor(version: number) {

@@ -4,7 +4,7 @@
 //
 // The name is for people who read the log. Only an entry in a session has the hash, which tells a retry from another call.
 import { CommandFailed, type CommandRefused } from '../../common/errors.ts';
-import type { Outcome } from '../envelope.ts';
+import { isEnvelope, ORIGINAL_FORMAT, type Outcome } from '../envelope.ts';
 import { hashData } from '../tables/row-writer.ts';
 
 export const ENTRY_FORMAT = 2;
@@ -44,7 +44,9 @@ export function isWritesEntry(command: unknown): command is WritesEntry {
 }
 
 export function isEntryOf(entry: unknown, call: unknown): boolean {
-  return isWritesEntry(entry) && entry[2] === hashData(call);
+  if (isWritesEntry(entry)) return entry[2] === hashData(call);
+  // Before a changeover, `loggedCall` has replaced the call.
+  return [entry, call].every((one) => isEnvelope(one) && one[0] === ORIGINAL_FORMAT);
 }
 
 /** A failure travels as a refusal, which sessions and clients can carry. */

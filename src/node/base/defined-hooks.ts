@@ -29,6 +29,8 @@ export interface DefinedHooks {
    */
   readonly checkTimer: (name: string) => void;
   attach(waits: Waits): void;
+  /** Returns what a leader logs for an encoded call while the cluster replays commands. That is usually the call itself. */
+  readonly loggedCall: (call: Uint8Array) => Uint8Array;
   /** @param mayRunPrevious - Whether a member of the previous release may be running. Each boot replaces it. */
   watchReleases(mayRunPrevious: () => boolean): void;
   /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */

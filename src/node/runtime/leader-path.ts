@@ -1,3 +1,4 @@
+import { withCommand } from '../../common/sessions/session-record.ts';
 import type { BootService } from '../base/service.ts';
 import {
   type EvaluationBoot,
@@ -5,6 +6,7 @@ import {
   startEvaluation,
 } from '../requests/evaluation/start-evaluation.ts';
 import type { AdmissionStage } from '../requests/proposals/admission-stage.ts';
+import type { Appender } from '../requests/proposals/appender.ts';
 import { LeaderStages } from '../requests/proposals/leader-stages.ts';
 import { LogReserves } from '../requests/proposals/log-reserves.ts';
 import type { StampKeeper } from '../requests/proposals/stamp-keeper.ts';
@@ -41,22 +43,25 @@ export interface LeaderPath {
  * 4. `MemberTurns`, for a definition, keeps a follower's turn free of other entries.
  * 5. `Evaluator`, with `replicate: 'writes'`, runs the handlers, and replaces each call with its writes. It then skips step 6,
  *    because those entries hold no call that needs a stamp.
- * 6. `StampKeeper`, if the state machine supports stamps, puts a stamp record before the batch.
+ * 6. `StampKeeper`, if the state machine supports stamps, puts a stamp record before the batch. A definition's calls first
+ *    pass its `loggedCall`.
  * 7. The core appends the entries, or refuses them all.
  *
  * Steps 4, 5 and 7 can answer `OFFER_AGAIN`. The function builds the steps from the last to the first.
  */
 export function buildLeaderPath(parts: PathParts, boot: PathBoot): LeaderPath {
   const { core, clock, actions, agreement, stampKeeper } = boot;
-  const hooks = parts.versions.defined?.evaluation;
-  const evaluation = hooks && startEvaluation(hooks, parts, { ...boot, replayed: stampKeeper ?? core });
+  const { defined } = parts.versions;
+  const replayed = defined && loggingCalls(stampKeeper ?? core, defined.loggedCall);
+  const hooks = defined?.evaluation;
+  const evaluation = hooks && replayed && startEvaluation(hooks, parts, { ...boot, replayed });
   const time = new TimeKeeper(
     core.state,
     clock,
     parts.timed,
     agreement,
     actions,
-    evaluation?.turns ?? stampKeeper,
+    evaluation?.turns ?? replayed ?? stampKeeper,
   );
   if (evaluation !== undefined)
     boot.releases.onReport(() => {
@@ -73,4 +78,18 @@ export function buildLeaderPath(parts: PathParts, boot: PathBoot): LeaderPath {
     instruments: parts.instruments,
   });
   return { stages, time, evaluationServices: evaluation?.services ?? [] };
+}
+
+function loggingCalls(next: Appender, loggedCall: (call: Uint8Array) => Uint8Array): Appender {
+  return {
+    propose(now, proposals, ...rest) {
+      const logged = proposals.map((proposal) => {
+        if (proposal.kind === 'noop') return proposal;
+        const { kind, payload: given } = proposal;
+        const payload = kind === 'command' ? loggedCall(given) : withCommand(given, loggedCall);
+        return payload === given ? proposal : { kind, payload };
+      });
+      return next.propose(now, logged, ...rest);
+    },
+  };
 }

@@ -120,6 +120,27 @@ it('a caller follows the changeover from replayed commands, and its key is used 
   });
 });
 
+it.each(['commands', 'writes'])(
+  "before a changeover, no original input is logged by a leader whose code has '%s'",
+  (mode) => {
+    const hashed = z.string().transform((password) => password.length);
+    const writes = bank(hashed, { versions: { 2: {} } });
+    return withCluster(bank(hashed, { replicate: 'commands' }), async (cluster) => {
+      await deploy(cluster, writes, mode === 'writes' ? cluster.ids : cluster.followers.map(({ id }) => id));
+      const [client, follower] = [clientOf(cluster), cluster.followers[0]];
+      for (const [at, target] of [client, follower].entries())
+        expect(await writes.bind(target).add('hunter2', at === 0 ? { idempotencyKey: 'a' } : {})).toBe(7);
+      const session = await follower.session();
+      await expect(session.propose([3, 'add', 'hunter2'])).rejects.toMatchObject({ name: 'CommandRefused' });
+      expect(await writes.bind(client).amounts()).toEqual([7, 7]);
+      const entries = cluster.ofKind('AppendEntries').flatMap((message) => message.entries);
+      const logged = Buffer.concat(entries.flatMap((entry) => entry.payload ?? []));
+      expect([logged.includes('add'), logged.includes('hunter2')]).toEqual([true, false]);
+      await client.close();
+    });
+  },
+);
+
 it('an input that cannot travel is refused at the caller, although its schema would convert it', () => {
   const definition = bank(z.instanceof(URL).transform(String));
   return withCluster(definition, async ({ leader }) => {
