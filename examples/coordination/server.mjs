@@ -21,7 +21,9 @@ if (self === undefined) {
 let stop = () => process.exit(0);
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stop());
 
-const isLoopback = /^(127(\.\d+){3}|localhost|\[::1\]):\d+$/.test(self.address);
+// Servers on several machines need the same secret, from `npx kontiki secret`. Without one, a server can listen
+// only on the loopback.
+const secret = process.env.KONTIKI_SECRET;
 const node = await RaftNode.open({
   id: self.id,
   // The group name keeps this cluster separate from other projects, even if they use the same addresses.
@@ -29,15 +31,15 @@ const node = await RaftNode.open({
   // The cluster is created when all of these servers first start. From then on, a majority is enough.
   bootstrap: { members: members.map(({ id, address }) => ({ id, address })) },
   storage: fileStorage({ directory: `data/${self.id}` }),
-  transport: tcpTransport({ listen: self.address }),
-  // These serve `kontiki locks`, `kontiki kv`, `kontiki status` and the like. Without TLS, anyone who can reach the
-  // port could change all data and remove servers, so they are off unless the address is on the loopback interface.
-  serveClients: isLoopback,
-  serveAdmin: isLoopback && { insecure: true },
+  transport: tcpTransport({ listen: self.address, secret }),
+  // These serve `kontiki locks`, `kontiki kv`, `kontiki status` and the like. Without a secret, every user of this
+  // machine can change all data and remove servers.
+  serveClients: true,
+  serveAdmin: { insecure: secret === undefined },
   ...coordination(),
 }).catch((error) => exitWithError(`${self.id} cannot start: ${error.message}`));
 
-if (isLoopback && self === members[0])
+if (self === members[0])
   console.log(`To see the locks, run: npx kontiki locks --endpoints ${self.address} --group ${node.group}`);
 
 const app = startApp(node, { log: (message) => console.log(`${self.id} ${message}`) });

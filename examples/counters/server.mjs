@@ -31,7 +31,10 @@ const formatAddress = ({ host, port }) => (host.includes(':') ? `[${host}]:${por
 let stop = () => process.exit(0);
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stop());
 
-// To encrypt all links, create the `certs` folder: npx kontiki certs certs --members n1,n2,n3
+// Servers on several machines need the same secret, from `npx kontiki secret`. Without credentials, a server can
+// listen only on the loopback.
+const secret = process.env.KONTIKI_SECRET;
+// For separate rights, use certificates in its place: npx kontiki certs certs --members n1,n2,n3
 const hasTls = existsSync('certs');
 // The files are read for each new connection, so renewed certificates need no restart.
 const readCertificates = () => ({
@@ -51,15 +54,16 @@ const node = await RaftNode.open({
   storage: fileStorage({ directory: KONTIKI_DIRECTORY ?? `data/${self.id}` }),
   transport: tcpTransport({
     listen: KONTIKI_LISTEN ?? formatAddress(listenAt(self.address)),
+    secret,
     tls: hasTls ? readCertificates : undefined,
   }),
   address: self.address,
   stateMachine: new Counters(),
   // A follower forwards commands to the leader, so clients can write to any server.
   forwardProposals: true,
-  // Serves `kontiki status`, `kontiki backup` and the like at `address`. With TLS they need the admin
-  // certificate. Without it, anyone who can reach that port can download all data and remove servers.
-  serveAdmin: { insecure: !hasTls },
+  // Serves `kontiki status`, `kontiki backup` and the like at `address`. They need the secret or the admin
+  // certificate. Without either, every user of this machine can download all data and remove servers.
+  serveAdmin: { insecure: secret === undefined && !hasTls },
 }).catch((error) => exitWithError(`${self.id} cannot start: ${error.message}`));
 stop = () => node.close();
 

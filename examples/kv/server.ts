@@ -28,6 +28,10 @@ interface Options {
 
 const program = new CommandLine('kv-server')
   .description('Run one replica of a replicated key-value server.')
+  .addHelpText(
+    'after',
+    '\nBeyond the loopback, all replicas need the same KONTIKI_SECRET, from `kontiki secret`.',
+  )
   .requiredOption('--id <id>', "this replica's id in the cluster")
   .option(
     '--members <list>',
@@ -73,7 +77,7 @@ async function serve(options: Options): Promise<void> {
   const node: KvNode = await RaftNode.open({
     id: self.id,
     storage: fileStorage({ directory: options.dir, backend: options.backend }),
-    transport: tcpTransport({ listen: options.listen ?? self.raft }),
+    transport: tcpTransport({ listen: options.listen ?? self.raft, secret: process.env.KONTIKI_SECRET }),
     address: self.raft,
     stateMachine: store,
     snapshots: snapshotPolicy({

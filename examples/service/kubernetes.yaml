@@ -1,9 +1,7 @@
 # Three members on three machines, and any number of clients. Replace registry.example with your own registry, and
-# run these commands in bash. Neither secret gets ca.key or admin.key.
+# run these commands. The first one stores the cluster's secret in the Secret `app`.
 #
-#   npx kontiki certs certs --members app-0,app-1,app-2
-#   kubectl create secret generic member-certs --from-file=certs/{ca.pem,app-{0..2}.{pem,key}}
-#   kubectl create secret generic client-certs --from-file=certs/{ca.pem,client.{pem,key}}
+#   npx kontiki secret | kubectl create secret generic app --from-file=KONTIKI_SECRET=/dev/stdin
 #   kubectl apply --filename kubernetes.yaml
 #
 # node_modules/kontiki/docs/guide/containers.md explains how to upgrade, add members and run `kontiki status`.
@@ -79,6 +77,7 @@ spec:
           image: registry.example/app:1
           envFrom:
             - configMapRef: {name: app}
+            - secretRef: {name: app}
           ports:
             - {name: raft, containerPort: 7001}
             - {name: http, containerPort: 8001}
@@ -92,10 +91,8 @@ spec:
           readinessProbe: {httpGet: {path: /ready, port: http}, timeoutSeconds: 6, periodSeconds: 5}
           volumeMounts:
             - {name: data, mountPath: /data}
-            - {name: certs, mountPath: /certs, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - {name: certs, secret: {secretName: member-certs}}
         - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata:
@@ -142,6 +139,7 @@ spec:
           image: registry.example/app:1
           envFrom:
             - configMapRef: {name: app}
+            - secretRef: {name: app}
           env:
             - {name: KONTIKI_ROLE, value: client}
           ports:
@@ -155,8 +153,6 @@ spec:
           livenessProbe: {httpGet: {path: /live, port: http}, timeoutSeconds: 6, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /ready, port: http}, timeoutSeconds: 6, periodSeconds: 5}
           volumeMounts:
-            - {name: certs, mountPath: /certs, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - {name: certs, secret: {secretName: client-certs}}
         - {name: tmp, emptyDir: {}}

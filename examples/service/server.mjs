@@ -2,7 +2,7 @@
 // place it in a cluster:
 //
 //   KONTIKI_ENDPOINTS  all members, as ID=HOST:PORT, separated by commas
-//   KONTIKI_CERTS      a directory with ca.pem, and this instance's certificate and key
+//   KONTIKI_SECRET     the secret of all instances, from `npx kontiki secret`
 //   KONTIKI_ID         the id of this member, unless that is its host name
 //   KONTIKI_DIRECTORY  the directory for this member's data
 //   KONTIKI_ROLE       `client` for an instance that is no member, and needs neither an id nor a directory

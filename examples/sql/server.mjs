@@ -34,7 +34,8 @@ const node = await RaftNode.open({
   group: 'sql',
   bootstrap: { members },
   storage: fileStorage({ directory: `data/${self.id}/raft` }),
-  transport: tcpTransport({ listen: self.address }),
+  // Beyond the loopback, all servers need the same secret, from `npx kontiki secret`.
+  transport: tcpTransport({ listen: self.address, secret: process.env.KONTIKI_SECRET }),
   stateMachine,
   // This lets `kontiki sql` and other processes use the database too.
   serveClients: true,

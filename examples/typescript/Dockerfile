@@ -1,7 +1,7 @@
 FROM node:24-slim AS build
 WORKDIR /srv/app
 
-# Copy files by name. `COPY . .` would put the keys in `certs` into the image.
+# Copy files by name. `COPY . .` could put a secret or a backup into the image.
 COPY package*.json *.tgz ./
 RUN npm install --ignore-scripts
 COPY tsconfig.json *.ts ./
@@ -19,7 +19,7 @@ RUN mkdir /data && chown node:node /data
 # This is the user `node`. Kubernetes needs the number to verify that it is not root.
 USER 1000:1000
 
-ENV NODE_ENV=production HOST=0.0.0.0 KONTIKI_DIRECTORY=/data KONTIKI_CERTS=/certs
+ENV NODE_ENV=production HOST=0.0.0.0 KONTIKI_DIRECTORY=/data
 # This makes the `kontiki` command available without npx, which needs a writable home directory.
 ENV PATH=/srv/app/node_modules/.bin:$PATH
 CMD ["node", "dist/server.js"]

@@ -1,5 +1,5 @@
 // Runs one server. Without settings it is a cluster of one member, for development. In production, the variables
-// KONTIKI_ENDPOINTS, KONTIKI_ID, KONTIKI_DIRECTORY and KONTIKI_CERTS place it in a cluster.
+// KONTIKI_ENDPOINTS, KONTIKI_ID, KONTIKI_DIRECTORY and KONTIKI_SECRET place it in a cluster.
 import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http';
 import { extname } from 'node:path';
 import { text } from 'node:stream/consumers';

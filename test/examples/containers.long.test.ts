@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { newSecret } from '../../src/transport/tcp/tls/secret.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -26,12 +27,17 @@ interface Server {
   readonly exited: Promise<number | string>;
 }
 
-/** Starts an example as a cluster of one server, whose addresses have the given host. */
-async function start(example: Example, host: string, env: NodeJS.ProcessEnv = {}): Promise<Server> {
+/** Starts an example as a cluster of one server, whose HTTP address has the given host. */
+async function start(
+  example: Example,
+  host: string,
+  env: NodeJS.ProcessEnv = {},
+  raftHost = host,
+): Promise<Server> {
   // Use a directory inside the package, so that `kontiki` resolves to the build.
   const cwd = temporaryFolder(join(root, '.kontiki'));
   const [raftPort, port = 0] = await freePorts(2);
-  const self = { id: 'n1', address: `${host}:${raftPort}`, http: `${host}:${port}` };
+  const self = { id: 'n1', address: `${raftHost}:${raftPort}`, http: `${host}:${port}` };
   cpSync(join(root, 'examples', 'counters'), cwd, { recursive: true });
   writeFileSync(join(cwd, 'members.mjs'), `export const members = ${JSON.stringify([self])};`);
   const kv = join(root, 'dist/examples/kv/server.js');
@@ -41,7 +47,7 @@ async function start(example: Example, host: string, env: NodeJS.ProcessEnv = {}
       : [kv, '--id', 'n1', '--dir', 'data', '--members', `n1=${self.address}/${self.http}`];
   const child = spawn(process.execPath, args, {
     cwd,
-    env: { ...process.env, HOST: undefined, ...env },
+    env: { ...process.env, HOST: undefined, KONTIKI_SECRET: undefined, ...env },
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   const exited = once(child, 'exit').then(([code, signal]) => code ?? signal);
@@ -65,6 +71,12 @@ async function answersAt(host: string, { child, port }: Server): Promise<boolean
 describe.each<Example>(['counters', 'kv'])('the %s server', (example) => {
   it.runIf(hasIpv6)('listens on an IPv6 address', async () => {
     expect(await answersAt('[::1]', await start(example, '[::1]'))).toBe(true);
+  });
+
+  it('listens beyond the loopback only with KONTIKI_SECRET', async () => {
+    const secured = await start(example, '127.0.0.1', { KONTIKI_SECRET: newSecret() }, '0.0.0.0');
+    expect(await answersAt('127.0.0.1', secured)).toBe(true);
+    expect(await (await start(example, '127.0.0.1', {}, '0.0.0.0')).exited).toBe(1);
   });
 
   it.runIf(hasSignals)('exits on SIGTERM although a client stays connected', async () => {

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { initCommand } from '../../cli/lab/starting/init.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { newSecret } from '../../src/transport/tcp/tls/secret.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
@@ -35,6 +36,7 @@ it('the coordination template passes its own test', async () => {
 });
 
 it('the servers of the coordination template share their configuration, and replace a killed job runner', async () => {
+  const env = { ...process.env, KONTIKI_SECRET: newSecret() };
   const ports = await freePorts(6);
   const members = IDS.map((id, at) => ({
     id,
@@ -45,6 +47,7 @@ it('the servers of the coordination template share their configuration, and repl
   for (const id of IDS) {
     const child = spawn(process.execPath, ['server.mjs', id], {
       cwd: project,
+      env,
       stdio: ['ignore', 'ignore', 2],
     });
     servers.set(id, { child, exited: once(child, 'exit') });
@@ -64,7 +67,7 @@ it('the servers of the coordination template share their configuration, and repl
   const cli = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
   const connection = ['--endpoints', `n1=${members[0]?.address}`, '--group', basename(project)];
   for (const command of ['locks', 'status'])
-    await promisify(execFile)(process.execPath, [cli, command, ...connection]);
+    await promisify(execFile)(process.execPath, [cli, command, ...connection], { env });
   expect((await call('n2', 'PUT', '/config/large', 'x'.repeat(64 * 1024 + 1))).status).toBe(413);
   expect((await call('n2', 'GET', '//:x')).status).toBe(404);
 

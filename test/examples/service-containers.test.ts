@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { memberSettings } from '../../src/service/settings.ts';
+import { newSecret } from '../../src/transport/tcp/tls/secret.ts';
 
 const read = (file: string) =>
   readFileSync(new URL(`../../examples/service/${file}`, import.meta.url), 'utf8');
@@ -16,14 +17,31 @@ it('the image has the migrations, and a user other than root', () => {
   expect(read('Dockerfile')).toMatch(/^COPY migrations .*^USER [1-9]/ms);
 });
 
-it.each(['n1', 'n2', 'n3', 'client'])('the container %s has valid settings and only its own key', (name) => {
-  const container = parse(read('compose.yaml'), { merge: true }).services[name];
-  const { listen } = memberSettings({ id: container.hostname }, { ...image, ...container.environment });
-  expect(listen).toBe(name === 'client' ? null : '0.0.0.0:7001');
-  expect(container.read_only).toBe(true);
-  expect(container.volumes.filter((volume: string) => volume.startsWith('.'))).toEqual(
-    ['ca.pem', `${name}.pem`, `${name}.key`].map((file) => `./certs/${file}:/certs/${file}:ro`),
-  );
+it.each(['service', 'typescript'])('the image of the template %s has no credentials', (template) => {
+  expect(read(`../${template}/Dockerfile`)).not.toMatch(/KONTIKI_(SECRET|CERTS|INSECURE)|^COPY \. /m);
+});
+
+it.each(['n1', 'n2', 'n3', 'client'])(
+  'the container %s has valid settings, and requires the secret',
+  (name) => {
+    const container = parse(read('compose.yaml'), { merge: true }).services[name];
+    expect(container.environment.KONTIKI_SECRET).toMatch(/^\$\{KONTIKI_SECRET:\?[^}]+\}$/);
+    const variables = { ...image, ...container.environment, KONTIKI_SECRET: newSecret() };
+    const { listen } = memberSettings({ id: container.hostname }, variables);
+    expect(listen).toBe(name === 'client' ? null : '0.0.0.0:7001');
+    expect(container.read_only).toBe(true);
+    expect(container.volumes).toEqual(name === 'client' ? undefined : [`${name}:/data`]);
+  },
+);
+
+it.each(['StatefulSet', 'Deployment'])('the pods of the %s get the Secret that the guide creates', (kind) => {
+  const [command = '', name] =
+    /npx kontiki secret \| kubectl create secret generic (\S+) --from-file=KONTIKI_SECRET=\S+/.exec(
+      read('../../docs/guide/containers.md'),
+    ) ?? [];
+  expect(read('kubernetes.yaml')).toContain(command);
+  expect(objectOf(kind).spec.template.spec.containers[0].envFrom).toContainEqual({ secretRef: { name } });
+  expect(objectOf('Secret')).toBeUndefined();
 });
 
 it("the StatefulSet's pods are the members, and no two share a machine", () => {

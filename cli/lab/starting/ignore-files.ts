@@ -1,11 +1,13 @@
-// Keeps the keys, backups and data that the guides create in a project out of version control and container images.
+// Keeps the secrets, keys, backups and data that the guides create in a project out of version control and container images.
 import { existsSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readText } from '../../node-environment.ts';
 
-/** Keys and backups are matched in every folder. A name that source code could have too is matched only at the project's root. */
+/** Secrets, keys and backups are matched in every folder. A name that source code could have too is matched only at the project's root. */
 const IGNORED: readonly string[] = [
   'node_modules/',
+  '.env',
+  '*.secret',
   '*.key',
   'certs/',
   'new-certs/',

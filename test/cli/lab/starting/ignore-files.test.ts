@@ -17,6 +17,7 @@ const PRIVATE = [
   ...named(/npx kontiki certs ([\w-]+)/g).map((folder) => `${folder}/ca.key`),
   ...named(/([\w-]+\.(?:backup|sqlite|jsonl|db))\b/g),
   ...named(/> ([\w-]+\.json)\b/g),
+  ...named(/kontiki secret\S* >>? ([\w.-]+)/g),
   ...named(/kontiki (?:restore|recover) ([\w/]+) /g).map((folder) => `${folder}/raft/log`),
   ...named(/kontiki (?:restore|recover) .*--out (\w+)/g).map((folder) => `${folder}/n1/raft/log`),
   ...named(/(?:directory: ['"`]|KONTIKI_DIRECTORY=)([\w-]+)/g).map((folder) => `${folder}/raft/log`),
@@ -32,11 +33,19 @@ function ignoredOf(cwd: string, paths: readonly string[]): string[] {
 }
 
 it.each(['counters', 'coordination', 'service', 'typescript'])(
-  'git ignores the keys, backups and data of the guides in the template %s, but no source',
+  'git ignores the secrets, keys, backups and data of the guides in the template %s, but no source',
   (template) => {
     const folder = temporaryFolder();
     expect(initCommand({ folder, template }, testMachine())).toBe(0);
-    expect(PRIVATE).toEqual(expect.arrayContaining(['new-certs/ca.key', 'copy/raft/log', 'before.sqlite']));
+    expect(PRIVATE).toEqual(
+      expect.arrayContaining([
+        '.env',
+        'cluster.secret',
+        'new-certs/ca.key',
+        'copy/raft/log',
+        'before.sqlite',
+      ]),
+    );
     const sources = [...readdirSync(folder), 'src/data/rooms.ts', 'src/copy/text.ts', 'test/rows.jsonl'];
     expect(ignoredOf(folder, [...PRIVATE, ...sources])).toEqual(PRIVATE);
   },
@@ -44,14 +53,14 @@ it.each(['counters', 'coordination', 'service', 'typescript'])(
 
 it('existing ignore files keep their lines, and get the missing ones', () => {
   const folder = temporaryFolder();
-  for (const file of ['.gitignore', '.dockerignore']) writeFileSync(join(folder, file), '*.backup\r\n.env');
+  for (const file of ['.gitignore', '.dockerignore']) writeFileSync(join(folder, file), '*.backup\r\n.idea');
   const machine = testMachine();
   expect(initCommand({ folder, template: 'service' }, machine)).toBe(0);
   expect(machine.printed.join('')).toContain('.gitignore (added lines)');
-  expect(ignoredOf(folder, ['.env', ...PRIVATE])).toEqual(['.env', ...PRIVATE]);
+  expect(ignoredOf(folder, ['.idea', ...PRIVATE])).toEqual(['.idea', ...PRIVATE]);
   expect(readFileSync(join(folder, '.gitignore'), 'utf8').match(/\*\.backup/g)).toHaveLength(1);
   expect(readFileSync(join(folder, '.dockerignore'), 'utf8').split('\n')).toEqual(
-    expect.arrayContaining(['.env', '**/*.key', '**/*.backup', 'data/']),
+    expect.arrayContaining(['.idea', '**/.env', '**/*.secret', '**/*.key', '**/*.backup', 'data/']),
   );
 });
 
