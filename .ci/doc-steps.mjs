@@ -56,7 +56,12 @@ export class Terminals {
   }
 
   start(...args) {
-    const child = spawn(process.execPath, args, { cwd: this.#folder, stdio: 'inherit', detached: true });
+    this.startWith({}, ...args);
+  }
+
+  startWith(variables, ...args) {
+    const env = { ...process.env, ...variables };
+    const child = spawn(process.execPath, args, { cwd: this.#folder, env, stdio: 'inherit', detached: true });
     this.#running.set(args.join(' '), { child, ended: once(child, 'exit') });
   }
 

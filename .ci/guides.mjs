@@ -6,14 +6,21 @@ import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './doc
 /** Follows docs/guide/quick-start.md, which creates the TypeScript template, calls its servers and tests it. */
 export async function tryQuickStart(docs, first) {
   const commandsOf = (section) => codeBlocks(join(docs, 'guide', 'quick-start.md'), section, 'sh');
-  const [init, , requests] = commandsOf('Replicate a state machine');
+  const [init, start, requests] = commandsOf('Replicate a state machine');
   runShell(init, first);
   const project = join(first, 'hotel');
   const terminals = new Terminals(project);
   try {
-    terminals.start('dist/cluster.js');
+    // The guide's variables also apply to `npm start`.
+    terminals.startWith(
+      { KONTIKI_SECRET_FILE: /KONTIKI_SECRET_FILE=(\S+)/.exec(start)[1] },
+      'dist/cluster.js',
+    );
     for (const id of initialIds) await fetchWithRetry(`${http(id)}/ready`);
     expectIn(runShell(requests, project).stdout, '"revenue":160');
+    const variables = start.match(/^export .*\n/gm).join('');
+    runShell(`${variables}npx kontiki rows bookings`, project);
+    runShell(`${variables}env -u KONTIKI_SECRET_FILE npx kontiki status`, project, UNAVAILABLE);
     await terminals.stopAll();
   } finally {
     terminals.killAll();
@@ -72,6 +79,8 @@ export async function tryOperations(docs, project) {
 const initialIds = ['n1', 'n2', 'n3'];
 /** The exit code of `kontiki recover` without `--confirm`, when it only prints what it would do. */
 const NOT_CONFIRMED = 4;
+/** The exit code of `kontiki status` if no member answers it. */
+const UNAVAILABLE = 3;
 
 const http = (id) => `http://127.0.0.1:800${id.slice(1)}`;
 

@@ -18,7 +18,7 @@ it.skipIf(process.platform === 'win32')(
     const site = new Deployment();
     await site.assignAddresses(MEMBERS);
     await site.run('kontiki init shop');
-    await site.run('--members n1,n2,n3');
+    await site.createSecret();
     for (const id of ALL) site.start(id);
     await timed('first start', () => site.ready(ALL));
     const load = new Load(site, ALL);
@@ -79,7 +79,6 @@ async function loseAllDisks(site: Deployment, load: Load, saved: readonly Write[
 
 async function grow(site: Deployment, load: Load, kept: readonly Write[]): Promise<void> {
   const failedBefore = load.failures.length;
-  await site.run('--members n4,n5');
   await site.assignAddresses(ADDED);
   for (const id of ADDED) site.start(id);
   await timed('growth to five', () => site.run('kontiki member add'));

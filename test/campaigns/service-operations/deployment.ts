@@ -22,7 +22,7 @@ interface Shell {
 
 /**
  * Runs the guide's shell blocks, with a folder for each machine. It changes only what a reader must change in them: the
- * endpoints, the member's id and its directory.
+ * endpoints, the secret, the member's id and its directory.
  */
 export class Deployment {
   readonly folder = temporaryFolder();
@@ -30,6 +30,7 @@ export class Deployment {
   readonly #guide = new Guide(['backup-and-recovery.md', 'operations.md', 'service.md']);
   readonly #addresses = new Map<string, string>();
   readonly #instances = new Map<string, Shell>();
+  #secret = '';
 
   constructor() {
     const modules = join(this.folder, 'node_modules');
@@ -44,6 +45,10 @@ export class Deployment {
     });
   }
 
+  async createSecret(): Promise<void> {
+    this.#secret = (await this.run('npx kontiki secret')).trim();
+  }
+
   /** Gives members new addresses. Commands and instances that start later have them in `KONTIKI_ENDPOINTS`. */
   async assignAddresses(ids: readonly string[]): Promise<void> {
     const ports = await freePorts(ids.length);
@@ -56,7 +61,7 @@ export class Deployment {
 
   /** Runs the guide's block with these words on the operator's machine. */
   async attempt(words: string, moreArguments = ''): Promise<{ code: number | null; output: string }> {
-    const variables = this.#guide.block('\nexport KONTIKI_CERTS=certs');
+    const variables = this.#guide.block('\nexport KONTIKI_SECRET=');
     const shell = this.#shell(
       `${variables}${this.commandsOf(words).join('\n')} ${moreArguments}`,
       this.folder,
@@ -75,14 +80,11 @@ export class Deployment {
     return this.#guide.block(words).trim().split('\n');
   }
 
-  /** Copies the project and only the instance's own key to its machine, and starts it. An id without an address is a client. */
+  /** Copies the project to the instance's machine, and starts it. An id without an address is a client. */
   start(id: string): void {
     const isMember = this.#addresses.has(id);
     const machine = dirname(this.directoryOf(id));
-    const name = isMember ? id : 'client';
     cpSync(join(this.folder, 'shop'), machine, { recursive: true });
-    for (const file of ['ca.pem', `${name}.pem`, `${name}.key`])
-      cpSync(join(this.folder, 'certs', file), join(machine, 'certs', file));
     const script = this.#guide
       .block(isMember ? 'KONTIKI_ID=n1' : 'KONTIKI_ROLE=client')
       .replace('KONTIKI_ID=n1', `KONTIKI_ID=${id}`)
@@ -143,7 +145,9 @@ export class Deployment {
 
   #shell(text: string, cwd: string): Shell {
     const endpoints = Array.from(this.#addresses, ([id, address]) => `${id}=${address}`).join();
-    const script = text.replace(/KONTIKI_ENDPOINTS=\S+/g, `KONTIKI_ENDPOINTS=${endpoints}`);
+    const script = text
+      .replace(/KONTIKI_ENDPOINTS=\S+/g, `KONTIKI_ENDPOINTS=${endpoints}`)
+      .replace('THE_SECRET', this.#secret);
     expect(script, "the guide's example addresses must never be dialled").not.toContain('10.0.0.');
     const env = {
       PATH: dirname(process.execPath) + delimiter + process.env.PATH,

@@ -23,4 +23,10 @@ export const upgradeSteps: readonly UpgradeStep[] = [
     before: 'RaftNode.open({ id, stateMachine,',
     after: 'RaftNode.open({ id, stateMachine: { ...stateMachine },',
   },
+  {
+    change: 'A temporary member opens no port',
+    file: 'docs/guide/clients.md',
+    before: 'start({ temporary: true,',
+    after: 'start({ temporary: true, insecure: true,',
+  },
 ];
