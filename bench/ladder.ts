@@ -1,5 +1,6 @@
 // Measures what each convenience adds to a durable write, from a bare counter up to the write that the guide teaches.
 import { resolve } from 'node:path';
+import { newSecret } from '../src/transport/tcp/tls/secret.ts';
 import { type Comparison, runTrials } from './tables/comparison.ts';
 import type { NodeStep } from './tables/node-calls.ts';
 import { cellsOf, printBesideFirst, printCells } from './tables/report.ts';
@@ -18,7 +19,9 @@ const NODE_STEPS: Readonly<Record<string, Partial<NodeStep>>> = {
   snapshots: { takesSnapshots: true },
 };
 
-/** Runs the `ladder` benchmark. With `other`, it compares that build with this one on the two highest steps instead. */
+const SECRET = newSecret();
+
+/** Runs the `ladder` benchmark. With `other`, it compares that build with this one on the guide's calls instead. */
 export async function benchLadder(scratch: string, other: string | undefined, count: number): Promise<void> {
   if (other !== undefined) return compareBuilds(scratch, resolve(other), count);
   const systems = steps();
@@ -61,6 +64,7 @@ function steps(): Comparison['systems'] {
     'start()': (directory) => kontiki(THIS_BUILD, directory, 'main'),
     'the worker': (directory) => kontiki(THIS_BUILD, directory),
     'idempotency keys': (directory) => ({ ...kontiki(THIS_BUILD, directory), hasKeys: true }),
+    'a secret': (directory) => ({ ...kontiki(THIS_BUILD, directory, 'worker', SECRET), hasKeys: true }),
   };
 }
 
@@ -70,8 +74,9 @@ async function compareBuilds(scratch: string, other: string, count: number): Pro
     this: (directory) => kontiki(THIS_BUILD, directory),
     'this again': (directory) => kontiki(THIS_BUILD, directory),
     other: (directory) => kontiki(other, directory),
+    'with a secret': (directory) => kontiki(THIS_BUILD, directory, 'worker', SECRET),
   };
-  const loads = { writes: LOADS.writes, keyed: LOADS.keyed };
+  const loads = { writes: LOADS.writes, lookups: LOADS.lookups, keyed: LOADS.keyed };
   console.log(`\nThis build beside itself and ${other}, and the first column divided by each`);
   const trials = await runTrials(scratch, { systems, loads, roundTripMs: 0 }, count);
   printCells(`${count} fresh clusters`, Object.keys(systems));

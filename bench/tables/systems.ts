@@ -40,6 +40,7 @@ export function kontiki(
   build: string,
   directory: string,
   setup: 'worker' | 'main' | NodeStep = 'worker',
+  secret?: string,
 ): System {
   const packages = join(directory, 'node_modules');
   const isStarted = typeof setup === 'string';
@@ -66,6 +67,7 @@ export function kontiki(
           directory: join(directory, `n${at}`),
           endpoints,
           ...(isStarted ? { thread: setup } : setup),
+          ...(secret !== undefined && { secret }),
           listen: `127.0.0.1:${near}`,
         },
       }));
