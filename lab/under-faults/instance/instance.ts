@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
+import { copyPlain } from '../../../src/common/plain-copy.ts';
 import { hooks, type RestoreMeta } from '../../../src/node/base/state-machine.ts';
 import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
@@ -495,11 +496,11 @@ export class Instance {
       const value = isPromiseLike(outcome)
         ? await this.#call(`apply(${printBriefly(command)})`, () => outcome)
         : outcome;
-      return { kind: 'result', text: this.#subject.textOf(value), value };
+      return { kind: 'result', text: this.#subject.textOf(value), value: copyPlain(value) };
     } catch (error) {
       const refusal = asRefusal(error);
       if (refusal === null) throw error;
-      return { kind: 'refusal', text: this.#subject.textOf(refusal), value: refusal.details };
+      return { kind: 'refusal', text: this.#subject.textOf(refusal), value: copyPlain(refusal.details) };
     } finally {
       if (this.#repeated !== undefined) this.#repeated = { ...this.#repeated, stamp: undefined };
       this.uses.phase = 'setup';
@@ -561,7 +562,7 @@ export class Instance {
     if (query === SKIPPED) return { kind: 'refusal', text: 'no call', value: null };
     const outcome = await this.queries.ask(query);
     this.#judge(query, outcome);
-    return outcome;
+    return outcome.kind === 'result' ? { ...outcome, value: copyPlain(outcome.value) } : outcome;
   }
 
   /** Like `query`, for the queries of a definition whose answers are not compared. */

@@ -162,7 +162,7 @@ function checkResultsAreStable(call: 'apply()' | 'query()', outcomes: readonly O
     if (kind === 'result' && printResult(value) !== text) {
       fail(
         'shared-result',
-        `${call} returned ${text}, which changed to ${printResult(value)} as later commands were applied, because it is part of the state. Return a copy`,
+        `${call} returned ${text}, which changed to ${printResult(value)} as later commands were applied, because it is part of the state. Return a copy, or plain data, which a node copies`,
       );
     }
   }
@@ -339,7 +339,7 @@ async function checkResultsAreNotShared(
     if (isSame) continue;
     fail(
       'shared-result',
-      `mutating the result of ${call} changes the later behaviour of that replica, because the state machine still uses the returned object. Return a copy`,
+      `mutating the result of ${call} changes the later behaviour of that replica, because the state machine still uses the returned object. Return a copy, or plain data, which a node copies`,
     );
   }
 }

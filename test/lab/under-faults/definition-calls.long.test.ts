@@ -212,7 +212,7 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
     const { message } = await test(next, {
       previous: board(options),
       faults: [],
-      replay: withRelease('cluster:1'),
+      replay: withRelease('cluster:2'),
       timeMs: 1,
     }).catch((error) => error);
     expect(message).toMatch(new RegExp(LINE));

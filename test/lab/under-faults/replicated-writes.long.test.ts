@@ -141,13 +141,6 @@ describe.each([
     message: `in the previous code, the command add threw.*${LINE}`,
   },
   {
-    name: "a handler that needs its schema's new default, but not one that does without",
-    bad: store((_db, { note }) => note.length, noted),
-    good: store((_db, { note }) => note?.length, noted),
-    options: orders,
-    message: 'from a caller with the previous schema',
-  },
-  {
     name: 'a removed timer, but not an empty one',
     bad: store(),
     good: store(add, { timers: { ring: () => {} } }),
@@ -248,8 +241,15 @@ it('a handler that fails only on a large state is found', async () => {
   await expect(test(limited, { replay: withRelease('large:1:140') })).rejects.toThrow('large:1:131');
 });
 
+it("a handler may rely on its schema's new default, because the leader runs that schema", async () => {
+  const relying = store((_db, { note }) => note.length, noted);
+  expect((await test(relying, orders)).commands).toBeGreaterThan(0);
+});
+
 it('a change of mode that cannot be activated is refused', async () => {
-  await expect(test(store(), { previous: replaying() })).rejects.toThrow('Add `2: {}`');
+  await expect(test(store(), { previous: replaying() })).rejects.toThrow(
+    "write `replicate: 'writes'` with the version `2: {}`",
+  );
   await expect(test(replaying(), { previous: store() })).rejects.toThrow('cannot be undone');
 });
 

@@ -190,7 +190,7 @@ export const typicalBugs: readonly TypicalBug[] = [
       }),
   },
   {
-    name: 'apply returns the stored cart',
+    name: 'apply returns an instance that holds the stored cart',
     kind: 'shared-result',
     cause: /apply/,
     create: (isBuggy) =>
@@ -198,7 +198,7 @@ export const typicalBugs: readonly TypicalBug[] = [
         apply(carts, { user, amount }) {
           const cart = [...(carts[user] ?? []).slice(-2), amount];
           carts[user] = cart;
-          return isBuggy ? cart : [...cart];
+          return isBuggy ? Object.assign(new (class Receipt {})(), { cart }) : { cart };
         },
       }),
   },

@@ -66,15 +66,22 @@ class Late extends Inventory {
     yield* super.snapshot();
   }
 }
+/** A node copies only plain data for its caller. */
+class View {
+  stock;
+  constructor(stock) {
+    this.stock = stock;
+  }
+}
 class Open extends Inventory {
   override query() {
-    return this.bySku;
+    return new View(this.bySku);
   }
 }
 class Given extends Inventory {
   override apply(order: Order) {
     super.apply(order);
-    return this.bySku;
+    return new View(this.bySku);
   }
 }
 class Sorted extends Inventory {
