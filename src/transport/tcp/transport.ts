@@ -113,8 +113,11 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
       });
     }
     this.#state = 'opening';
-    if (this.#settings.derive !== undefined)
+    if (this.#settings.derive !== undefined) {
       this.#settings = { ...this.#settings, tls: await this.#settings.derive() };
+      // `close` has resolved by now, so a successor may already need the port.
+      if (this.#state !== 'opening') throw closedWhileOpening();
+    }
     const context = new TcpContext(this.#settings, this.#counters, local, this.#servedGroups);
     this.#context = context;
     const admission = new TcpAdmission(context);
@@ -138,7 +141,7 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
     server.on('error', (error) => reportOverloaded(`cannot accept a connection: ${messageOf(error)}`));
     if (this.#state !== 'opening') {
       server.close();
-      throw new TransportFailed('this transport was closed while it was opening', { reason: 'closed' });
+      throw closedWhileOpening();
     }
     this.#listenPort = portOf(server);
     this.#state = 'open';
@@ -331,6 +334,9 @@ function tlsStatsOf({
   const { plain = 'refused' } = policy;
   return { certificates: areDerived ? [] : credentials.statuses, ...(plain !== 'refused' && { plain }) };
 }
+
+const closedWhileOpening = (): TransportFailed =>
+  new TransportFailed('this transport was closed while it was opening', { reason: 'closed' });
 
 const lengthOf = (pieces: readonly Uint8Array[]): number =>
   pieces.reduce((sum, { length }) => sum + length, 0);
