@@ -1,12 +1,14 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Closed } from 'kontiki';
+import { connect } from 'kontiki/client';
 import { eventStream, sharedService } from 'kontiki/web';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { deletedByBuild } from '../../src/service/inputs/build-output.ts';
 import { processState } from '../../src/web/process-state.ts';
 import { endpointsOf, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
+import { SECRET } from '../transport/secrets.ts';
 import { boxMachine, readerOf, recordingLogger } from './support.ts';
 
 const FAILING = { machine: () => ({ stateMachine: { apply: () => throwBug(), query() {} } }) };
@@ -35,6 +37,16 @@ function shared(nodeEnv: string, options: object = {}) {
 }
 
 const boxOf = async (getCluster) => boxMachine().bind((await getCluster()).machine());
+
+it.each(['option', 'variable', 'file'])('the service takes its secret from the %s', async (source) => {
+  const file = join(temporaryFolder(), 'secret');
+  writeFileSync(file, SECRET);
+  vi.stubEnv('KONTIKI_SECRET', source === 'variable' ? SECRET : undefined);
+  vi.stubEnv('KONTIKI_SECRET_FILE', source === 'file' ? file : undefined);
+  const { address } = await shared('production', source === 'option' ? { secret: SECRET } : {})();
+  await using client = connect({ members: [address], secret: SECRET });
+  expect(await client.waitForLeader()).toMatchObject({ id: 'local' });
+});
 
 it('in production, all evaluations get one service, which starts at its first use', async () => {
   const [directory, onStarted] = [join(temporaryFolder(), 'data'), vi.fn()];

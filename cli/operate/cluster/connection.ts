@@ -58,6 +58,7 @@ something is refused if the settings lead to more than one cluster.`;
 
 const FILE_SETTINGS = ['endpoints', 'group', 'ca', 'cert', 'key', 'clusterId', 'secretFile'] as const;
 const PATH_SETTINGS: readonly string[] = ['ca', 'cert', 'key', 'certs', 'config', 'secretFile'];
+const NO_FILES = { ca: undefined, cert: undefined, key: undefined } as const;
 const TARGET_VARIABLES: readonly string[] = ['KONTIKI_ENDPOINTS', 'KONTIKI_GROUP', 'KONTIKI_CONFIG'];
 /** The parser's time grows with the square of the number of keys. */
 const CONFIG_BYTES_MAX = 64 * 1024;
@@ -154,17 +155,23 @@ export async function resolveConnection(
     members: byEndpoints ? membersOf(config.endpoints) : members,
     group: (byGroup ? config.group : group)?.value,
   };
+  // A standalone member accepts only its own secret, so the credentials in the shell belong to another cluster.
+  const credentials: CredentialSettings =
+    standalone.secretFile === undefined
+      ? { reader, files: { ca, cert, key }, certs, secretFile: config.secretFile }
+      : {
+          reader: new SettingsReader({}, {}),
+          files: NO_FILES,
+          certs: undefined,
+          secretFile: standalone.secretFile,
+        };
   return {
     members,
     group: group?.value,
     clusterId: clusterId?.value,
     allowUnrelatedHosts: args.allowUnrelatedHosts,
     overridden: configFile && by !== '' ? { file: configFile.value, by, settings } : undefined,
-    ...readCredentials(
-      { reader, files: { ca, cert, key }, certs, secretFile: config.secretFile ?? standalone.secretFile },
-      env,
-      problems,
-    ),
+    ...readCredentials(credentials, env, problems),
     requestTimeoutMs: timeoutMs && Math.ceil(timeoutMs),
     platform: env.clientPlatform,
   };

@@ -1,7 +1,9 @@
 // Every user of a machine can reach its loopback, so a standalone member without other credentials makes a secret for itself.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { InvalidOptions } from '../../common/errors.ts';
 import { protectFolder } from '../../platform/files/own-folder.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import { aSecret, newSecret } from '../../transport/tcp/tls/secret.ts';
 
 /** The path of the secret inside a member's directory, with slashes. */
@@ -11,7 +13,14 @@ export const OWN_SECRET_FILE = 'standalone/secret';
 export function ownSecret(directory: string): string {
   const path = join(directory, OWN_SECRET_FILE);
   protectFolder(dirname(path));
-  const stored = existsSync(path) ? readFileSync(path, 'utf8') : '';
-  if (aSecret(path, stored).length > 0) writeFileSync(path, `${newSecret()}\n`, { mode: 0o600 });
-  return readFileSync(path, 'utf8');
+  try {
+    const stored = existsSync(path) ? readFileSync(path, 'utf8') : '';
+    if (aSecret(path, stored).length > 0) writeFileSync(path, `${newSecret()}\n`, { mode: 0o600 });
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new InvalidOptions([
+      `directory: cannot keep the secret of this standalone member in ${path}: ${messageOf(error)}. ` +
+        'Let this user read and write that file, or set KONTIKI_SECRET',
+    ]);
+  }
 }
