@@ -15,7 +15,10 @@ const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url
 const long = ['test/**/*.long.test.ts'];
 const longCore = shortGate.map((path) => (path.endsWith('/') ? `${path}**/*.long.test.ts` : path));
 /** Slow tests in which no call on real processes may time out. They run after the others, on an idle machine. */
-const longAlone = ['test/promises/upgrade/processes.long.test.ts'];
+const longAlone = [
+  'test/promises/upgrade/processes.long.test.ts',
+  'test/promises/upgrade/secret.long.test.ts',
+];
 /** The tests of `npm run test:fuzzer`, which run fuzzing campaigns, or check that the lab detects mutants. */
 const fuzzer = [
   'test/lab/zoo/*.long.test.ts',
