@@ -33,7 +33,9 @@ it('a client has the keys, tables and state machine of a member over TLS, and no
   expect(existsSync(unused)).toBe(false);
 
   const plain = await started({ ...program, role: 'client', waitUntilReady: false });
-  await expect.poll(async () => (await plain.readiness()).reason, PATIENTLY).toContain('Set KONTIKI_CERTS');
+  await expect
+    .poll(async () => (await plain.readiness()).reason, PATIENTLY)
+    .toContain('the same KONTIKI_SECRET, or KONTIKI_CERTS');
   await expect(started({ directory })).rejects.toThrow('KONTIKI_ROLE=client');
 });
 

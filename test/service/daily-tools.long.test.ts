@@ -20,7 +20,7 @@ const SCHEMA = `CREATE TABLE posts (id INTEGER PRIMARY KEY); CREATE TABLE links 
 const sql = { driver, migrations: [SCHEMA] };
 
 async function standalone(directory?: string) {
-  const service = await started({ sql, thread: 'main', directory });
+  const service = await started({ sql, thread: 'main', directory, insecure: true });
   const endpoint = `local=${service.address}`;
   const give = (text: string | Buffer, echo: PassThrough | null = null, words: string[] = []) =>
     runCli(

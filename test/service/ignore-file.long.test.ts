@@ -70,7 +70,8 @@ it('`inspect` and `restore` treat a folder with only the .gitignore as empty', a
   const { cwd, directory, file, countStart } = project();
   await countStart();
   const text = readFileSync(file, 'utf8');
-  for (const name of ['raft', 'connection.json']) rmSync(join(directory, name), { recursive: true });
+  for (const name of ['raft', 'standalone', 'connection.json'])
+    rmSync(join(directory, name), { recursive: true });
   expect((await runCli(['inspect', directory], testMachine())).err).toContain('is empty');
   const backup = join(
     cwd,

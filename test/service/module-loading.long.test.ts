@@ -17,7 +17,7 @@ it("an imported definition runs on the application's thread, and a client instan
     commands: { note: (db, amount: number) => db.total.set(seen.push(amount)) },
     queries: {},
   });
-  const member = await started({ temporary: true, module: { machine } });
+  const member = await started({ temporary: true, insecure: true, module: { machine } });
   const client = await started({ role: 'client', endpoints: `local=${member.address}`, module: { machine } });
   await machine.bind(member.machine()).note(5);
   await machine.bind(client.machine()).note(6);

@@ -215,18 +215,14 @@ it('on the main thread, the module can be given as functions, with codecs', asyn
   expect(await service.machine().propose(2n ** 70n)).toBe(2n ** 140n);
 });
 
-it.each([false, true])(
-  'without TLS, a member on all interfaces serves clients only if insecure is %s',
-  async (insecure) => {
-    const [endpoint = ''] = await endpointsOf('a');
-    const listen = endpoint.replace('a=127.0.0.1', '0.0.0.0');
-    const service = await started({ id: 'a', endpoints: endpoint, listen, insecure });
-    await service.kv.put('key', 1);
-    await using client = connect(endpoint);
-    const outcome = await client.waitForLeader().catch((error) => error);
-    expect(outcome).toMatchObject(insecure ? { id: 'a' } : { reason: 'not-served' });
-  },
-);
+it('without credentials, a member on all interfaces starts only if it is insecure, and then serves clients', async () => {
+  const [endpoint = ''] = await endpointsOf('a');
+  const options = { id: 'a', endpoints: endpoint, listen: endpoint.replace('a=127.0.0.1', '0.0.0.0') };
+  await expect(started(options)).rejects.toThrow('without credentials');
+  await started({ ...options, insecure: true });
+  await using client = connect(endpoint);
+  expect(await client.waitForLeader()).toMatchObject({ id: 'a' });
+});
 
 it.each(['esm', 'cjs'] as const)('a service with SQL and a module runs from a bundle: %s', async (format) => {
   const cwd = temporaryFolder();

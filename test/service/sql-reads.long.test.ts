@@ -1,6 +1,7 @@
 import { connect } from 'kontiki/client';
 import { expect, it, onTestFinished } from 'vitest';
 import { sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
+import { SECRET } from '../transport/secrets.ts';
 import { started } from './support.ts';
 
 const COUNT_TO =
@@ -79,8 +80,8 @@ it('the statements of shared transactions bypass the replica, and an endless one
 });
 
 it('a remote client gets no address of a child process', async () => {
-  const { sql, id, address } = await started({ sql: { driver, migrations } });
-  const remote = connect({ members: [{ id, address }], group: 'sql' });
+  const { sql, id, address } = await started({ sql: { driver, migrations }, secret: SECRET });
+  const remote = connect({ members: [{ id, address }], secret: SECRET, group: 'sql' });
   onTestFinished(() => remote.close());
   await sql.execute('SELECT 1');
   for (const query of [['direct'], ['direct', 'writer']])

@@ -60,7 +60,7 @@ it('`rows` and `status` find the standalone member of their folder while it runs
 it('explicit settings win, even if they are empty or misspelled', async () => {
   const directory = temporaryFolder();
   await started({ directory, module: moduleOf(1) });
-  const other = await started({ temporary: true, module: moduleOf(2) });
+  const other = await started({ temporary: true, insecure: true, module: moduleOf(2) });
   const endpoints = `local=${other.address}`;
   const config = join(temporaryFolder(), 'config.json');
   writeFileSync(config, JSON.stringify({ endpoints }));
@@ -201,7 +201,7 @@ it.each(['allowStandalone', 'endpoints'])(
 );
 
 it('a client instance without a module is told that it needs one', async () => {
-  const member = await started({ temporary: true, module: moduleOf(1) });
+  const member = await started({ temporary: true, insecure: true, module: moduleOf(1) });
   const client = await started({ role: 'client', endpoints: [`local=${member.address}`] });
   expect(() => client.machine()).toThrow('this client instance needs one that exports `machine`');
 });

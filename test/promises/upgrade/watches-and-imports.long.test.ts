@@ -25,10 +25,10 @@ async function historyOf(majority: Build, minority: Build): Promise<unknown[]> {
   await play([majority, minority], async (cluster) => {
     const { clientPlatform } = cluster;
     const env = testMachine({ variables: { KONTIKI_ENDPOINTS: 'a=a,b=b,c=c' }, clientPlatform });
-    const importBooks = async ({ runProgram }: Build, from: number, to: number): Promise<void> => {
+    const importBooks = async ({ runProgram }: Build, from: number, to: number, code = 0): Promise<void> => {
       const imported = await rows({ runProgram, env }, ['import', 'books', '-'], booksFile(from, to));
       const shelf = await rows({ runProgram, env }, ['books', '--index', 'byShelf', '7']);
-      expect([imported.code, shelf.code]).toEqual([0, 0]);
+      expect([imported.code, shelf.code]).toEqual([code, 0]);
       history.push(JSON.parse(imported.output), shelf.output);
     };
     const start = (id: string, version: number) => {
@@ -74,7 +74,8 @@ async function historyOf(majority: Build, minority: Build): Promise<unknown[]> {
     expect(installed).toBe(1);
 
     await lead(cluster, 'c');
-    await importBooks(majority, 500, 760);
+    // The migration has changed the rows that this import repeats, and only this build then exits with 1.
+    await importBooks(majority, 500, 760, majority.runProgram === runProgram ? 1 : 0);
     await watchShelf();
     for (const { book } of viewers) history.push((await book.next()).value);
     await desk.discard(7);
