@@ -18,8 +18,8 @@ async function busyHosts() {
       machine.block(COST_MS);
       return ++total;
     };
-    const options = { stateMachine: { apply: work, query: work }, bootstrap: { members } };
-    return Promise.all(Array.from({ length: GROUPS }, (_, at) => host.open(`g${at}`, options)));
+    const options = () => ({ stateMachine: { apply: work, query: work }, bootstrap: { members } });
+    return Promise.all(Array.from({ length: GROUPS }, (_, at) => host.open(`g${at}`, options())));
   };
   const nodes = (await world.settle(Promise.all(IDS.map(openGroups)))).flat();
   await world.settle(Promise.all(nodes.map((node) => node.ready())));

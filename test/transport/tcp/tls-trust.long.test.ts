@@ -124,7 +124,7 @@ describe('a refusal names its cause', () => {
     expect(await outcomeOf(n1, n2)).toContain('is not trusted');
     await n1.transport.close();
     expect(await n2.waitForEvent('refused')).toMatchObject({
-      message: expect.stringContaining('may not trust'),
+      message: expect.stringContaining("not trust this replica's certificate"),
     });
     expect(n2.transport.stats().bytesReceived).toBe(0);
   });
