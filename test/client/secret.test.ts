@@ -25,7 +25,10 @@ it('a client and an operator with the secret need no member ids', async () => {
 });
 
 it('the groups of a router, and another client with the secret, share one connection to a host', async () => {
-  const [groups, transport] = [['one', 'two'], tcpTransport({ listen: '127.0.0.1:0', secret: SECRET })];
+  const [groups, transport] = [
+    ['one', 'two'],
+    tcpTransport({ listen: '127.0.0.1:0', secret: SECRET, reconnect: { fromMs: 5, toMs: 20 } }),
+  ];
   closedLater(
     await RaftHost.open({
       id: 'h',
@@ -91,7 +94,11 @@ it('every kind of client validates its secret', () => {
 
 it('a client that is closed while it derives its certificates fails its calls, and never connects', async () => {
   const secret = newSecret();
-  const transport = tcpTransport({ listen: '127.0.0.1:0', secret: SECRET });
+  const transport = tcpTransport({
+    listen: '127.0.0.1:0',
+    secret: SECRET,
+    reconnect: { fromMs: 5, toMs: 20 },
+  });
   await cluster.openAlone('n1', {}, { transport });
   const members = [`n1=${transport.address}`];
   const client = cluster.connect({ members, secret });

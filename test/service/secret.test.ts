@@ -16,7 +16,7 @@ import { rejectionOf, thrownBy } from '../support/failures.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
 import { OTHER_SECRET, SECRET, strangers } from '../transport/secrets.ts';
-import { DIST, endpointsOf, started } from './support.ts';
+import { DIST, started } from './support.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -30,8 +30,8 @@ function fileWith(content: string | Buffer): string {
 }
 
 async function member(options: object = { secret: SECRET }) {
-  const endpoints = (await endpointsOf('a')).join();
-  return Object.assign(await started({ id: 'a', endpoints, thread: 'main', ...options }), { endpoints });
+  const service = await started({ thread: 'main', ...options });
+  return Object.assign(service, { endpoints: `local=${service.address}` });
 }
 
 it('`kontiki secret` prints only a new secret', async () => {
@@ -149,7 +149,11 @@ it.each(strangers)('a peer $who can neither watch, administer nor back up', asyn
   const watch = () => coordinator.kv.watch({ prefix: 'key' }).ready();
   const subscribe = () => client.subscribe('key').ready();
   const variables = { KONTIKI_ENDPOINTS: endpoints, KONTIKI_SECRET: secret?.join() };
-  const commands = [['status'], ['snapshot', '--member', 'a'], ['backup', join(temporaryFolder(), 'backup')]];
+  const commands = [
+    ['status'],
+    ['snapshot', '--member', 'local'],
+    ['backup', join(temporaryFolder(), 'backup')],
+  ];
   const [errors, outcomes] = await Promise.all([
     Promise.all([watch(), subscribe()].map(rejectionOf)),
     Promise.all(commands.map((args) => kontiki(variables, ...args))),
@@ -198,10 +202,10 @@ it.each([
 ])(
   'a capture of the traffic shows a stored value only without a secret: $isReadable',
   async ({ secret, isReadable }) => {
-    const [listen] = (await endpointsOf('a')).map((endpoint) => endpoint.slice(2));
+    const { address } = await member({ secret, insecure: secret === undefined });
     const captured: Buffer[] = [];
     const proxy = createServer((from) => {
-      const to = connectSocket(Number(listen.split(':')[1]), '127.0.0.1');
+      const to = connectSocket(Number(address.split(':')[1]), '127.0.0.1');
       for (const [one, other] of [
         [from, to],
         [to, from],
@@ -213,8 +217,7 @@ it.each([
     });
     await once(proxy.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void proxy.close());
-    const endpoints = `a=127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-    await started({ id: 'a', endpoints, listen, secret, thread: 'main' });
+    const endpoints = `local=127.0.0.1:${(proxy.address() as AddressInfo).port}`;
     const { kv } = await started({ role: 'client', endpoints, secret });
     await kv.put('card', '4111-1111-1111-1111');
     expect((await kv.get('card'))?.value).toBe('4111-1111-1111-1111');
@@ -229,7 +232,7 @@ it.each(['dialled', 'accepted', undefined])(
   async (plain) => {
     const { endpoints } = await member({ secret: SECRET, plain });
     const { code, out } = await kontiki({ KONTIKI_ENDPOINTS: endpoints, KONTIKI_SECRET: SECRET }, 'status');
-    expect([code, /a is in the round '(\w+)'/.exec(out)?.[1]]).toEqual([0, plain]);
+    expect([code, /local is in the round '(\w+)'/.exec(out)?.[1]]).toEqual([0, plain]);
   },
 );
 

@@ -34,7 +34,7 @@ const openers: Record<string, (options: Options) => Promise<{ close(): Promise<v
       transport: tcpTransport(options),
       groups: () => null,
     }),
-  service: (options) => started({ ...options, thread: 'main' }),
+  service: (options) => started({ ...options, thread: 'main', waitUntilReady: false }),
 };
 
 describe.each(Object.entries(openers))('a %s', (_, open) => {
@@ -55,7 +55,12 @@ describe.each(Object.entries(openers))('a %s', (_, open) => {
 
 it('a service whose endpoint is beyond the loopback is refused, unless it listens on the loopback', async () => {
   const [port] = await freePorts(1);
-  const options = { id: 'a', endpoints: `a=member.invalid:${port}`, thread: 'main' } as const;
+  const options = {
+    id: 'a',
+    endpoints: `a=member.invalid:${port}`,
+    thread: 'main',
+    waitUntilReady: false,
+  } as const;
   await expect(started(options)).rejects.toThrow(REFUSAL);
   await started({ ...options, listen: `127.0.0.1:${port}` });
 });
