@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # A client dials a member just before that begins to listen. In the simulator, no partition once applied to such a connection.
-# Seed 157651273 has that timing.
+# Seed 5 has that timing.
 name: client-dials-before-a-member-listens
 cluster:
   failover: {crashes-reported: 0%}

@@ -3,7 +3,7 @@
 # The leader compacted its log up to the first entry that it was loading for a member being removed. It then built an AppendEntries
 # without the term of the preceding entry, and stopped. Here n4 and n5 lack entry 3, and the leader is slow to load it for them.
 # Meanwhile a snapshot compacts the log up to that entry. The storage still has the entry, because a slow append holds up its next write.
-# Seed 2 has that timing.
+# Seed 5 has that timing.
 name: compaction-during-a-load
 description: A leader keeps running when it compacts the entries that it is loading for a follower.
 cluster:

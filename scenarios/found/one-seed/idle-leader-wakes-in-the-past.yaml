@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # A quiescent leader compacts its log, and a local read wakes it while that write is in progress. Its timers once started from the
-# time of its last input, and were already overdue. Seed 3 has that timing, as about a third of the seeds do.
+# time of its last input, and were already overdue. Seed 5 has that timing, as about a third of the seeds do.
 name: idle-leader-wakes-in-the-past
 description: The timers of a group that ends its quiescence start from the present.
 cluster:
