@@ -56,7 +56,7 @@ it('the code examples in doc comments run in sequence without errors', async () 
     const bootstrap = { members: [{ id, address: id }] };
     const stateMachine = { apply: (amount) => amount, query: () => 0, snapshot: () => [new Uint8Array(1)], restore: () => {} };
     const [storage, transport] = [memoryStorage(), memoryNetwork().transport(id)];
-    const node = await RaftNode.open({ id, storage: memoryStorage(), transport: memoryNetwork().transport(id), stateMachine, bootstrap });
+    const node = await RaftNode.open({ id, storage: memoryStorage(), transport: memoryNetwork().transport(id), stateMachine: { ...stateMachine }, bootstrap });
     await node.waitForLeader();
     const registry = new Registry();
     const response = { setHeader: () => response, end: (text) => console.log(text.includes('raft_')) };

@@ -27,7 +27,8 @@ async function newProject() {
   };
   const shell = (commands: string, endpoints?: string) =>
     new Promise<{ code: number; out: string }>((resolve) => {
-      const env = { PATH: process.env.PATH, KONTIKI_ENDPOINTS: endpoints };
+      const KONTIKI_SECRET_FILE = endpoints && join(cwd, 'data/standalone/secret');
+      const env = { PATH: process.env.PATH, KONTIKI_ENDPOINTS: endpoints, KONTIKI_SECRET_FILE };
       execFile('bash', ['--norc', '-c', `${NPX}\n${commands}`], { cwd, env }, (error, out, err) =>
         resolve({ code: error?.code ?? 0, out: out + err }),
       );
