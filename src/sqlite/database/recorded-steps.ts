@@ -1,4 +1,5 @@
 // Reads how many migrations an imported file has had. With too low a number, the cluster would run some of them again.
+// With too high a number, it would skip the next ones.
 import { type DriverConnection, prepare } from '../base/driver.ts';
 
 export const STEPS_MAX = 0xffff;
@@ -17,15 +18,15 @@ type StepsOf = (row: Row) => number;
 /** The tables in which migration tools record their steps. */
 const JOURNALS: Readonly<Record<string, StepsOf>> = {
   __drizzle_migrations: () => 1,
-  kysely_migration: () => 1,
   __diesel_schema_migrations: () => 1,
   _prisma_migrations: (row) => (row.rolled_back_at ? 0 : row.finished_at ? 1 : Number.NaN),
   // dbmate has a row for each step. golang-migrate, which has the column `dirty`, keeps only the latest.
   schema_migrations: (row) => ('dirty' in row ? Number.NaN : 1),
   // A baseline stands for any number of steps, and a repeatable step has a row without a version for each run.
   flyway_schema_history: (row) => (row.type === 'SQL' && row.version && row.success ? 1 : Number.NaN),
-  // goose begins with a row for the version 0. Its earlier releases add a row when they undo a step.
-  goose_db_version: (row) => (row.is_applied ? Math.sign(Number(row.version_id)) : Number.NaN),
+  // All steps of Kysely are programs, and any step of goose can be one. A folder's programs are not among `migrations`.
+  kysely_migration: () => Number.NaN,
+  goose_db_version: () => Number.NaN,
 };
 
 /** @throws Error unless the file records the number, and all of its records agree. */
@@ -35,7 +36,7 @@ export function recordedSteps(database: DriverConnection): RecordedSteps {
   if (first === undefined) throw unknownSteps('it has tables, but no journal of its migrations');
   for (const { source, count } of records) {
     if (!(count >= 1 && count <= STEPS_MAX))
-      throw unknownSteps(`its ${source} does not count its migrations`);
+      throw unknownSteps(`its ${source} does not show how many SQL migrations it has had`);
     if (count !== first.count)
       throw unknownSteps(`its ${first.source} counts ${first.count} migrations, but its ${source} ${count}`);
   }

@@ -55,12 +55,10 @@ it('a cluster runs only the migrations that the journal of the imported file lac
 });
 
 it.each([
-  ['Kysely', journal('kysely_migration (name)', "('a'), ('b')")],
   ['Diesel', journal('__diesel_schema_migrations (version)', '(1), (2)')],
   ['dbmate', journal('schema_migrations (version)', "('20260101'), ('20260102')")],
   ['Prisma', journal(PRISMA, '(1, NULL), (NULL, 2), (3, NULL)')],
   ['Flyway', journal(FLYWAY, "('1', 'SQL', 1), ('1.1', 'SQL', 1)")],
-  ['goose', journal(GOOSE, '(0, 1), (20260101, 1), (20260102, 1)')],
   ['an export', 'PRAGMA user_version = 2'],
   ['two records that agree', `${DRIZZLE}; PRAGMA user_version = 2`],
 ])('an import reads two migrations from %s', async (_source, record) => {
@@ -80,7 +78,8 @@ it.each([
   ],
   ['a failed step of Prisma', journal(PRISMA, '(1, NULL), (NULL, NULL)')],
   ['a baseline of Flyway', journal(FLYWAY, "('5', 'BASELINE', 1), ('6', 'SQL', 1)")],
-  ['an undone step of goose', journal(GOOSE, '(0, 1), (1, 1), (2, 1), (2, 0)')],
+  ['the journal of Kysely, whose steps are programs', journal('kysely_migration (name)', "('a'), ('b')")],
+  ['the journal of goose, which also lists steps in Go', journal(GOOSE, '(0, 1), (1, 1), (2, 1), (3, 1)')],
   ['a date as its user_version', 'PRAGMA user_version = 20260101'],
   ['two records that disagree', `${DRIZZLE}; PRAGMA user_version = 3`],
 ])('a file with %s needs --migrated', async (_what, record) => {
