@@ -1,7 +1,7 @@
 // Tries the rows of an import on the functions of a table's key and indexes, which only a member has. It writes nothing.
 import type { OperatorCall } from '../../node/base/evaluation.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import { hasInvalidType } from '../tables/indexes.ts';
+import { hasInvalidType, INVALID_KEY_TYPE } from '../tables/indexes.ts';
 import { operatorRows } from '../tables/row-heap.ts';
 import { sortKey } from '../tables/sort-key.ts';
 import type { Keys } from '../tables/store.ts';
@@ -47,12 +47,16 @@ function checkRows(
   return { indexes, refused, firstRefusal };
 }
 
+/** @throws Error if the leader would refuse the row because of this index. */
 function keyIn({ indexes }: Keys, index: string, row: object): unknown {
+  let key: unknown;
   try {
-    return indexes[index]?.(row as never);
+    key = indexes[index]?.(row as never);
   } catch (cause) {
     throw new Error(`the index ${index} threw: ${messageOf(cause)}`, { cause });
   }
+  if (sortKey(key) === null && hasInvalidType(key)) throw new Error(`the index ${index} ${INVALID_KEY_TYPE}`);
+  return key;
 }
 
 /**
@@ -60,7 +64,6 @@ function keyIn({ indexes }: Keys, index: string, row: object): unknown {
  * `Number(row.paidAt)` gives NaN both for a date as text and for an absent date, and only the first is a mistake.
  */
 function isInvalid(key: unknown, row: object, keyOf: KeyOf): boolean {
-  if (hasInvalidType(key)) return true;
   return [key].flat().some(Number.isNaN) && (readsOnlyValues(row, keyOf) || needsDates(row, keyOf));
 }
 

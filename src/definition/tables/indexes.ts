@@ -44,6 +44,10 @@ export interface IndexContext {
 const UNINDEXED = '\x04';
 const UNINDEXED_END = '\x05';
 
+/** Worded to follow the name of an index. */
+export const INVALID_KEY_TYPE =
+  'returned a key that is not a string, a number or a list of those. Convert a date or a boolean with Number()';
+
 /** Keeps one index in step with its table. An index is not replicated state, so each replica follows its own code. */
 export class TableIndex {
   readonly name: string;
@@ -130,10 +134,7 @@ export class TableIndex {
 
   /** Only the leader checks. An index that throws has failed before, so an entry beyond all ranges has an invalid type. */
   #checkType(entry: string | null): void {
-    if (entry?.startsWith(UNINDEXED))
-      this.#fail(
-        'returned a key that is not a string, a number or a list of those. Convert a date or a boolean with Number()',
-      );
+    if (entry?.startsWith(UNINDEXED)) this.#fail(INVALID_KEY_TYPE);
   }
 
   #onWrite(entry: string | null): void {

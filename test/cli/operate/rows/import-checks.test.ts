@@ -11,6 +11,7 @@ const definition = shop({
       byPayment: (order) => Number(order.payment?.at),
       open: (order) => order.isOpen && [order.id, order.note?.trim()],
     }),
+    visits: table((visit) => visit.id, { byDate: (visit) => visit.at }),
     posts: table((post) => post.id, {
       visible: (post) => !post.isHidden && Number(post.at),
       byTeam: (post) => [post.team ?? '', Number(post.at)],
@@ -111,6 +112,22 @@ it.each([
       out: expect.stringContaining('Added 2 rows'),
     });
   }),
+);
+
+it.each([false, true])(
+  'a date as the key of an index stops a dry run and an import, with force: %s',
+  (force) =>
+    withOrders(async (world) => {
+      const text = textOf([{ id: 1, at }, { id: 2 }, { id: 3, at: stored.at }]);
+      const tried = await pipe(world, 'visits', text, { ...dryRun, force });
+      const imported = await pipe(world, 'visits', text, { force });
+      for (const { code, out, err } of [tried, imported]) {
+        expect(code).toBe(1);
+        expect(out + err).toMatch(/line 3.*byDate returned a key .* with Number\(\)/s);
+        expect(out + err).not.toContain('--force');
+      }
+      expect(imported.out + imported.err).toContain('Added 2 rows');
+    }),
 );
 
 it('a repeated import succeeds, also with a type that the sample misses', () =>
