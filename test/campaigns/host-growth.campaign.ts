@@ -9,7 +9,7 @@ import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { connect, connectAdmin, type Placement } from '../../src/client/index.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
-const GROUPS = Number(process.env.KONTIKI_GROUPS ?? 300);
+const GROUPS = Number(process.env.KONTIKI_CAMPAIGN_GROUPS ?? 300);
 const WRITERS = 8;
 const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
 
