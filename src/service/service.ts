@@ -381,7 +381,7 @@ export class Service<Value = unknown, Module = unknown>
     const { address, groups, hasCodecs } = this.#opened;
     const { codecs } = hasCodecs ? await loadModule(settings, options) : { codecs: {} };
     if (this.#closing !== null) throw new Closed();
-    if (this.#member.hasReplicas) this.#platform.protectDirectory?.(settings.directory);
+    if (this.#member.hasReplicas) this.#platform.protectDirectory?.(settings.directory, groups);
     // The member holds its directory by now, so the file cannot be that of a running member.
     if (this.#member.hasReplicas && !isForDevelopment(settings))
       this.#platform.deleteStandaloneFile?.(settings.directory);

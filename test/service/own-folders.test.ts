@@ -93,6 +93,14 @@ describe('git', () => {
     }
   });
 
+  it("takes the application's own folder `sql` if the service has no database", async () => {
+    const directory = temporaryFolder();
+    mkdirSync(join(directory, 'sql'));
+    writeFileSync(join(directory, 'sql', 'report.sql'), '');
+    await runService(directory);
+    expect(untrackedIn(directory)).toContain('sql/report.sql');
+  });
+
   it("takes neither a node's data nor the keys of `kontiki certs`", async () => {
     const directory = temporaryFolder();
     await runLevelNode(directory);

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { closeToOthers, protectFolder } from '../../platform/files/own-folder.ts';
 import { formatValue } from '../../raft/option-validation.ts';
+import type { ServiceGroup } from '../options.ts';
 import { expandPath } from './paths.ts';
 import { type Found, typographicQuoteIn, type Variables } from './reader.ts';
 
@@ -44,11 +45,13 @@ export function hasData(path: string): boolean {
 
 /**
  * Keeps a member's folders from other users and from git, also those that a restore or an earlier release has created. The directory
- * itself may be shared with the application, and the files in `machine` are the application's.
+ * itself may be shared with the application, which can have a folder with the name of a group that the service lacks. The files in
+ * `machine` are the application's.
  */
-export function protectDirectory(path: string): void {
-  for (const folder of [join(path, 'raft'), join(path, 'sql')]) if (existsSync(folder)) protectFolder(folder);
-  closeToOthers(join(path, 'machine'));
+export function protectDirectory(path: string, groups: readonly ServiceGroup[]): void {
+  protectFolder(join(path, 'raft'));
+  if (groups.includes('sql') && existsSync(join(path, 'sql'))) protectFolder(join(path, 'sql'));
+  if (groups.includes('machine')) closeToOthers(join(path, 'machine'));
 }
 
 /**
