@@ -155,7 +155,7 @@ function checkMisnamed(sources: Sources, harms: Variables): void {
   const mayHaveTls =
     options.module !== undefined ||
     (['certs', 'secret', 'secretFile'] as const).some((name) => sources.read(name).value !== '');
-  const noTls = mayHaveTls ? undefined : 'use no TLS';
+  const noTls = mayHaveTls ? undefined : 'run without those credentials';
   const all: Variables = {
     ...harms,
     KONTIKI_CERTS: noTls,

@@ -76,6 +76,7 @@ describe('the settings', () => {
       () => ({ KONTIKI_SECRET_FILE: fileWith(Buffer.from(SECRET, 'utf16le')) }),
       'save it as UTF-8',
     ],
+    ['its file in place of the secret', () => ({ KONTIKI_SECRET: fileWith(SECRET) }), 'found a path'],
     ['the secret in place of its file', () => ({ KONTIKI_SECRET_FILE: SECRET }), 'cannot read the secret'],
     [
       'a long list in place of its file',
@@ -94,6 +95,14 @@ describe('the settings', () => {
       }
     },
   );
+
+  it('accept a secret in base64 that looks like a path', () => {
+    expect(secretsOf({ KONTIKI_SECRET: `/${SECRET}/8=` })).toEqual([`/${SECRET}/8=`]);
+  });
+
+  it('advise KONTIKI_SECRET_FILE for a misnamed variable with a path', () => {
+    expect(() => secretsOf({ KONTIKI_SECRET_PATH: 'a' })).toThrow('did you mean KONTIKI_SECRET_FILE?');
+  });
 
   it('refuse a misnamed variable unless the instance has a secret', () => {
     expect(() => secretsOf({ KONTIKI_CLUSTER_SECRET: SECRET })).toThrow('did you mean KONTIKI_SECRET?');

@@ -23,8 +23,8 @@ export interface Misnamed {
 /** The variables without their prefix, and the words by which people misname them. */
 const VARIABLES: Readonly<Record<string, RegExp | null>> = {
   ENDPOINTS: /ENDPOINT|^(MEMBERS|PEERS|NODES|SEEDS|HOSTS|SERVERS|CLUSTER|URLS?)$/,
+  SECRET_FILE: /^(CLUSTER_|SHARED_)?SECRET.*(FILE|PATH)/,
   SECRET: /^(CLUSTER_|SHARED_)?SECRET/,
-  SECRET_FILE: null,
   PLAIN: null,
   CERTS: /CERT|TLS|SSL/,
   DIRECTORY: /^(DATA|STORAGE|(DATA|STORAGE)?[_-]?(DIR|DIRECTORY|PATH|FOLDER))$/,

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { aSecret, type Secret } from '../../transport/tcp/tls/secret.ts';
 import { existingPath } from './paths.ts';
@@ -26,6 +27,13 @@ export function findSecret(
     return { secret, source };
   };
   const [given, namedFile] = [reader.read('secret'), reader.read('secretFile')];
+  // A long path would pass as a secret that anyone can guess. Only a value with a separator is shown to the file system.
+  if (/[/\\]/.test(given.value) && existsSync(existingPath(given, reader.variables))) {
+    problems.push(
+      `${given.source}: expected the secret itself, found a path; set KONTIKI_SECRET_FILE to it instead`,
+    );
+    return { secret: '', source: given.source };
+  }
   if (given.source === 'secret') return checked(given.literal, given.source);
   if (given.literal !== '' && namedFile.value !== '')
     problems.push(`${given.source}: ${namedFile.source} is set too; use one of them`);

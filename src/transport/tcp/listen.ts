@@ -18,8 +18,8 @@ export async function listen(server: Server, settings: TcpSettings): Promise<voi
   server.close();
   throw new TransportFailed(
     `cannot listen on ${formatAddress(settings.listen)} without credentials, because every host that reaches the port could act as ` +
-      'a member. Create a secret with `npx kontiki secret`, and give it to all members and clients, as the option `secret` or, in ' +
-      'a service, as KONTIKI_SECRET. On a private network, `insecure: true` or KONTIKI_INSECURE=true allows this',
+      'a member. Create a secret with `npx kontiki secret`, and give it to all members and clients, as the option `secret` of ' +
+      '`tcpTransport` and `connect` or, in a service, as KONTIKI_SECRET. On a private network, `insecure: true` or KONTIKI_INSECURE=true allows this',
     { reason: 'wrong-options' },
   );
 }

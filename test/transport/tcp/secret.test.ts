@@ -47,6 +47,7 @@ describe('the validation of a secret', () => {
     ['a new secret', newSecret()],
     ['base64', 'q83vEjRWeJq83vEjRWeJq83vEjRW+Jq83vEjRWeJ/80='],
     ['a final line break', `${SECRET}\r\n`],
+    ['the signs of a placeholder among others', `\${${SECRET}}%a%`],
     ['eight secrets', Array(8).fill(SECRET)],
   ])('accepts %s', (_, secret) => expect(aSecret('secret', secret)).toEqual([]));
 
@@ -61,6 +62,11 @@ describe('the validation of a secret', () => {
     ['a Buffer', Buffer.from(SECRET), 'expected a string'],
     ['quotes', `"${SECRET}"`, 'no quotes'],
     ['a letter beyond ASCII', `${SECRET}é`, 'ASCII'],
+    ['a placeholder of Compose', `\${${SECRET}}`, 'placeholder'],
+    ['a placeholder of Kubernetes', `${SECRET},$(${SECRET})`, 'placeholder'],
+    ['a placeholder of a template', `{{${SECRET}}}`, 'placeholder'],
+    ['a placeholder of a shell', `$${SECRET.toUpperCase()}`, 'placeholder'],
+    ['a placeholder of Windows', `%${SECRET}%`, 'placeholder'],
     ['nine secrets', Array(9).fill(SECRET), 'at most 8'],
   ])('refuses %s, and shows no part of it', (_, secret, problem) => {
     const error = thrownBy(create({ secret }));
@@ -71,6 +77,11 @@ describe('the validation of a secret', () => {
   it('does not show a secret under a misspelled name', () => {
     expect(create({ secrets: SECRET })).toThrow('secret');
     expect(inspect(thrownBy(create({ secrets: SECRET })))).not.toContain(SECRET);
+  });
+
+  it('does not show a secret that was given as `tls`', () => {
+    expect(create({ tls: SECRET })).toThrow('a secret belongs in the option `secret`');
+    expect(inspect(thrownBy(create({ tls: SECRET })))).not.toContain(SECRET);
   });
 
   it('refuses `tls` beside a secret, and `plain` without one', () => {

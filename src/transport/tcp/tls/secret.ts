@@ -13,6 +13,8 @@ export type Secret = string | readonly string[];
 /** Whoever can connect sees a signature of the authority, and can then try secrets offline. */
 const LENGTH_MIN = 32;
 const SECRETS_MAX = 8;
+/** `${NAME}`, `$(NAME)`, `{{NAME}}`, `$NAME` or `%NAME%`. Every member would get the same text, so the cluster would form. */
+const PLACEHOLDER = /^(\$\{.*\}|\$\(.*\)|\{\{.*\}\}|\$[A-Z\d_]+|%\w+%)$/;
 const SALT = 'kontiki authority 1';
 const STRETCH = { N: 2 ** 14, r: 8, p: 1 };
 /** The PKCS #8 encoding of an Ed25519 key, up to its seed (RFC 8410, section 7). */
@@ -36,6 +38,8 @@ export function aSecret(name: string, secret: unknown): string[] {
   const secrets = secretsIn(secret as Secret);
   if (secrets.length === 0) return [`${name}: it is empty. ${remedy}`];
   if (secrets.length > SECRETS_MAX) return [`${name}: expected at most ${SECRETS_MAX} secrets`];
+  if (secrets.some((one) => PLACEHOLDER.test(one)))
+    return [`${name}: it is a placeholder that nothing has replaced; write its value`];
   // Some ways to set a variable remove quotes, and others do not.
   if (secrets.some((one) => /[^!-~]|["']/.test(one)))
     return [`${name}: expected only printable ASCII characters, and no quotes. ${remedy}`];

@@ -191,6 +191,9 @@ const tlsOptions: OptionTable<TlsOptions> = {
 };
 
 function validateTlsOptions(options: unknown): string[] {
+  // The string may be a secret or a key, so the message does not show it.
+  if (typeof options === 'string')
+    return ['tls: expected an object of options, found a string; a secret belongs in the option `secret`'];
   if (!isOptions(options) || !isPromiseLike(options)) return validateOptions(options, tlsOptions, 'tls');
   Promise.resolve(options).catch(() => {});
   return ['tls: expected an object of options, found a promise: read the files synchronously'];
