@@ -1,4 +1,3 @@
-import { prepareGroup } from '../service/backup/single-group.ts';
 import { nodeStoragePlatform } from '../storage/disk/storage-platform.ts';
 import type { PrepareState } from '../storage/offline/new-cluster.ts';
 import { type RecoverOptions, type Recovery, recoverPrepared } from '../storage/offline/recover-cluster.ts';
@@ -23,7 +22,7 @@ import {
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredCluster> {
-  return restorePrepared(options, preparationOf(options));
+  return restorePrepared(options, await preparationOf(options));
 }
 
 /**
@@ -46,14 +45,16 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
-  return recoverPrepared(options, preparationOf(options));
+  return recoverPrepared(options, await preparationOf(options));
 }
 
-function preparationOf({
+/** Loads the code of coordination only now, because most programs that import this entry point restore nothing. */
+async function preparationOf({
   platform,
   signal,
   tokenFloor,
   waitForLeases,
-}: RestoreOptions | RecoverOptions): PrepareState {
+}: RestoreOptions | RecoverOptions): Promise<PrepareState> {
+  const { prepareGroup } = await import('../service/backup/single-group.ts');
   return prepareGroup({ platform: platform ?? nodeStoragePlatform(), signal, tokenFloor, waitForLeases });
 }
