@@ -14,8 +14,10 @@ export function ownSecret(directory: string): string {
   const path = join(directory, OWN_SECRET_FILE);
   protectFolder(dirname(path));
   try {
-    const stored = existsSync(path) ? readFileSync(path, 'utf8') : '';
-    if (aSecret(path, stored).length > 0) writeFileSync(path, `${newSecret()}\n`, { mode: 0o600 });
+    const stored = existsSync(path) ? readFileSync(path, 'utf8') : null;
+    // The directory is not locked yet, so another first start must not replace a new file.
+    const flag = stored === null ? 'wx' : 'w';
+    if (aSecret(path, stored).length > 0) writeFileSync(path, `${newSecret()}\n`, { flag, mode: 0o600 });
     return readFileSync(path, 'utf8');
   } catch (error) {
     throw new InvalidOptions([
