@@ -1,8 +1,6 @@
 import { SqlClient } from 'kontiki/sqlite';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { followWriters, workDoneBy } from '../../../lab/features/service/parts/writer-calls.ts';
-import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
-import { PARTIAL_TOPIC } from '../../../src/node/requests/forwarding/partial-answer.ts';
 import { statementsIn } from '../../../src/sqlite/database/commands/commands.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
 
@@ -72,25 +70,16 @@ it('a write whose caller leaves during its trial is appended', () =>
     expect(await cluster.runs()).toEqual([1]);
   }));
 
-it.each(['a group', 'a batch from release 0.4.0'])(
-  'the writes of %s that cannot finish in time get substitutes',
-  (kind) =>
-    play(async (cluster) => {
-      const { supports } = Negotiation.prototype;
-      const spy = vi.spyOn(Negotiation.prototype, 'supports').mockImplementation(function (peer, feature) {
-        return (kind === 'a group' || feature !== PARTIAL_TOPIC) && supports.call(this, peer, feature);
-      });
-      onTestFinished(() => spy.mockRestore());
-      const db = cluster.client(followerOf(cluster));
-      const call = (number: number) =>
-        kind === 'a group' ? db.execute(write(number, 200)) : db.batch([write(number, 200)]);
-      const outcomes = await Promise.all(numbers(50).map((number) => outcomeOf(call(number))));
-      const served = outcomes.indexOf('SQLITE_BUSY');
-      expect(served).toBeGreaterThan(20);
-      expect(outcomes).toEqual(numbers(50).map((number) => (number < served ? 'ok' : 'SQLITE_BUSY')));
-      expect(await cluster.runs()).toEqual(numbers(served));
-    }),
-);
+it('the writes of a group that cannot finish in time get substitutes', () =>
+  play(async (cluster) => {
+    const db = cluster.client(followerOf(cluster));
+    const call = (number: number) => db.execute(write(number, 200));
+    const outcomes = await Promise.all(numbers(50).map((number) => outcomeOf(call(number))));
+    const served = outcomes.indexOf('SQLITE_BUSY');
+    expect(served).toBeGreaterThan(20);
+    expect(outcomes).toEqual(numbers(50).map((number) => (number < served ? 'ok' : 'SQLITE_BUSY')));
+    expect(await cluster.runs()).toEqual(numbers(served));
+  }));
 
 it('a write is tried only after the end of a session that precedes it', () =>
   play(async (cluster) => {

@@ -53,7 +53,7 @@ expect: {recovery-within: 60s, storage-reopened: true}`,
           await host.open('Orders', { stateMachine: { ...stateMachine, digest: () => 'same' }, bootstrap: { members } });
           if (parts.id === 'n2') {
             const bootstrap = { members: members.slice(1, 2) };
-            for (const group of ['local', 'removed']) await host.open(group, { stateMachine, bootstrap });
+            for (const group of ['local', 'removed']) await host.open(group, { stateMachine: { ...stateMachine }, bootstrap });
           }
           createServer((request, response) => host.remove('removed').then(() => response.end())).listen(env.PORT, '127.0.0.1');`,
         'load.mjs': `await fetch(process.env.LAB_URLS.split(',')[1]);

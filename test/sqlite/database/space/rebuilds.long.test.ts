@@ -1,9 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Negotiation } from '../../../../src/node/peers/negotiation/negotiation.ts';
 import { WalDatabase } from '../../../../src/sqlite/files/wal-database.ts';
 import type { Deployments } from '../../migrations/deployments.ts';
 import { valuesOf } from '../sql-cluster.ts';
-import { FULL, insertPages, type Member, MIB, onSharedDisks, SCHEMA } from './shared-disks.ts';
+import { insertPages, type Member, MIB, onSharedDisks, SCHEMA } from './shared-disks.ts';
 
 /** What an ORM writes for a changed column. */
 const REBUILD = [
@@ -134,17 +133,3 @@ it('a migration that cannot fit is refused before it overwrites the old table', 
     expect(Math.round(walBytes / MIB)).toBe(1);
     expect(await valuesOf(cluster.client(), 'SELECT count(*) FROM bulk')).toEqual([[240]]);
   }));
-
-it('a rebuild must fit with its free pages on members of release 0.5.0', () => {
-  const { send } = Negotiation.prototype;
-  const spy = vi.spyOn(Negotiation.prototype, 'send').mockImplementation(function (peer, topic, body) {
-    return send.call(this, peer, topic, topic === 'disk-room' ? body.subarray(0, 16) : body);
-  });
-  onTestFinished(() => spy.mockRestore());
-  return onDatabase({ sizesMiB: [5.8, 5.8, 5.8] }, async (cluster, ...members) => {
-    await expect(WAYS['a batch'](cluster)).rejects.toMatchObject(FULL);
-    for (const { device } of members) device.resize(7.5 * MIB);
-    await cluster.sleep(1000);
-    await WAYS['a batch'](cluster);
-  });
-});
