@@ -44,10 +44,17 @@ function shallowCopy(value: object): object {
     case 'Date':
       return types.isDate(value) ? new Date(value.getTime()) : value;
     case 'Buffer':
-      return types.isUint8Array(value) ? Buffer.from(value) : value;
+      return types.isUint8Array(value) ? unpooledCopy(value) : value;
     default:
       return types.isTypedArray(value) ? value.slice() : value;
   }
+}
+
+/** A small buffer from Node's pool would keep 8 KiB alive for as long as the caller keeps it. */
+function unpooledCopy(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
 }
 
 /** The prototypes of big.js and of iterators have no constructor of their own, and only inherit that of plain objects. */

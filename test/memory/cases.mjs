@@ -49,13 +49,13 @@ export async function casesOf(dist) {
   /** Opens the groups `quiet` and `busy` on each host. Only the quiet one keeps its log. */
   async function hostsOf(ids, quiet = {}) {
     const members = await all(ids.map(async (id) => ({ id, address: await freeAddress() })));
-    const common = { stateMachine: machine(), forwardProposals: true, serveClients: true };
+    const common = { forwardProposals: true, serveClients: true };
     const open = ({ id, address }) =>
       RaftHost.open({
         id,
         storage: memoryStorage(),
         transport: tcpTransport({ listen: address, reconnect: { fromMs: 5, toMs: 20 } }),
-        groups: (name) => ({ ...common, ...(name === 'busy' ? withoutLog : quiet) }),
+        groups: (name) => ({ ...common, stateMachine: machine(), ...(name === 'busy' ? withoutLog : quiet) }),
         initialGroups: ['quiet', 'busy'].map((name) => ({ name, members })),
       });
     const hosts = await all(members.map(open));
