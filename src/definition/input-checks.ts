@@ -6,6 +6,7 @@ import { isPromiseLike } from '../platform/promise-like.ts';
 import { copyData } from './data.ts';
 import { type Envelope, ORIGINAL_FORMAT } from './envelope.ts';
 import type { Plan } from './plan.ts';
+import { malformedCall } from './refusals.ts';
 import { outputOf, type Validation } from './standard-schema.ts';
 
 /** Returns the input for the handler. It throws the schema's refusal, or what the schema has thrown. */
@@ -22,6 +23,10 @@ export class InputChecks {
   trustsOutputs = (): boolean => true;
   /** Whether any schema has returned a promise so far. */
   isAsynchronous = false;
+  /**
+   * Null in the lab, which cannot simulate the waits of a replica's schema. An asynchronous one then refuses the original input, so
+   * the caller repeats its call with the output.
+   */
   waits: Waits | null = null;
   readonly #schemas: Plan['inputs'];
 
@@ -40,23 +45,27 @@ export class InputChecks {
     try {
       const result = schema['~standard'].validate(isOriginal ? input : copyData(input, 'input'));
       if (!isPromiseLike(result)) return checked(result);
+      if (this.waits === null) {
+        result.then(undefined, () => {});
+        return failing(malformedCall());
+      }
       this.isAsynchronous = true;
-      return this.#inTime(name, result).then(checked, failing);
+      return inTime(name, result, this.waits).then(checked, failing);
     } catch (error) {
       return failing(error);
     }
   }
+}
 
-  #inTime(name: string, result: PromiseLike<Validation>): Promise<Validation> {
-    const ended = new AbortController();
-    return new Promise<Validation>((resolve, reject) => {
-      result.then(resolve, reject);
-      void this.waits?.sleep(SCHEMA_TIMEOUT_MS, ended.signal).then(() => {
-        if (!ended.signal.aborted)
-          reject(new Error(`the schema of ${name} did not finish within ${SCHEMA_TIMEOUT_MS} ms`));
-      });
-    }).finally(() => ended.abort(null));
-  }
+function inTime(name: string, result: PromiseLike<Validation>, waits: Waits): Promise<Validation> {
+  const ended = new AbortController();
+  return new Promise<Validation>((resolve, reject) => {
+    result.then(resolve, reject);
+    void waits.sleep(SCHEMA_TIMEOUT_MS, ended.signal).then(() => {
+      if (!ended.signal.aborted)
+        reject(new Error(`the schema of ${name} did not finish within ${SCHEMA_TIMEOUT_MS} ms`));
+    });
+  }).finally(() => ended.abort(null));
 }
 
 function failing(error: unknown): CheckedInput {

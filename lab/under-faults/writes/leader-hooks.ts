@@ -1,7 +1,7 @@
 import type { MachineInternals } from '../../../src/definition/machine.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
 import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
-import type { Draft, Evaluated, EvaluationHooks } from '../../../src/node/base/evaluation.ts';
+import type { Draft, Evaluated, EvaluationHooks, OpenedCall } from '../../../src/node/base/evaluation.ts';
 import type { Migration, StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';
@@ -77,7 +77,7 @@ function wrapDraft(
     digest: () => draft.digest(),
     cleanupTimer: () => draft.cleanupTimer(),
     correct: (call, index) => forNode(draft.correct(call, index), TIMER_OPERATION),
-    // The test has awaited every asynchronous schema when it made the call (call-generators.ts).
+    // In the lab, only callers await a schema (`InputChecks.waits`).
     mayAwaitSchemas: false,
     prepare: () => null,
     open: (sent, isInSession) => (index) => {
@@ -101,12 +101,7 @@ function wrapDraft(
 }
 
 export function runCall(draft: Draft, call: Uint8Array, index: Index, isInSession: boolean): Evaluated {
-  const opened = draft.open(call, isInSession);
-  if (opened === null)
-    throw new TypeError(
-      'a schema returned a promise for an input that it had validated synchronously before',
-    );
-  return opened(index);
+  return (draft.open(call, isInSession) as OpenedCall)(index);
 }
 
 function forNode(evaluated: Evaluated, operation: number): Evaluated {
