@@ -21,7 +21,7 @@ import { fileStorage } from '../storage/index.ts';
 import { ServedClients } from '../transport/channels/served-clients.ts';
 import type { TransportIdentity } from '../transport/contract.ts';
 import { memoryNetwork, type Transport, tcpTransport } from '../transport/index.ts';
-import { ALSO_IPV6 } from '../transport/node-hooks.ts';
+import { ALSO_IPV6, type NewCallers } from '../transport/node-hooks.ts';
 import { acceptBackups, acceptOwnBackups, BACKUP_CHANNEL } from './backup/backup-channel.ts';
 import { packErrors } from './errors.ts';
 import { type Credentials, credentialsOf } from './inputs/credentials.ts';
@@ -156,9 +156,11 @@ export class Member {
     };
     if (listen !== null) return openOn(listen, given);
     if (given !== null || insecure) return openOnAnyPort(this.#settings, (chosen) => openOn(chosen, given));
-    // Nobody could learn the secret of a temporary member, so it needs no port.
+    // No other process could learn the secret of a temporary member, so it needs no port.
     if (isTemporary) {
-      const create = (): Transport => memoryNetwork().transport(id);
+      // No peer has ever called this transport, so the bootstrap need not wait for one.
+      const create = (): Transport & NewCallers =>
+        Object.assign(memoryNetwork().transport(id), { lastCallMsAgo: Number.POSITIVE_INFINITY });
       return {
         ...(await this.#openOn({ listen: id, servesPlainAdmin: false, create }, unused)),
         address: '',

@@ -91,6 +91,13 @@ describe('a temporary member', () => {
     expect([address, listen.mock.calls.filter(([where]) => 'port' in Object(where))]).toEqual(['', []]);
   });
 
+  it('does not wait for an existing cluster to call it', async () => {
+    const raft = { electionTimeoutMinMs: 600_000, electionTimeoutMaxMs: 1_200_000 };
+    const { kv } = await started({ temporary: true, thread: 'main', node: { raft } });
+    await kv.put('key', 'value');
+    expect((await kv.get('key'))?.value).toBe('value');
+  });
+
   it('opens a port if it has a secret or is insecure', async () => {
     const { address } = await started({ temporary: true, thread: 'main', secret: SECRET });
     await leaderAt(address, SECRET);
