@@ -1,11 +1,5 @@
-import { nodeStoragePlatform } from '../storage/disk/storage-platform.ts';
-import type { PrepareState } from '../storage/offline/new-cluster.ts';
-import { type RecoverOptions, type Recovery, recoverPrepared } from '../storage/offline/recover-cluster.ts';
-import {
-  type RestoredCluster,
-  type RestoreOptions,
-  restorePrepared,
-} from '../storage/offline/restore-backup.ts';
+import type { RecoverOptions, Recovery } from '../storage/offline/recover-cluster.ts';
+import type { RestoredCluster, RestoreOptions } from '../storage/offline/restore-backup.ts';
 
 /**
  * Creates a new cluster from a backup. It verifies the whole backup, then writes a new directory `<out>/<id>`
@@ -22,7 +16,7 @@ import {
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredCluster> {
-  return restorePrepared(options, await preparationOf(options));
+  return (await singleGroup()).restoreGroup(options);
 }
 
 /**
@@ -45,16 +39,9 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
-  return recoverPrepared(options, await preparationOf(options));
+  return (await singleGroup()).recoverGroup(options);
 }
 
-/** Loads the code of coordination only now, because most programs that import this entry point restore nothing. */
-async function preparationOf({
-  platform,
-  signal,
-  tokenFloor,
-  waitForLeases,
-}: RestoreOptions | RecoverOptions): Promise<PrepareState> {
-  const { prepareGroup } = await import('../service/backup/single-group.ts');
-  return prepareGroup({ platform: platform ?? nodeStoragePlatform(), signal, tokenFloor, waitForLeases });
-}
+/** Most programs that import this entry point restore nothing, so they do not load the code of coordination. */
+const singleGroup = (): Promise<typeof import('../service/backup/single-group.ts')> =>
+  import('../service/backup/single-group.ts');

@@ -1,13 +1,8 @@
 import { Coordinator, coordination } from '../../../src/coordination/index.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
-import {
-  fileStorage,
-  type RestoreOptions,
-  recoverCluster,
-  restoreBackup,
-  type StoragePlatform,
-} from '../../../src/storage-api/index.ts';
+import { recoverGroup, restoreGroup } from '../../../src/service/backup/single-group.ts';
+import { fileStorage, type RestoreOptions, type StoragePlatform } from '../../../src/storage-api/index.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { pick } from '../../generators/families.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -76,10 +71,10 @@ export class GroupRestores {
 
   readonly #restore: Create = async (given) => {
     const options = { ...given, ...this.#outset.layout, backup: BACKUP };
-    if (this.#ttlMs !== LONG_TTL_MS) return restoreBackup(options);
-    const refusal = await restoreBackup(options).then(() => '', messageOf);
+    if (this.#ttlMs !== LONG_TTL_MS) return restoreGroup(options);
+    const refusal = await restoreGroup(options).then(() => '', messageOf);
     if (!refusal.includes('--wait-for-leases')) throw new Error('did not ask about a long lease');
-    return restoreBackup({ ...options, waitForLeases: true });
+    return restoreGroup({ ...options, waitForLeases: true });
   };
 
   /** Creates a cluster of one member, and runs it on the operator's machine. */
@@ -126,8 +121,8 @@ export class GroupRestores {
 
 const recover: Create = async (given) => {
   const options = { ...given, survivors: [SERVICE_DIRECTORY], group: 'default' };
-  const { account } = await recoverCluster(options);
-  return recoverCluster({ ...options, confirm: account.phrase });
+  const { account } = await recoverGroup(options);
+  return recoverGroup({ ...options, confirm: account.phrase });
 };
 
 function assertSuccession(former: Grant, next: Grant): void {
