@@ -75,6 +75,9 @@ it('an option set to undefined is treated as omitted', async () => {
     keepAliveMs: undefined,
     reconnect: undefined,
     tls: undefined,
+    secret: undefined,
+    plain: undefined,
+    insecure: undefined,
     platform: undefined,
   };
   const undefinedStorageOptions: UndefinedOptions<FileStorageOptions> = {

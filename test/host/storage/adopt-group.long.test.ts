@@ -3,12 +3,12 @@ import { adoptGroup } from '../../../src/host/adopt-group.ts';
 import { GroupRegistry } from '../../../src/host/group-registry.ts';
 import type { RaftHost } from '../../../src/index.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
+import { restoreGroup } from '../../../src/service/backup/single-group.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import {
   fileStorage,
   recoverCluster,
-  restoreBackup,
   type StorageInstance,
   type StoragePlatform,
 } from '../../../src/storage-api/index.ts';
@@ -69,7 +69,7 @@ it('one group can be restored from its backup without affecting the other groups
   world.machine('n1').kill();
   putFile(world.machine('n1'), '/monday.backup', backup);
   const restored = await world.settle(
-    restoreBackup({
+    restoreGroup({
       backup: '/monday.backup',
       out: '/restored',
       members: ids.map(memberOf),
@@ -179,7 +179,7 @@ it('a crash during adoptGroup leaves either the old or the new group, and the ca
         await file.write(0, backupOf('the state', { group: 'orders' }));
         await file.sync();
         await file.close();
-        await restoreBackup({ backup: '/orders.backup', out: '/made', members, platform });
+        await restoreGroup({ backup: '/orders.backup', out: '/made', members, platform });
         const instance = await storage.open({ id: 'n1', isShared: true });
         const registry = await GroupRegistry.open(instance);
         for (const group of ['orders', 'users']) {
@@ -245,7 +245,7 @@ it('adoptGroup removes the lock file of the source only after releasing it, as W
   await registry.append([{ group: 'users', log: 'users', use: 'live', incarnation: null, clusterId: 'aa' }]);
   await host.close();
   disk.files.set('/backup', Buffer.from(backupOf('the state', { group: 'orders' })));
-  await restoreBackup({ backup: '/backup', out: '/made', members: [memberOf('n1')], platform });
+  await restoreGroup({ backup: '/backup', out: '/made', members: [memberOf('n1')], platform });
   await adoptGroup({ made: '/made/n1', into: '/data', platform });
   expect(await disk.list('/made')).toEqual([]);
 });
