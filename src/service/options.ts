@@ -127,7 +127,7 @@ export interface ServiceOptions {
   readonly zone?: string | undefined;
   /** Allows a standalone member in production or on a hosting platform (`KONTIKI_ALLOW_STANDALONE`). Default: false. */
   readonly allowStandalone?: boolean | undefined;
-  /** Listens without credentials, so whoever reaches the port has every right (`KONTIKI_INSECURE`). Default: false. */
+  /** Listens without credentials, so any peer that reaches the port has every right (`KONTIKI_INSECURE`). Default: false. */
   readonly insecure?: boolean | undefined;
   /** Adds an SQL database. A migration is applied once all members have it. */
   readonly sql?:

@@ -6,7 +6,7 @@ import type { Tree } from './tree.ts';
 
 /** The part of a database's state that the checks use. */
 export interface CheckContext {
-  /** What runs on the tables. A timer counts as a command. */
+  /** The kind of code that runs on the tables. A timer counts as a command. */
   mode: 'reading' | 'command' | 'migration' | 'trial';
   /** The checks that wait for the end of the running migration. Each throws if it fails. */
   readonly deferredChecks: (() => void)[];

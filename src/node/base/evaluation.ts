@@ -127,7 +127,7 @@ export interface DraftContext {
   shortage(): Shortage | null;
 }
 
-/** What the members have reported in their current boots. It is unknown if one has not reported, and no other runs the previous release. */
+/** The releases that the members have reported in their current boots. They are unknown if one has not reported, and no other runs the previous release. */
 export type Releases = 'all-current' | 'some-previous' | 'unknown';
 
 export interface Shortage {

@@ -10,7 +10,7 @@ import { Certificates, type TlsOptions } from './tls-options.ts';
 /** One secret, or several in a list or separated by commas. The first one signs, and all are trusted. */
 export type Secret = string | readonly string[];
 
-/** Whoever can connect sees a signature of the authority, and can then try secrets offline. */
+/** Any peer that can connect sees a signature of the authority, and can then try secrets offline. */
 const LENGTH_MIN = 32;
 const SECRETS_MAX = 8;
 /** `${NAME}`, `$(NAME)`, `{{NAME}}`, `$NAME` or `%NAME%`. Every member would get the same text, so the cluster would form. */
@@ -85,7 +85,7 @@ async function materialOf(secrets: readonly string[]): Promise<TlsOptions> {
   for (const secret of secrets) {
     const seed = await stretch(secret);
     const key = createPrivateKey({ key: Buffer.concat([KEY_HEAD, seed]), format: 'der', type: 'pkcs8' });
-    // Of two authorities with one name, OpenSSL would try only the first.
+    // OpenSSL would try only the first of two authorities with one name.
     const name = `Kontiki secret ${createPublicKey(key).export({ format: 'jwk' }).x}`;
     authorities.push({
       key,
