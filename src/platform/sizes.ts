@@ -104,6 +104,8 @@ export const sizes = {
    * takes longer than a second read.
    */
   readGapBytesMax: 64 * 1024,
+  /** A storage asks for snapshots once its logs together index more blocks than this, at 100 to 150 bytes each. */
+  indexedBlocksMax: 256 * 1024,
   /** A search for segment files to reclaim is followed by a pause if it examined more logs than this. */
   unpacedReclaimLogsMax: 100,
   /**

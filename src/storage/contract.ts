@@ -276,6 +276,11 @@ export interface LogStorage {
    */
   saveCommitted?(position: LogPosition): void;
   /**
+   * Sets the function to call whenever this log takes too much memory. The replica then takes a snapshot, whatever its
+   * policy says, if that lets it compact the log.
+   */
+  onTooLong?(listener: () => void): void;
+  /**
    * Reads the durable entries `from` .. `to` inclusive. Returns at least one entry, and stops at `bytesMax`
    * (measured with `entryBytes`). Rejects with EntriesGone if `from` was compacted or truncated away, which
    * does not fail the storage. Rejects with StorageFailed if the entries are unreadable or damaged.

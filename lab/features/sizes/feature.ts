@@ -58,6 +58,7 @@ const tinyValues: Values = {
   commitArenaBytesMax: [200, 600],
   preallocatingCommitBytesMax: [150, 300],
   readGapBytesMax: [0, 200],
+  indexedBlocksMax: [64, 256],
   unpacedReclaimLogsMax: [0, 1],
   reclaimPassBytes: [1, 256],
   droppedLogsPerSegment: [1],

@@ -108,6 +108,7 @@ export class EffectRunner implements BootService {
       postponed: () => this.#actions.schedule(this.snapshots),
       storageFailed: this.#actions.storageFailed,
     });
+    this.#boot.log.onTooLong?.(() => this.#taker.shortenLog());
     const { snapshot } = core.state;
     if (snapshot === null) return;
     if (this.#applier.persistent === null || restoredFrom !== null) this.#compactTo(snapshot);

@@ -138,6 +138,10 @@ class ObservedLog implements LogStorage {
     this.#log.saveCommitted?.(position);
   }
 
+  onTooLong(listener: () => void): void {
+    this.#log.onTooLong?.(listener);
+  }
+
   repair(entries: readonly Entry[]): Promise<RecoveredLog | null> {
     return this.#log.repair(entries);
   }

@@ -2,6 +2,7 @@ import { Histogram } from '../../metrics/histogram.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { isDamagedDatabase } from '../../platform/database.ts';
 import type { DirectoryLock } from '../../platform/disk.ts';
+import { sizes } from '../../platform/sizes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { HardState } from '../../raft/effect.ts';
 import type { ClusterId, GroupId } from '../../raft/identity.ts';
@@ -23,6 +24,7 @@ import type { Backend } from './backends/backend.ts';
 import { DirectoryWatch } from './directory-watch.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import type { GroupLog } from './log/group-log.ts';
+import { shortenLongLogs } from './log/long-logs.ts';
 import { Scrub } from './log/scrub.ts';
 import type { Commit, ShardHost } from './log/shard-host.ts';
 import { MetadataEraser } from './log-deletion.ts';
@@ -182,6 +184,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   async closeLog(group: GroupId): Promise<void> {
     const log = this.#logs.get(group);
     if (log === undefined) return;
+    log.tooLong = null;
     await log.idle();
     if (this.#logs.get(group) !== log) return;
     this.#logs.delete(group);
@@ -392,6 +395,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     this.#counts.syncs += 1;
     this.#syncLatency.observe(tookMs);
     this.#space?.written(bytes);
+    // The check visits every log, so it runs only once for many blocks.
+    if (this.#counts.blocks % (sizes.indexedBlocksMax / 64) < blocks) shortenLongLogs(this.#logs.values());
   }
 
   logOf(group: GroupId): GroupLog | null {

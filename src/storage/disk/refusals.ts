@@ -103,7 +103,7 @@ export function lostIdentityError(directory: string, what: string): StorageRefus
  * @throws StorageRefused (`missing-codec`)
  */
 export function refuseMissingCodec(
-  blocks: readonly ScannedBlock[],
+  blocks: Iterable<ScannedBlock>,
   where: { readonly directory: string; readonly group: GroupId; readonly lowestNumber: number },
   work: Work,
 ): void {

@@ -43,7 +43,7 @@ export function summarizeBlocks({ group, shard }: ClassifiedGroup): BlockSummary
 
 /** Returns an inspection finding for each of a group's blocks that is identifiable but torn or corrupt. */
 export function brokenBlocks({ group, shard, floor }: ClassifiedGroup): Finding[] {
-  return shard.found.of(group).flatMap((block): Finding[] => {
+  return [...shard.found.of(group).filter(({ intact }) => !intact)].flatMap((block): Finding[] => {
     if (block.intact) return [];
     const { number, torn } = block;
     const at = { shard: shard.number, group, blocks: { from: number, to: number } };

@@ -247,6 +247,18 @@ export class SnapshotTaker {
     for (const waiter of this.#waiters.splice(0)) waiter.resolve(meta);
   }
 
+  /** Takes a snapshot because the log takes too much memory, unless the log would keep all entries since the last one. */
+  shortenLog(): void {
+    if (
+      this.#snapshot === null ||
+      this.isWriting ||
+      this.keepFrom(this.#applied().index) <= this.#sinceIndex + 1
+    )
+      return;
+    this.#isDue = true;
+    this.#boot?.postponed?.();
+  }
+
   /**
    * Takes a snapshot to free space on a nearly full disk, by letting the log be compacted. It does so only if
    * the entries applied since the previous snapshot take more bytes than that snapshot, and the free space is

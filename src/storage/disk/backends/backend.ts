@@ -3,11 +3,12 @@ import type { SealedBlock } from '../format/block.ts';
 import type { BlockHeader } from '../format/block-header.ts';
 import type { StrayBytes } from './stray-bytes.ts';
 
-/**
- * Where a block of log entries is stored. The value is opaque: only the storage backend that created it may
- * interpret it.
- */
-export type BlockLocation = { readonly backendLocation: unknown };
+/** Where a block is stored: a byte range of a segment file, or for LevelDB a group and a block number. */
+export interface BlockLocation {
+  readonly container: unknown;
+  readonly offset: number;
+  readonly length: number;
+}
 
 /**
  * A log block found while scanning the disk: either intact, or damaged but still identifiable by its group
@@ -18,7 +19,7 @@ export type ScannedBlock =
   | { readonly intact: false; readonly group: GroupId; readonly number: number; readonly torn: boolean };
 
 export interface Scan {
-  readonly blocks: readonly ScannedBlock[];
+  readonly blocks: Iterable<ScannedBlock>;
   readonly stray: StrayBytes;
   /**
    * Why some or all of the storage shard's data could not be read, or null if everything was read. The blocks
@@ -76,11 +77,7 @@ export interface Backend {
   append(blocks: readonly SealedBlock[], whileSyncing?: () => void): Promise<BlockLocation[]>;
   /** Reads the current bytes of one block, without verifying them. */
   read(location: BlockLocation): Promise<Buffer>;
-  /**
-   * Fetches several log blocks with a single disk read. It may return only the first few, if the others lie
-   * too far away on disk. If that leaves just the first block, it may return an empty array, since the caller
-   * can fetch that one with `read` at the same cost. The blocks must belong to one group and be in log order.
-   */
+  /** Reads several blocks of one group, given in log order, with as few reads as are worthwhile. */
   readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]>;
   /**
    * Records that a log block was found damaged, so that the next startup reads and verifies the stored data

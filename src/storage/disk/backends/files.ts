@@ -4,15 +4,16 @@ import { isOutOfSpaceError } from '../../../platform/files/free-space.ts';
 import { sizes } from '../../../platform/sizes.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
+import type { StoredBlock } from '../log/stored-block.ts';
+import type { PackedList } from '../packed-list.ts';
 import type { Backend, BlockLocation, PinnedFile, Scan, ScannedBlock, ScanOptions } from './backend.ts';
+import { scannedBlocks } from './block-rows.ts';
 import { nearbyExtents } from './nearby-extents.ts';
 import { SegmentBytes } from './segment-bytes.ts';
 import {
-  asIndexed,
   asLost,
   checkIndexed,
   HeaderBuffer,
-  type IndexedBlock,
   numberIn,
   SEGMENT_NAME,
   SegmentIndexes,
@@ -118,7 +119,7 @@ export class FilesBackend implements Backend {
 
   async scan(options: ScanOptions): Promise<Scan> {
     const names = await this.#disk.list(this.#directory);
-    const blocks: ScannedBlock[] = [];
+    const blocks = scannedBlocks();
     const stray = new StrayBytes();
     const reasons: string[] = [];
     for (const name of names.filter((one) => SEGMENT_NAME.test(one))) {
@@ -128,7 +129,7 @@ export class FilesBackend implements Backend {
         reasons.push(`${name} cannot be read, so its blocks are missing: ${read.error.message}`);
         const index = await this.#indexes.find(name, 0);
         if (index === null) stray.addStray('damaged');
-        else blocks.push(...index.blocks.map(({ header }) => asLost(header)));
+        else for (const { header } of index.blocks) blocks.push(asLost(header));
         this.#needsSegment = true;
         continue;
       }
@@ -195,8 +196,8 @@ export class FilesBackend implements Backend {
     return locations;
   }
 
-  async read(location: BlockLocation): Promise<Buffer> {
-    const { segment, offset, length } = location.backendLocation as BlockExtent;
+  async read({ container, offset, length }: BlockLocation): Promise<Buffer> {
+    const segment = container as Segment;
     if (segment.isDropped) throw new Error(`segment ${segment.name} has been deleted`);
     const reading = segment.file.read(offset, length);
     segment.reads.add(reading);
@@ -207,22 +208,18 @@ export class FilesBackend implements Backend {
     }
   }
 
-  /**
-   * Fetches the first of the given blocks, and those that follow it closely in the same segment, with a
-   * single read. Other groups' blocks between them are read too, and discarded.
-   */
   async readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]> {
-    const near = nearbyExtents(locations.map(({ backendLocation }) => backendLocation as BlockExtent));
-    const [first, last] = [near[0], near.at(-1)];
-    if (first === undefined || last === undefined || first === last) return [];
-    const { segment, offset: from } = first;
-    const span: BlockExtent = { segment, offset: from, length: last.offset + last.length - from };
-    const bytes = await this.read({ backendLocation: span });
-    return near.map(({ offset, length }) => bytes.subarray(offset - from, offset - from + length));
+    const blocks: Buffer[] = [];
+    for (const { span, parts } of nearbyExtents(locations)) {
+      const bytes = await this.read(span);
+      for (const { offset, length } of parts)
+        blocks.push(bytes.subarray(offset - span.offset, offset - span.offset + length));
+    }
+    return blocks;
   }
 
   async flagDamaged(location: BlockLocation): Promise<void> {
-    const { segment } = location.backendLocation as BlockExtent;
+    const segment = location.container as Segment;
     // The last segment has no index file yet that could be flagged as suspect. Dropping its collected block
     // headers ensures that it gets none, even from an in-flight append, so the next open reads it in full and
     // finds the damage.
@@ -317,7 +314,7 @@ export class FilesBackend implements Backend {
       segment.hasOldZeros = found.end < size;
       segment.zeroedTo = size;
       segment.size = found.end;
-      const isIntact = found.strays.length === 0 && found.blocks.every(({ intact }) => intact);
+      const isIntact = found.strays.length === 0 && isAllIntact(found);
       // An index file would list all of the segment's blocks as intact. A segment with damaged bytes
       // therefore gets none (its headers are not kept), and is read in full on every open.
       segment.headers = isIntact ? headers : null;
@@ -326,9 +323,9 @@ export class FilesBackend implements Backend {
     segment.isIndexed = true;
     const { blocks, isSuspect } = index;
     if (!isFullScan && !isSuspect && (await this.#configurationsAreIntact(segment, blocks)))
-      return asIndexed(blocks);
+      return checkIndexed(blocks, null, this.#seed);
     const found = await checkIndexed(blocks, await SegmentBytes.open(file, size), this.#seed);
-    if (isSuspect && found.blocks.every(({ intact }) => intact)) this.#reverified.push(name);
+    if (isSuspect && isAllIntact(found)) this.#reverified.push(name);
     return found;
   }
 
@@ -336,10 +333,10 @@ export class FilesBackend implements Backend {
    * Whether the blocks that contain configuration entries are intact. They are checked during the scan
    * because opening a log reads them, and would fail on a damaged one before it could be repaired.
    */
-  async #configurationsAreIntact({ file }: Segment, blocks: readonly IndexedBlock[]): Promise<boolean> {
-    for (const { header, offset, length } of blocks) {
+  async #configurationsAreIntact({ file }: Segment, blocks: Iterable<StoredBlock>): Promise<boolean> {
+    for (const { header, location } of blocks) {
       if (!header.hasConfiguration) continue;
-      if (!bodyIsIntact(header, bufferOf(await file.read(offset, length)))) return false;
+      if (!bodyIsIntact(header, bufferOf(await file.read(location.offset, location.length)))) return false;
     }
     return true;
   }
@@ -408,18 +405,18 @@ export class FilesBackend implements Backend {
     }
   }
 
-  #recordScan(segment: Segment, found: SegmentScan, blocks: ScannedBlock[]): void {
+  #recordScan(segment: Segment, found: SegmentScan, blocks: PackedList<ScannedBlock>): void {
     segment.hasStrayDamage = found.strays.some(({ stray }) => stray === 'damaged');
     for (const block of found.blocks) {
       const { group, number } = block.intact ? block.header : block;
       segment.users.add(group, Math.max(number, segment.users.highest.get(group) ?? 0));
       if (!block.intact) {
-        blocks.push({ intact: false, group, number, torn: block.torn });
+        blocks.push(block);
         continue;
       }
-      const { header, offset, length } = block;
-      const extent: BlockExtent = { segment, offset, length };
-      blocks.push({ intact: true, header, location: { backendLocation: extent } });
+      const { header } = block;
+      const { offset, length } = block.location;
+      blocks.push({ intact: true, header, location: { container: segment, offset, length } });
       const from = Math.max(0, offset - header.commitOffset);
       this.#lastCommit = segment.isIndexed ? null : { segment, from, to: offset + length };
     }
@@ -473,11 +470,11 @@ function concatBlocks(blocks: readonly SealedBlock[]): Buffer {
 
 function recordAppended(segment: Segment, blocks: readonly SealedBlock[]): BlockLocation[] {
   return blocks.map(({ header, bytes }) => {
-    const extent: BlockExtent = { segment, offset: segment.size, length: bytes.length };
+    const location = { container: segment, offset: segment.size, length: bytes.length };
     segment.size += bytes.length;
     segment.users.add(header.group, header.number);
     segment.headers?.add(header, bytes);
-    return { backendLocation: extent };
+    return location;
   });
 }
 
@@ -501,19 +498,22 @@ async function closeSegment(segment: Segment): Promise<void> {
  * their last block.
  */
 function recordStrays({ blocks, strays }: SegmentScan, stray: StrayBytes): void {
-  const intactBlocks = blocks.filter((block) => block.intact);
-  let next = 0;
-  for (const { offset, stray: kind } of strays) {
-    for (; (intactBlocks[next]?.offset ?? Number.POSITIVE_INFINITY) < offset; next += 1) {
-      stray.addIntactBlock(intactBlocks[next]?.header.group ?? '');
+  const rest = strays.toReversed();
+  for (const block of blocks) {
+    if (!block.intact) continue;
+    for (
+      let next = rest.at(-1);
+      next !== undefined && next.offset <= block.location.offset;
+      next = rest.at(-1)
+    ) {
+      stray.addStray(next.stray);
+      rest.pop();
     }
-    stray.addStray(kind);
+    stray.addIntactBlock(block.header.group);
   }
-  for (const { header } of intactBlocks.slice(next)) stray.addIntactBlock(header.group);
+  for (const last of rest.reverse()) stray.addStray(last.stray);
 }
 
-interface BlockExtent {
-  readonly segment: Segment;
-  readonly offset: number;
-  readonly length: number;
+function isAllIntact({ blocks }: SegmentScan): boolean {
+  return blocks.filter(({ intact }) => !intact).next().done === true;
 }

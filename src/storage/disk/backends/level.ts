@@ -11,6 +11,7 @@ import { type BlockHeader, parseHeader } from '../format/block-header.ts';
 import { describeUnreadableDatabase } from '../recovery/scan-shard.ts';
 import type { StoragePlatform } from '../storage-platform.ts';
 import type { Backend, BlockLocation, Scan, ScannedBlock } from './backend.ts';
+import { scannedBlocks } from './block-rows.ts';
 import { StrayBytes } from './stray-bytes.ts';
 import { retryOnIoError, unreadableShard } from './unreadable.ts';
 
@@ -69,7 +70,7 @@ export class LevelBackend implements Backend {
       const name = basename(this.#directory);
       return unreadableShard(describeUnreadableDatabase(name, opened.error.message));
     }
-    const blocks: ScannedBlock[] = [];
+    const blocks = scannedBlocks();
     for await (const [key, value] of this.#database.iterator()) {
       const blockKey = parseKey(key);
       if (blockKey !== null) blocks.push(this.#checkBlock(blockKey, bufferOf(value)));
@@ -94,7 +95,7 @@ export class LevelBackend implements Backend {
     const locations: BlockLocation[] = [];
     const operations = blocks.map(({ header, bytes }) => {
       const key = makeKey(header.group, header.number);
-      locations.push({ backendLocation: header satisfies BlockKey });
+      locations.push({ container: header.group, offset: header.number, length: bytes.length });
       this.#bytesSinceCompaction += bytes.length;
       return { type: 'put', key, value: bytes } as const;
     });
@@ -105,18 +106,13 @@ export class LevelBackend implements Backend {
   }
 
   async read(location: BlockLocation): Promise<Buffer> {
-    const { group, number } = location.backendLocation as BlockKey;
-    const value = await this.#database.get(makeKey(group, number));
+    const value = await this.#database.get(keyAt(location));
     if (value === undefined) throw new BlockDamaged('the block is missing from the database');
     return bufferOf(value);
   }
 
   async readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]> {
-    const keys = locations.map(({ backendLocation }) => {
-      const { group, number } = backendLocation as BlockKey;
-      return makeKey(group, number);
-    });
-    return (await this.#database.getMany(keys)).map((value) => bufferOf(value ?? noBytes));
+    return (await this.#database.getMany(locations.map(keyAt))).map((value) => bufferOf(value ?? noBytes));
   }
 
   /**
@@ -210,17 +206,14 @@ export class LevelBackend implements Backend {
     return {
       intact: true,
       header: parsed.header,
-      location: { backendLocation: parsed.header satisfies BlockKey },
+      location: { container: group, offset: number, length: value.length },
     };
   }
 }
 
-/**
- * The fields of a block header that make up the block's database key. The header itself therefore serves as
- * the block's location; keeping a separate key per block would double the memory use.
- */
 type BlockKey = Pick<BlockHeader, 'group' | 'number'>;
 
+const keyAt = ({ container, offset }: BlockLocation): Uint8Array => makeKey(container as GroupId, offset);
 const noBytes = new Uint8Array(0);
 const deletion = (key: Uint8Array) => ({ type: 'del', key }) as const;
 

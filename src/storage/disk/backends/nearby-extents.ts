@@ -1,26 +1,32 @@
 import { sizes } from '../../../platform/sizes.ts';
+import type { BlockLocation } from './backend.ts';
 
-/** The byte range of a block within a segment file. */
-export interface FileExtent {
-  readonly segment: object;
-  readonly offset: number;
-  readonly length: number;
+/** One read, and the blocks that it fetches. */
+export interface CombinedRead {
+  readonly span: BlockLocation & { length: number };
+  readonly parts: BlockLocation[];
 }
 
 /**
- * Returns the longest prefix of the byte ranges that lie close enough together in one segment file to be
- * fetched with a single read.
+ * Combines blocks that follow each other closely in one segment file into single reads. A gap holds the blocks of
+ * other groups, which read them too. So a gap may be at most twice as long as the block after it, which keeps the
+ * work of a restart from growing with the number of groups.
  */
-export function nearbyExtents<Extent extends FileExtent>(extents: readonly Extent[]): Extent[] {
-  const [first] = extents;
-  if (first === undefined) return [];
-  let end = first.offset;
-  const isFar = ({ segment, offset, length }: Extent): boolean => {
-    const gap = offset - end;
-    end = offset + length;
-    if (segment !== first.segment || gap < 0 || gap > sizes.readGapBytesMax) return true;
-    return end - first.offset > sizes.readSpanBytesMax;
-  };
-  const far = extents.findIndex(isFar);
-  return far === -1 ? [...extents] : extents.slice(0, far);
+export function nearbyExtents(locations: readonly BlockLocation[]): CombinedRead[] {
+  const reads: CombinedRead[] = [];
+  for (const part of locations) {
+    const last = reads.at(-1);
+    if (last !== undefined && isNear(last.span, part)) {
+      last.span.length = part.offset + part.length - last.span.offset;
+      last.parts.push(part);
+    } else reads.push({ span: { ...part }, parts: [part] });
+  }
+  return reads;
+}
+
+function isNear(span: BlockLocation, { container, offset, length }: BlockLocation): boolean {
+  const gap = offset - span.offset - span.length;
+  if (container !== span.container || gap < 0 || gap > Math.min(2 * length, sizes.readGapBytesMax))
+    return false;
+  return span.length + gap + length <= sizes.readSpanBytesMax;
 }

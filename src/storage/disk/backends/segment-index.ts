@@ -5,8 +5,12 @@ import { sizes } from '../../../platform/sizes.ts';
 import { isIntactBlock } from '../format/block.ts';
 import { type BlockHeader, headerLength, parseHeader } from '../format/block-header.ts';
 import { readWholeFile } from '../format/record.ts';
+import type { StoredBlock } from '../log/stored-block.ts';
+import { PackedList } from '../packed-list.ts';
+import type { ScannedBlock } from './backend.ts';
+import { blockRow, scannedBlocks } from './block-rows.ts';
 import type { SegmentBytes } from './segment-bytes.ts';
-import type { SegmentBlock, SegmentScan } from './segment-scan.ts';
+import type { SegmentScan } from './segment-scan.ts';
 
 /**
  * The magic number of a segment's index file, `KIDX`. It is followed by the format version, a checksum of the
@@ -18,15 +22,8 @@ const CHECKSUM_AT = 8;
 const SIZE_AT = 12;
 const HEAD_BYTES = 20;
 
-/** A block's header and its byte range in the segment, as recorded in the segment's index. */
-export interface IndexedBlock {
-  readonly header: BlockHeader;
-  readonly offset: number;
-  readonly length: number;
-}
-
 export interface DecodedIndex {
-  readonly blocks: readonly IndexedBlock[];
+  readonly blocks: Iterable<StoredBlock>;
   /**
    * True if the segment file is now shorter than the length recorded in its index file, so it has lost data.
    */
@@ -62,13 +59,13 @@ export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): D
   const indexedSize = readIntegerLE(bytes, SIZE_AT);
   if (indexedSize < segmentSize) return null;
   if (crc32(bytes.subarray(SIZE_AT), seed) !== bytes.readUInt32LE(CHECKSUM_AT)) return null;
-  const blocks: IndexedBlock[] = [];
+  const blocks = new PackedList(blockRow);
   let offset = 0;
   for (let at = HEAD_BYTES; at < bytes.length; ) {
     const parsed = parseHeader(bytes.subarray(at), seed);
     if (!parsed.valid) return null;
     const length = parsed.length + parsed.header.bodyLength;
-    blocks.push({ header: parsed.header, offset, length });
+    blocks.push({ header: parsed.header, location: { container: null, offset, length } });
     at += parsed.length;
     offset += length;
   }
@@ -76,33 +73,28 @@ export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): D
 }
 
 /**
- * Returns the result that scanning a segment file would give, using only the list of blocks from its index
- * file. The segment is not read, so all blocks are assumed intact.
- */
-export function asIndexed(blocks: readonly IndexedBlock[]): SegmentScan {
-  return { blocks: blocks.map((block) => ({ intact: true, ...block })), strays: [], endsClean: true };
-}
-
-/**
  * Verifies each block of an indexed segment. The index identifies every block even if its bytes are
  * destroyed. The segment was fully synced before it was indexed, so a bad block is corrupt, never torn.
+ *
+ * @param bytes - null to trust the index, so that all blocks count as intact.
  */
 export async function checkIndexed(
-  blocks: readonly IndexedBlock[],
-  bytes: SegmentBytes,
+  blocks: Iterable<StoredBlock>,
+  bytes: SegmentBytes | null,
   seed: number,
 ): Promise<SegmentScan> {
-  const checked: SegmentBlock[] = [];
+  const checked = scannedBlocks();
   for (const block of blocks) {
-    const { header, offset, length } = block;
-    const found = bytes.cached(offset, length) ?? (await bytes.load(offset, length));
-    checked.push(isIntactBlock(block, found, seed) ? { intact: true, ...block } : asLost(header));
+    const { offset, length } = block.location;
+    const found = bytes && (bytes.cached(offset, length) ?? (await bytes.load(offset, length)));
+    const isIntact = found === null || isIntactBlock(block, found, seed);
+    checked.push(isIntact ? { intact: true, ...block } : asLost(block.header));
   }
   return { blocks: checked, strays: [], endsClean: true };
 }
 
 /** Describes a block that was once written completely, but is now corrupt or unreadable. */
-export function asLost({ group, number }: BlockHeader): Extract<SegmentBlock, { intact: false }> {
+export function asLost({ group, number }: BlockHeader): ScannedBlock {
   return { intact: false, group, number, torn: false };
 }
 
@@ -141,7 +133,7 @@ export const SEGMENT_NAME = /^\d{12}\.blocks$/;
 const INDEX_NAME = /^\d{12}\.(?:index|doubted)$/;
 
 export interface FoundIndex {
-  readonly blocks: readonly IndexedBlock[];
+  readonly blocks: Iterable<StoredBlock>;
   /**
    * True if a block of the segment was found damaged after this index file was written, or the segment has
    * shrunk. The index then still lists the blocks, but each must be verified.

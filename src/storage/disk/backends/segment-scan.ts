@@ -1,8 +1,10 @@
 import { sizes } from '../../../platform/sizes.ts';
-import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact } from '../format/block.ts';
 import { type BlockHeader, blockMagic, headerLengthMin, parseHeader } from '../format/block-header.ts';
+import type { PackedList } from '../packed-list.ts';
 import type { Stray } from '../recovery/recover.ts';
+import type { ScannedBlock } from './backend.ts';
+import { scannedBlocks } from './block-rows.ts';
 import type { SegmentBytes } from './segment-bytes.ts';
 
 /** The size of a sector, the unit that a disk writes atomically. */
@@ -16,7 +18,8 @@ const HEADER_BYTES_MAX = 1024 * 1024;
 
 /** The result of scanning one segment file. */
 export interface SegmentScan {
-  readonly blocks: readonly SegmentBlock[];
+  /** The locations of these blocks have no container yet. */
+  readonly blocks: PackedList<ScannedBlock>;
   /**
    * The byte ranges of the segment file that hold invalid data and belong to no identifiable log block, in
    * file order.
@@ -34,11 +37,6 @@ export interface ReadSegment extends SegmentScan {
    */
   readonly end: number;
 }
-
-export type SegmentBlock =
-  | { readonly intact: true; readonly header: BlockHeader; readonly offset: number; readonly length: number }
-  /** A block whose header is readable but whose body is not what was written. */
-  | { readonly intact: false; readonly group: GroupId; readonly number: number; readonly torn: boolean };
 
 /** A non-empty range of invalid bytes between intact blocks, or after the last one. */
 interface Gap {
@@ -70,7 +68,7 @@ export async function scanSegment(
   seed: number,
   onIntact: (header: BlockHeader, block: Buffer) => void = () => {},
 ): Promise<ReadSegment> {
-  const blocks: SegmentBlock[] = [];
+  const blocks = scannedBlocks();
   const gaps: Gap[] = [];
   let lastCommit = 0;
   let at = 0;
@@ -83,7 +81,11 @@ export async function scanSegment(
     if (parsed.valid && end <= bytes.size) {
       const block = bytes.cached(at, end - at) ?? (await bytes.load(at, end - at));
       if (bodyIsIntact(parsed.header, block)) {
-        blocks.push({ intact: true, header: parsed.header, offset: at, length: end - at });
+        blocks.push({
+          intact: true,
+          header: parsed.header,
+          location: { container: null, offset: at, length: end - at },
+        });
         onIntact(parsed.header, block);
         lastCommit = at - parsed.header.commitOffset;
         at = end;

@@ -172,8 +172,6 @@ export function parseHeader(bytes: Buffer, seed: number): ParsedHeader {
   const codec = codecNames[bytes.readUInt8(5)];
   if (codec === undefined) return invalid(`the block has unknown codec ${bytes.readUInt8(5)}`);
   const number = (position: number): number => readIntegerLE(bytes, 40 + 8 * position);
-  // Allocate the array at its exact length. V8 gives an array grown by `push` capacity for 17 elements, and
-  // an open log keeps the header of every block in memory.
   const runs = Array.from({ length: runCount }, (_, run): TermRun => {
     const at = headerLengthMin + run * RUN_BYTES;
     return { term: readIntegerLE(bytes, at), firstIndex: readIntegerLE(bytes, at + 8) };

@@ -184,23 +184,12 @@ function encodeBody(
   allocate: BlockAllocator = Buffer.allocUnsafe,
 ): EncodedBody {
   const payloads = entries.map(encodeEntryPayload);
-  const runs = fittedRunsOf(entries);
+  const runs = runsOf(entries);
   const start = headerLength(group, runs.length);
   const rawLength = bodyLengthOf(payloads);
   const bytes = allocate(start + rawLength);
   writeBody(bytes, start, entries, payloads);
   return { runs, rawLength, bytes, start };
-}
-
-/**
- * Returns the run-length encoded terms of the entries, in an array with no spare capacity, because an open
- * log keeps one such array per block in memory. Terms never decrease, so entries whose first and last terms
- * are equal form a single run.
- */
-function fittedRunsOf(entries: readonly Entry[]): TermRun[] {
-  const first = entries[0];
-  const isSingleRun = first !== undefined && first.term === entries.at(-1)?.term;
-  return isSingleRun ? [{ term: first.term, firstIndex: first.index }] : runsOf(entries).slice();
 }
 
 function toPackedBody(

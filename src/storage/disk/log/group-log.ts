@@ -92,8 +92,10 @@ export class GroupLog implements LogStorage {
   floor: LogFloor;
   nextNumber: number;
   durableNumber: number;
-  /** The blocks that turned out to be unreadable since the log was opened. */
-  readonly damaged = new Set<StoredBlock>();
+  /** The numbers of the blocks that turned out to be unreadable since the log was opened. */
+  readonly damaged = new Set<number>();
+  /** See `LogStorage.onTooLong`. */
+  tooLong: (() => void) | null = null;
   /** The error that failed this log but not the rest of the storage, or null if there is none. */
   #ownFailure: StorageFailed | null = null;
   #resolveFailed: (failure: StorageFailed) => void = () => {};
@@ -196,6 +198,10 @@ export class GroupLog implements LogStorage {
     if (this.#ownFailure === null) this.#shard.host.committedPositions.saveCommitted(this.group, position);
   }
 
+  onTooLong(listener: () => void): void {
+    this.tooLong = listener;
+  }
+
   repair(entries: readonly Entry[]): Promise<RecoveredLog | null> {
     if (this.#ownFailure !== null) return Promise.reject(this.#ownFailure);
     return this.track(this.#shard.submitRepair(this, entries));
@@ -235,10 +241,13 @@ export class GroupLog implements LogStorage {
   async read({ from, to, bytesMax }: { from: Index; to: Index; bytesMax: number }): Promise<Entry[]> {
     const entries: Entry[] = [];
     let bytes = 0;
-    let prefetched: ReadonlyMap<StoredBlock, Buffer> | null = null;
+    let prefetched: ReadonlyMap<number, Buffer> | null = null;
     for (let index = from; index <= to; ) {
       let block = this.#blockOf(index);
-      if (block !== null && (prefetched === null || (prefetched.size > 0 && !prefetched.has(block.block)))) {
+      if (
+        block !== null &&
+        (prefetched === null || (prefetched.size > 0 && !prefetched.has(block.block.header.number)))
+      ) {
         const range = { from: index, to, bytesMax: bytesMax - bytes };
         prefetched = await readAhead((at) => this.#blockOf(at), range, this.#shard.backend);
         // Find the block that holds entry `index` again: while blocks were being prefetched, the entry may
@@ -249,7 +258,7 @@ export class GroupLog implements LogStorage {
         if (entries.length > 0) return entries;
         throw this.failure ?? new EntriesGone(`group ${this.group} holds no durable entry ${index}`);
       }
-      const found = await this.#entriesOf(block, index, prefetched?.get(block.block));
+      const found = await this.#entriesOf(block, index, prefetched?.get(block.block.header.number));
       if (found === null) {
         if (entries.length > 0) return entries;
         // The block stopped holding entry `index` while it was being read. The entry may have been copied to
@@ -282,7 +291,7 @@ export class GroupLog implements LogStorage {
     // To test whether the block is still in use, pick the first of its entries that should still be in the
     // log: earlier ones may be compacted, and later ones truncated.
     const index = Math.min(Math.max(firstIndex, this.floor.index + 1), lastIndex);
-    if (this.#blockOf(index)?.block !== block) return this.failure === null;
+    if (this.#blockOf(index)?.block.header.number !== block.header.number) return this.failure === null;
     const { backend, host } = this.#shard;
     return this.#readUnlessRemoved(block, index, () => checkBlock(block, backend, host.seed)).then(
       () => true,
@@ -340,7 +349,7 @@ export class GroupLog implements LogStorage {
       if (this.#blockOf(index)?.block.header.number !== header.number) return null;
       const last = header.firstIndex + header.entryCount - 1;
       const what = `${this.label}: block ${header.number}, entries ${header.firstIndex} to ${last}, cannot be read`;
-      this.damaged.add(block);
+      this.damaged.add(header.number);
       throw this.fail(what, cause);
     }
   }

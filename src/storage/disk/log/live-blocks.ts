@@ -1,6 +1,7 @@
 import type { Index, Term, TermRun } from '../../../raft/log/entry.ts';
 import type { LogHole, LogPosition } from '../../contract.ts';
 import type { BlockHeader } from '../format/block-header.ts';
+import { PackedList, type RowFormat } from '../packed-list.ts';
 
 /** The header fields that determine which log entries a block provides. */
 export type ReplayedHeader = Pick<
@@ -53,7 +54,10 @@ export function lastBefore(gaps: readonly { readonly from: Index }[], end: { rea
  * the log, and so is everything before it in its epoch.
  */
 export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
-  #pieces: LiveBlock<B>[] = [];
+  readonly #format: RowFormat<LiveBlock<B>>;
+  #pieces: PackedList<LiveBlock<B>>;
+  /** The position at which `find` starts to search, since most reads are sequential. */
+  #nextPosition = 0;
   #epoch = 0;
   /**
    * The index and term, in order, of entries that are known to be in the log although no block holds them.
@@ -72,9 +76,26 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   #isUnanchored = false;
   #hasUncertainPieces = false;
 
-  /** @param committed - An entry that is certainly in the log, even if no block provides it. */
-  constructor(committed: LogPosition | null = null) {
+  /**
+   * @param committed - An entry that is certainly in the log, even if no block provides it.
+   * @param row - Packs the blocks of a log that stays in memory. By default they are kept as they are.
+   */
+  constructor(
+    committed: LogPosition | null = null,
+    row: RowFormat<B> = { width: 1, write: (block) => [block], read: (next) => next() },
+  ) {
     this.#committed = committed;
+    this.#format = {
+      width: 3 + row.width,
+      write: ({ firstIndex, lastIndex, epoch, block }) => [firstIndex, lastIndex, epoch, ...row.write(block)],
+      read: (next) => ({ firstIndex: next(), lastIndex: next(), epoch: next(), block: row.read(next) }),
+    };
+    this.#pieces = new PackedList(this.#format);
+  }
+
+  /** The number of pieces. */
+  get length(): number {
+    return this.#pieces.length;
   }
 
   /** Applies a normal block: truncates the log at the block's first index, then appends its entries. */
@@ -96,7 +117,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     const lastIndex = firstIndex + entryCount - 1;
     const from = this.#positionOf((piece) => piece.lastIndex >= firstIndex);
     const to = this.#positionOf((piece) => piece.firstIndex > lastIndex);
-    const [lowest, highest] = [this.#pieces[from], this.#pieces[to - 1]];
+    const [lowest, highest] = [this.#pieces.at(from), to === 0 ? undefined : this.#pieces.at(to - 1)];
     const replacement: LiveBlock<B>[] = [{ block, firstIndex, lastIndex, epoch: this.#epoch }];
     // Keep the parts of existing blocks that lie outside the repaired index range. Only the first and last
     // overlapping ones, which may be the same, can extend beyond it.
@@ -106,7 +127,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     if (highest !== undefined && highest.lastIndex > lastIndex) {
       replacement.push({ ...highest, firstIndex: lastIndex + 1 });
     }
-    this.#pieces.splice(from, to - from, ...replacement);
+    this.#pieces.replace(from, to, replacement);
     if (this.#hasUncertainPieces) this.#resolveUncertainPieces();
   }
 
@@ -115,15 +136,13 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     let hasTruncated = (this.#knownPositions.at(-1)?.index ?? 0) >= index;
     if (hasTruncated)
       this.#knownPositions = this.#knownPositions.filter((position) => position.index < index);
-    let last = this.#pieces.at(-1);
-    while (last !== undefined && last.firstIndex >= index) {
+    for (let last = this.#pieces.at(-1); last && last.lastIndex >= index; last = this.#pieces.at(-1)) {
       hasTruncated = true;
-      this.#pieces.pop();
-      last = this.#pieces.at(-1);
-    }
-    if (last !== undefined && last.lastIndex >= index) {
-      hasTruncated = true;
-      this.#pieces[this.#pieces.length - 1] = { ...last, lastIndex: index - 1 };
+      this.#pieces.replace(
+        this.length - 1,
+        this.length,
+        last.firstIndex < index ? [{ ...last, lastIndex: index - 1 }] : [],
+      );
     }
     return hasTruncated;
   }
@@ -152,9 +171,9 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
    * Removes a block that has become unreadable. Its entries count as missing, and the log still ends at
    * `end`.
    */
-  drop(block: B, end: LogPosition): void {
-    const isLast = this.#pieces.at(-1)?.block === block;
-    this.#pieces = this.#pieces.filter((piece) => piece.block !== block);
+  drop(number: number, end: LogPosition): void {
+    const isLast = this.#pieces.at(-1)?.block.header.number === number;
+    this.#keep(({ block }) => block.header.number !== number);
     if (isLast) this.notePosition(end);
   }
 
@@ -172,13 +191,14 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   find(index: Index): LiveBlock<B> | null {
     let low = 0;
     let high = this.#pieces.length - 1;
-    while (low <= high) {
-      const middle = (low + high) >> 1;
-      const piece = this.#pieces[middle];
-      if (piece === undefined) break;
+    for (let middle = Math.min(this.#nextPosition, high); low <= high; middle = (low + high) >> 1) {
+      const piece = this.#pieces.at(middle) as LiveBlock<B>;
       if (index < piece.firstIndex) high = middle - 1;
       else if (index > piece.lastIndex) low = middle + 1;
-      else return piece.epoch === this.#epoch ? piece : null;
+      else {
+        this.#nextPosition = middle + 1;
+        return piece.epoch === this.#epoch ? piece : null;
+      }
     }
     return null;
   }
@@ -195,8 +215,9 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   }
 
   /** Returns the parts of blocks whose entries are certainly in the log, in index order. */
-  held(): LiveBlock<B>[] {
-    return this.#pieces.filter(({ epoch }) => epoch === this.#epoch);
+  held(): Iterable<LiveBlock<B>> {
+    const current = this.#epoch;
+    return this.#pieces.filter(({ epoch }) => epoch === current);
   }
 
   /**
@@ -242,14 +263,14 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
    *   because a block that restored lost entries has a high number but low indexes.
    */
   dropThrough(floorIndex: Index, nextNumber: number): number {
-    this.#pieces = this.#pieces.filter(({ lastIndex }) => lastIndex > floorIndex);
+    this.#keep(({ lastIndex }) => lastIndex > floorIndex);
     let lowest = nextNumber;
     for (const { block } of this.#pieces) lowest = Math.min(lowest, block.header.number);
     return lowest;
   }
 
   clear(): void {
-    this.#pieces = [];
+    this.#pieces = new PackedList(this.#format);
     this.#knownPositions = [];
     this.#committed = null;
     this.#hasUncertainPieces = false;
@@ -267,13 +288,15 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     return [...this.#knownPositions.filter(isBefore), committed, ...this.#knownPositions.filter(isAfter)];
   }
 
-  /**
-   * Searches the list of block pieces (ranges of entries held by one block) for the first that satisfies
-   * `predicate`. Returns its array index, or the length of the list if there is none.
-   */
+  /** Returns the position of the first piece that satisfies `predicate`, or the number of pieces if none does. */
   #positionOf(predicate: (piece: LiveBlock<B>) => boolean): number {
-    const position = this.#pieces.findIndex(predicate);
-    return position === -1 ? this.#pieces.length : position;
+    let position = 0;
+    while (position < this.length && !predicate(this.#pieces.at(position) as LiveBlock<B>)) position += 1;
+    return position;
+  }
+
+  #keep(isKept: (piece: LiveBlock<B>) => boolean): void {
+    this.#pieces = new PackedList(this.#format, this.#pieces.filter(isKept));
   }
 
   /**
@@ -289,7 +312,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     let above: Term | null = null;
     this.#hasUncertainPieces = false;
     this.#isUnanchored = false;
-    for (const piece of this.#pieces.toReversed()) {
+    for (const piece of [...this.#pieces].reverse()) {
       while ((positions.at(-1)?.index ?? 0) >= piece.lastIndex) above = positions.pop()?.term ?? above;
       const upTo: Index | null = confirmedEpochs.has(piece.epoch)
         ? piece.lastIndex
@@ -304,7 +327,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
       settled.push({ ...piece, lastIndex: upTo, epoch: this.#epoch });
       above = termIn(piece, piece.firstIndex);
     }
-    this.#pieces = settled.reverse();
+    this.#pieces = new PackedList(this.#format, settled.reverse());
   }
 }
 

@@ -199,13 +199,10 @@ class LiveBytes {
 
   constructor(log: GroupLog) {
     this.log = log;
-    this.#blocks = log.blocks
-      .held()
-      .map(({ block: { header } }) => ({
-        number: header.number,
-        bytes: headerLength(header.group, header.runs.length) + header.bodyLength,
-      }))
-      .sort((a, b) => a.number - b.number);
+    this.#blocks = Array.from(log.blocks.held(), ({ block: { header } }) => ({
+      number: header.number,
+      bytes: headerLength(header.group, header.runs.length) + header.bodyLength,
+    })).sort((a, b) => a.number - b.number);
   }
 
   /**

@@ -63,8 +63,11 @@ async function bytesOf(
   throw new BlockDamaged('the block checksum does not match');
 }
 
+/** Bounds the heap that a read takes, since all groups of a host may replay their logs at once. */
+const READ_AHEAD_BLOCKS = 128;
+
 /**
- * Prefetches the blocks that hold entries `from` .. `to` with one read. A single sequential writer produces
+ * Prefetches the first blocks that hold entries `from` .. `to`, by number. A single sequential writer produces
  * one block per entry, and reading a million blocks one by one takes minutes. Errors are not reported here:
  * the caller reads any missing or corrupt block again individually, and gets the error then.
  *
@@ -74,16 +77,16 @@ export async function readAhead(
   find: (index: Index) => LiveBlock<StoredBlock> | null,
   { from, to, bytesMax }: { readonly from: Index; readonly to: Index; readonly bytesMax: number },
   backend: Pick<Backend, 'readTogether'>,
-): Promise<ReadonlyMap<StoredBlock, Buffer>> {
+): Promise<ReadonlyMap<number, Buffer>> {
   const blocks: StoredBlock[] = [];
   let bytes = 0;
   for (let piece = find(from); piece !== null; piece = find(piece.lastIndex + 1)) {
     bytes += piece.block.header.bodyLength;
     if (bytes > bytesMax) break;
     blocks.push(piece.block);
-    if (piece.lastIndex >= to) break;
+    if (piece.lastIndex >= to || blocks.length === READ_AHEAD_BLOCKS) break;
   }
   if (blocks.length < 2) return new Map();
   const found = await backend.readTogether(blocks.map(({ location }) => location)).catch(() => []);
-  return new Map(found.map((one, position) => [blocks[position] as StoredBlock, one]));
+  return new Map(found.map((one, position) => [(blocks[position] as StoredBlock).header.number, one]));
 }

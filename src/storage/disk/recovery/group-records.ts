@@ -1,6 +1,7 @@
 import type { Disk } from '../../../platform/disk.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Scan, ScannedBlock } from '../backends/backend.ts';
+import { scannedBlocks } from '../backends/block-rows.ts';
 import type { StrayBytes } from '../backends/stray-bytes.ts';
 import type { BlockHeader } from '../format/block-header.ts';
 import type { StoredBlock } from '../log/stored-block.ts';
@@ -8,6 +9,7 @@ import type { LogFileNames } from '../log-file-names.ts';
 import { type FloorRecord, readFloor } from '../metadata/floor-file.ts';
 import type { HardStateFiles } from '../metadata/hard-state-file.ts';
 import type { WatermarkFile } from '../metadata/watermark-file.ts';
+import type { PackedList } from '../packed-list.ts';
 import type { IntactBlock, Records } from './recover.ts';
 
 /** The directory and the open metadata files from which `readRecords` collects a group's on-disk state. */
@@ -48,7 +50,7 @@ export async function readRecords(
   const isLost = record !== 'damaged' && (record?.lowestNumber ?? 0) < mark.lowestNumber;
   const floor = isLost ? 'damaged' : record;
   const records: Records = {
-    blocks: found.of(group).map((block) => (block.intact ? toIntactBlock(block.header) : block)),
+    blocks: Array.from(found.of(group), (block) => (block.intact ? toIntactBlock(block.header) : block)),
     stray: found.stray.after(group),
     hardState: hardStates.find(group),
     markedNumber: mark.durableNumber,
@@ -83,7 +85,7 @@ function toIntactBlock(header: BlockHeader): IntactBlock {
 export class FoundBlocks {
   readonly stray: StrayBytes;
   readonly unreadable: string | null;
-  readonly #byGroup = new Map<GroupId, ScannedBlock[]>();
+  readonly #byGroup = new Map<GroupId, PackedList<ScannedBlock>>();
 
   constructor({ blocks, stray, unreadable }: Scan) {
     this.stray = stray;
@@ -91,7 +93,7 @@ export class FoundBlocks {
     for (const block of blocks) {
       const group = block.intact ? block.header.group : block.group;
       const others = this.#byGroup.get(group);
-      if (others === undefined) this.#byGroup.set(group, [block]);
+      if (others === undefined) this.#byGroup.set(group, scannedBlocks([block]));
       else others.push(block);
     }
   }
@@ -104,13 +106,13 @@ export class FoundBlocks {
     return this.#byGroup.size === 0 && this.stray.all === 'none';
   }
 
-  of(group: GroupId): readonly ScannedBlock[] {
-    return this.#byGroup.get(group) ?? [];
+  of(group: GroupId): PackedList<ScannedBlock> {
+    return this.#byGroup.get(group) ?? scannedBlocks();
   }
 
   /** Returns a group's intact blocks in number order. */
   intactOf(group: GroupId): StoredBlock[] {
-    return this.of(group)
+    return [...this.of(group)]
       .filter((block) => block.intact)
       .sort((a, b) => a.header.number - b.header.number);
   }
@@ -125,14 +127,15 @@ export class FoundBlocks {
   }
 
   /** Records that blocks which the scan found intact have been damaged since. */
-  markDamaged(group: GroupId, damaged: ReadonlySet<StoredBlock>): void {
-    const checked = this.of(group).map(
+  markDamaged(group: GroupId, damaged: ReadonlySet<number>): void {
+    const checked = Array.from(
+      this.of(group),
       (block): ScannedBlock =>
-        block.intact && damaged.has(block)
+        block.intact && damaged.has(block.header.number)
           ? { intact: false, group, number: block.header.number, torn: false }
           : block,
     );
-    this.#byGroup.set(group, checked);
+    this.#byGroup.set(group, scannedBlocks(checked));
   }
 
   release(group: GroupId): void {

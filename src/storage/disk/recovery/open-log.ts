@@ -1,6 +1,7 @@
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Configuration } from '../../../raft/membership/configuration.ts';
 import type { CoveredDamage, LogDamage, SnapshotMeta } from '../../contract.ts';
+import { blockRow } from '../backends/block-rows.ts';
 import { retryOnIoError } from '../backends/unreadable.ts';
 import { GroupLog } from '../log/group-log.ts';
 import { isHole, lastBefore } from '../log/live-blocks.ts';
@@ -35,8 +36,12 @@ export async function openGroupLog(
   { floor, lostFloor, covered }: LogClassification,
 ): Promise<GroupLog> {
   const { hardState, end, lastIndex, cutFrom, nextNumber, voidFrom } = verdict;
-  const live = found.liveOf(group, verdict.live);
-  const { blocks } = lostFloor === null ? replay(live, floor) : replay(live, lostFloor, floor);
+  const { blocks } = replay(
+    found.liveOf(group, verdict.live),
+    lostFloor ?? floor,
+    lostFloor && floor,
+    blockRow,
+  );
   blocks.cutFrom(cutFrom);
   const { index, term, configuration } = floor ?? emptyStart;
   const coveredDamage =
@@ -108,9 +113,9 @@ export async function reopenGroupLog(
     throw shard.host.failLog(`a configuration of group ${group} cannot be read`, cause, shard.backend);
   };
   // The blocks with configuration entries are read below, and one that is damaged must not fail every attempt.
-  const suspects = blocks
-    .held()
-    .filter(({ block }) => log.damaged.has(block) || block.header.hasConfiguration);
+  const suspects = [...blocks.held()].filter(
+    ({ block }) => log.damaged.has(block.header.number) || block.header.hasConfiguration,
+  );
   const unreadable = await unreadableAmong(
     shard,
     suspects.map(({ block }) => block),
@@ -118,7 +123,9 @@ export async function reopenGroupLog(
   if (log.hasLostTail) {
     // The damage is reported again, since no write has recorded it. An unreadable block adds to the lost tail.
     const { floor, damage } = log.recovered;
-    const first = suspects.find(({ block }) => unreadable.has(block))?.firstIndex ?? Number.POSITIVE_INFINITY;
+    const first =
+      suspects.find(({ block }) => unreadable.has(block.header.number))?.firstIndex ??
+      Number.POSITIVE_INFINITY;
     const lastIndex = Math.max(floor.index, Math.min(log.recovered.lastIndex, first - 1));
     const recovered = await recoveredLog(shard, blocks, { hardState, floor, lastIndex, damage }).catch(
       failed,
@@ -127,7 +134,7 @@ export async function reopenGroupLog(
     const cut = openRecord && { ...openRecord, cutFrom: lastIndex + 1 };
     return new GroupLog(shard, group, { ...common, openRecord: cut, recovered });
   }
-  for (const block of unreadable) blocks.drop(block, end);
+  for (const number of unreadable) blocks.drop(number, end);
   const isSnapshotLost = snapshot !== undefined && log.floor.index > (snapshot?.index ?? 0);
   if (isSnapshotLost) blocks.commit(log.floor);
   const covered = isSnapshotLost ? null : coveredOf(log, snapshot ?? null);
@@ -158,17 +165,14 @@ export async function reopenGroupLog(
   });
 }
 
-/** Returns those of the blocks that are corrupt or cannot be read. An I/O error is retried, since it may pass. */
-export async function unreadableAmong(
-  shard: Shard,
-  blocks: readonly StoredBlock[],
-): Promise<Set<StoredBlock>> {
-  const unreadable = new Set<StoredBlock>();
+/** Returns the numbers of the blocks that are corrupt or cannot be read. An I/O error is retried, since it may pass. */
+export async function unreadableAmong(shard: Shard, blocks: readonly StoredBlock[]): Promise<Set<number>> {
+  const unreadable = new Set<number>();
   for (const block of blocks) {
     const read = await retryOnIoError(() => checkBlock(block, shard.backend, shard.host.seed)).catch(
       () => ({}),
     );
-    if (!('value' in read)) unreadable.add(block);
+    if (!('value' in read)) unreadable.add(block.header.number);
   }
   return unreadable;
 }

@@ -2,6 +2,7 @@ import type { Index } from '../../../raft/log/entry.ts';
 import type { LogPosition } from '../../contract.ts';
 import type { LogEnd } from '../format/block-header.ts';
 import { type Gap, LiveBlocks, type ReplayedHeader } from '../log/live-blocks.ts';
+import type { RowFormat } from '../packed-list.ts';
 
 /** The log that results from replaying a sequence of blocks. */
 export interface Replay<B extends { readonly header: ReplayedHeader }> {
@@ -24,14 +25,16 @@ export interface Replay<B extends { readonly header: ReplayedHeader }> {
  *   where the log must now start. The floor still shows that its entry is committed and which blocks are
  *   live, so blocks are replayed against it as usual. Entries between `below` and the floor that no block
  *   provides are reported as gaps.
+ * @param row - See `LiveBlocks`.
  */
 export function replay<B extends { readonly header: ReplayedHeader }>(
   live: readonly B[],
   floor: LogPosition | null,
   below: LogPosition | null = null,
+  row?: RowFormat<B>,
 ): Replay<B> {
   const { index: floorIndex, term: floorTerm } = floor ?? { index: 0, term: 0 };
-  const blocks = new LiveBlocks<B>(below === null ? null : { index: floorIndex, term: floorTerm });
+  const blocks = new LiveBlocks<B>(below === null ? null : { index: floorIndex, term: floorTerm }, row);
   const atFloor = (number: number): LogEnd => ({ number, index: floorIndex, term: floorTerm });
   let end = atFloor(0);
   for (const [position, block] of live.entries()) {

@@ -43,7 +43,7 @@ export async function open(
 
 /** Summarizes each scanned block as its group and number, plus its kind of damage if any, in scan order. */
 export const found = ({ blocks }: Scan): string[] =>
-  blocks.map((b) =>
+  Array.from(blocks, (b) =>
     b.intact ? `${b.header.group}${b.header.number}` : `${b.group}${b.number} ${b.torn ? 'torn' : 'changed'}`,
   );
 

@@ -24,8 +24,8 @@ async function reopened(disk: MemoryDisk, isFullScan = false) {
   return { backend, scan, names: found(scan) };
 }
 
-const locationOf = (blocks: readonly ScannedBlock[], number: number): BlockLocation => {
-  const scanned = blocks.find((one) => one.intact && one.header.number === number);
+const locationOf = (blocks: Iterable<ScannedBlock>, number: number): BlockLocation => {
+  const scanned = [...blocks].find((one) => one.intact && one.header.number === number);
   if (scanned?.intact !== true) throw new Error(`block ${number} was not found`);
   return scanned.location;
 };

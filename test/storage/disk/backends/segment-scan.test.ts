@@ -38,7 +38,7 @@ describe('scanning a segment file through a small read buffer', () => {
     for (let length = 64 * KIB - 4; length < 64 * KIB + 4; length += 1) {
       const bytes = Buffer.concat([sized(1, length).fill(7, 0, 9), sized(2, 300)]);
       const { blocks } = await scan(bytes, 0);
-      expect(blocks, `${length} bytes`).toMatchObject([{ offset: length, length: 300 }]);
+      expect([...blocks], `${length} bytes`).toMatchObject([{ location: { offset: length, length: 300 } }]);
     }
   });
 });
@@ -51,7 +51,7 @@ describe('preallocated zeros at the end of a segment', () => {
   const complete = Buffer.concat([first, last, ahead]);
   const verdictOn = async (bytes: Buffer): Promise<string[]> => {
     const { blocks, strays } = await scan(bytes, 0);
-    const broken = blocks.flatMap((one) => (one.intact ? [] : one.torn ? 'torn' : 'damaged'));
+    const broken = [...blocks].flatMap((one) => (one.intact ? [] : one.torn ? 'torn' : 'damaged'));
     return [...broken, ...strays.map(({ stray }) => stray)];
   };
 
@@ -61,7 +61,12 @@ describe('preallocated zeros at the end of a segment', () => {
       endsClean: true,
       end: first.length + last.length,
     });
-    expect(await scan(ahead, 0)).toMatchObject({ blocks: [], strays: [], endsClean: true, end: 0 });
+    expect(await scan(ahead, 0)).toMatchObject({
+      blocks: { length: 0 },
+      strays: [],
+      endsClean: true,
+      end: 0,
+    });
   });
 
   it('do not change whether damage in the last block counts as a torn write or as corruption', async () => {
@@ -82,7 +87,10 @@ describe('preallocated zeros at the end of a segment', () => {
           complete.copy(bytes, sector * SECTOR, sector * SECTOR, (sector + 1) * SECTOR);
       }
       const { blocks } = await scan(bytes, 0);
-      expect(blocks[0], `sectors ${kept.toString(2)}`).toMatchObject({ intact: true, offset: 0 });
+      expect(blocks.at(0), `sectors ${kept.toString(2)}`).toMatchObject({
+        intact: true,
+        location: { offset: 0 },
+      });
       expect(await verdictOn(bytes), `sectors ${kept.toString(2)}`).toEqual(kept === 0 ? [] : ['torn']);
     }
   });

@@ -106,7 +106,7 @@ describe('a log with 200,000 zstd blocks', () => {
       rawLength: 0,
       bodyChecksum: 0,
     } as const;
-    const location = { backendLocation: null };
+    const location = { container: null, offset: 0, length: 0 };
     const blocks = Array.from({ length: 200_000 }, (_, at) => {
       return { intact: true, header: { ...header, number: 200_000 - at }, location } as const;
     });

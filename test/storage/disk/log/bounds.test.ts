@@ -68,7 +68,7 @@ describe.each(['files', 'level'] as const)(
               sizes.push({
                 ...(await sizeOf(disk)),
                 records: machine.recordsIn('/data/shard-0'),
-                blocks: log.blocks.held().length,
+                blocks: log.blocks.length,
                 runs: log.recovered.runs.length,
               });
             }

@@ -126,7 +126,7 @@ class Fixture {
     const seed = crc32(Buffer.from(this.instance.identity.incarnation, 'latin1'));
     const file = await this.disk.open(SEGMENT);
     const { blocks } = await scanSegment(await SegmentBytes.open(file, await file.size()), seed);
-    return blocks.flatMap((block) => {
+    return [...blocks].flatMap((block) => {
       if (!block.intact) return [];
       const { number, durableNumber, codec, entryCount } = block.header;
       return [{ number, durableNumber, codec, entryCount }];

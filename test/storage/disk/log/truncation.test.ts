@@ -18,7 +18,7 @@ it('a truncation at the first entry of a block releases that block', () => {
   const blocks = new LiveBlocks();
   for (const number of [1, 2]) blocks.add(block('a', number, text(10)));
   blocks.cutFrom(2);
-  expect(blocks.held().map((piece) => piece.block.header.number)).toEqual([1]);
+  expect(Array.from(blocks.held(), (piece) => piece.block.header.number)).toEqual([1]);
 });
 
 it('a truncation forgets the known terms of the lost entries that it removes', () => {
