@@ -84,6 +84,11 @@ export class Timeline {
    * time, so only the first is in progress.
    */
   readonly #changes: (() => void)[] = [];
+  /**
+   * The steps that wait for a leader, oldest first. Each function begins its step and removes itself, or does nothing if
+   * the leader is still missing.
+   */
+  readonly #awaitingLeader = new Set<() => void>();
   /** When each trigger event last happened, since the first step with `when` was scheduled. */
   readonly #happenedAtMs = new Map<TriggerName, number>();
   #hasTriggers = false;
@@ -372,24 +377,34 @@ export class Timeline {
 
   /**
    * Calls `resolve` to find a fault's target replicas, and passes them to `proceed`. If they depend on the
-   * leader and there is none, polls until one is elected, or calls `missed` after `remainingMs`.
+   * leader and there is none, polls until one is elected, or calls `missed` after `LEADER_TIMEOUT_MS`.
    */
   #whenResolved<Resolved>(
     resolve: () => Resolved | null,
     proceed: (resolved: Resolved) => void,
     missed: (why: string, withinMs: number) => void,
-    remainingMs = LEADER_TIMEOUT_MS,
   ): void {
-    const resolved = resolve();
-    if (resolved !== null) {
+    const tryToBegin = (): void => {
+      const resolved = resolve();
+      if (resolved === null) return;
+      this.#awaitingLeader.delete(tryToBegin);
       proceed(resolved);
-    } else if (remainingMs > 0) {
-      this.#options.schedule(POLL_INTERVAL_MS, 'waiting for a leader to strike', () =>
-        this.#whenResolved(resolve, proceed, missed, remainingMs - POLL_INTERVAL_MS),
-      );
-    } else {
-      missed(`was never injected: no leader was elected within ${LEADER_TIMEOUT_MS} ms`, LEADER_TIMEOUT_MS);
-    }
+    };
+    const poll = (remainingMs: number): void => {
+      // Try all waiting steps, because this one must not overtake an earlier one whose own poll comes later.
+      for (const waiting of this.#awaitingLeader) waiting();
+      if (!this.#awaitingLeader.has(tryToBegin)) return;
+      if (remainingMs > 0) {
+        this.#options.schedule(POLL_INTERVAL_MS, 'waiting for a leader to strike', () =>
+          poll(remainingMs - POLL_INTERVAL_MS),
+        );
+      } else {
+        this.#awaitingLeader.delete(tryToBegin);
+        missed(`was never injected: no leader was elected within ${LEADER_TIMEOUT_MS} ms`, LEADER_TIMEOUT_MS);
+      }
+    };
+    this.#awaitingLeader.add(tryToBegin);
+    poll(LEADER_TIMEOUT_MS);
   }
 
   #heal(injected: InjectedFault): void {
