@@ -58,4 +58,6 @@ export interface Targets {
    * scenario does not name them.
    */
   readonly from: readonly NodeId[] | null;
+  /** For a partition that lists its sides, the replicas of `on` on each side. */
+  readonly groups?: readonly (readonly NodeId[])[];
 }

@@ -12,7 +12,7 @@ import {
   injectUnmount,
   injectWipe,
 } from './process.ts';
-import { resolveSelector } from './selectors.ts';
+import { resolveDisjoint, resolveSelector } from './selectors.ts';
 import type { World } from './world.ts';
 
 /**
@@ -20,6 +20,10 @@ import type { World } from './world.ts';
  * refers to the leader and there is none.
  */
 export function resolveTargets(fault: InjectableFault, world: World, random: Random): Targets | null {
+  if (fault.kind === 'partition' && fault.shape === 'cut-off' && fault.groups !== undefined) {
+    const groups = resolveDisjoint(fault.groups, world, random);
+    return groups && { on: world.machineIds.filter((id) => groups.flat().includes(id)), from: null, groups };
+  }
   const on = resolveSelector(fault.on, world, random);
   if (on === null) return null;
   const others = 'from' in fault ? (fault.from ?? null) : null;

@@ -44,9 +44,9 @@ function watch(links: readonly Link[], world: World, effect: Effect): (() => boo
 function partitionByShape(fault: PartitionShape, targets: Targets, world: World, random: Random): Cut {
   switch (fault.shape) {
     case 'cut-off':
-      return fault.groups === undefined
+      return targets.groups === undefined
         ? cutOff(fault.direction, targets, world)
-        : split(fault.groups, world);
+        : split(targets.groups, world);
     case 'bridge':
       return bridge(targets.on, world, random);
     case 'ring':

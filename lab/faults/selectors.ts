@@ -1,9 +1,12 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { MembershipWish, Selector } from '../scenario/scenario.ts';
+import { itemsOf } from '../scenario/values/selectors.ts';
 import { randomChange } from './legal-change.ts';
 import { newMetadata } from './membership.ts';
 import type { ResolvedChange, World } from './world.ts';
+
+type Item = Exclude<Selector, { kind: 'list' }>;
 
 /**
  * Returns the ids that a scenario's selector (such as `leader` or `minority`) currently matches, in machine
@@ -11,32 +14,59 @@ import type { ResolvedChange, World } from './world.ts';
  * selectors choose among the current voters.
  */
 export function resolveSelector(selector: Selector, world: World, random: Random): NodeId[] | null {
-  const { replicas } = world;
-  switch (selector.kind) {
+  return resolveDisjoint([selector], world, random)?.[0] ?? null;
+}
+
+/**
+ * Resolves several selectors, such as the sides of a partition, so that no replica is selected twice. Ids and roles come
+ * first, so a random choice never takes a replica that another item needs.
+ */
+export function resolveDisjoint(
+  selectors: readonly Selector[],
+  world: World,
+  random: Random,
+): NodeId[][] | null {
+  const items = selectors.flatMap((selector, side) => itemsOf(selector).map((item) => ({ item, side })));
+  const sideOf = new Map<NodeId, number>();
+  for (const { item, side } of items.toSorted((a, b) => freedomOf(a.item) - freedomOf(b.item))) {
+    const candidates = candidatesOf(item, world)?.filter((id) => !sideOf.has(id));
+    if (candidates === undefined) return null;
+    for (const id of choose(countOf(item, world), candidates, random)) sideOf.set(id, side);
+  }
+  return selectors.map((_, side) => world.machineIds.filter((id) => sideOf.get(id) === side));
+}
+
+/** Ranks an item by its freedom of choice: none, among the followers, or among all voters. */
+function freedomOf(item: Item): number {
+  if (item.kind === 'followers') return item.count === 'all' ? 0 : 1;
+  return item.kind === 'minority' || item.kind === 'majority' || item.kind === 'random' ? 2 : 0;
+}
+
+/** Returns the replicas that an item selects from, or null if it refers to the leader and there is none. */
+function candidatesOf(item: Item, world: World): readonly NodeId[] | null {
+  switch (item.kind) {
     case 'ids':
-      return world.machineIds.filter((id) => selector.ids.includes(id));
-    case 'all':
-      return [...replicas];
+      return item.ids;
     case 'leader': {
-      const leader =
-        selector.group !== undefined && world.leaderOf ? world.leaderOf(selector.group) : world.leader();
+      const leader = item.group !== undefined && world.leaderOf ? world.leaderOf(item.group) : world.leader();
       return leader === null ? null : [leader];
     }
     case 'followers': {
       const leader = world.leader();
-      if (leader === null) return null;
-      const followers = replicas.filter((id) => id !== leader);
-      return selector.count === 'all' ? followers : choose(selector.count, followers, random);
+      return leader === null ? null : world.replicas.filter((id) => id !== leader);
     }
-    case 'minority':
-      return choose(Math.max(1, Math.ceil(replicas.length / 2) - 1), replicas, random);
-    case 'majority':
-      return choose(Math.floor(replicas.length / 2) + 1, replicas, random);
-    case 'random':
-      return choose(selector.count, replicas, random);
     case 'it':
       throw new RangeError("the selector 'it' is valid only in a fault that is triggered by an event");
+    default:
+      return world.replicas;
   }
+}
+
+/** Returns how many of its candidates an item selects, at most. */
+function countOf(item: Item, { replicas }: World): number {
+  if (item.kind === 'minority') return Math.max(1, Math.ceil(replicas.length / 2) - 1);
+  if (item.kind === 'majority') return Math.floor(replicas.length / 2) + 1;
+  return 'count' in item && item.count !== 'all' ? item.count : Number.POSITIVE_INFINITY;
 }
 
 /** Returns a uniformly random subset of `count` ids, in their original order. */

@@ -40,15 +40,14 @@ export function triggerOf(world: WorldObservation): TriggerName | null {
  * the replica where the trigger event occurred.
  */
 export function bindTriggerReplica<Any extends Fault>(fault: Any, it: NodeId): Any {
-  const bind = (selector: Selector | null | undefined): Selector | null | undefined =>
-    selector?.kind === 'it' ? { kind: 'ids', ids: [it] } : selector;
+  const bind = (selector: Selector): Selector => {
+    if (selector.kind === 'list') return { kind: 'list', items: selector.items.map(bind) };
+    return selector.kind === 'it' ? { kind: 'ids', ids: [it] } : selector;
+  };
   const bound = { ...fault };
-  for (const key of ['on', 'from', 'demote', 'remove', 'update']) {
-    if (key in fault) Reflect.set(bound, key, bind(selectorIn(fault, key)));
+  for (const key of ['on', 'from', 'demote', 'remove', 'update', 'groups']) {
+    const value = Reflect.get(fault, key) as Selector | Selector[] | null | undefined;
+    if (value != null) Reflect.set(bound, key, Array.isArray(value) ? value.map(bind) : bind(value));
   }
   return bound;
-}
-
-function selectorIn(fault: Fault, key: string): Selector | null | undefined {
-  return Reflect.get(fault, key) as Selector | null | undefined;
 }

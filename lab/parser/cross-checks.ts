@@ -1,10 +1,12 @@
 import { formatDuration } from '../../src/tooling/durations.ts';
+import { formatCounted } from '../../src/tooling/quantities.ts';
 import { features } from '../features/list.ts';
 import { checkLeases } from '../scenario/checks/lease-checks.ts';
 import { checkMembership, idsUpTo, rangeOf } from '../scenario/checks/membership-checks.ts';
 import type { Contradiction, PartialScenario, RepeatedStep } from '../scenario/checks/partial-scenario.ts';
 import { failsWrites, whyEndsByItself } from '../scenario/fault-traits.ts';
 import type { Expectations, PartitionShape, Selector, TimelineStep } from '../scenario/scenario.ts';
+import { itemsOf } from '../scenario/values/selectors.ts';
 import type { Path } from '../scenario/yaml-document.ts';
 
 /** Finds conflicts between settings that are each valid by themselves. */
@@ -158,8 +160,8 @@ function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): 
 function checkItSelector(faultPath: Path, { fault, when }: RepeatedStep): Contradiction[] {
   if (when !== undefined) return [];
   const keysUsingIt = (['on', 'from', 'demote', 'remove', 'update'] as const).filter((key) => {
-    const selector: unknown = Reflect.get(fault, key);
-    return typeof selector === 'object' && selector !== null && 'kind' in selector && selector.kind === 'it';
+    const selector: Selector | null | undefined = Reflect.get(fault, key);
+    return selector != null && itemsOf(selector).some(({ kind }) => kind === 'it');
   });
   const expected = 'a `when` in this step, or a selector other than `it`';
   return keysUsingIt.map((key) => ({ path: [...faultPath, key], expected }));
@@ -256,9 +258,28 @@ function validateSelectorSize(on: Selector, { replicas, machines }: ClusterSize)
         : `at most ${replicas - 1} follower${replicas === 2 ? '' : 's'}; ${cluster}, and one of them is the leader`;
     case 'random':
       return on.count <= replicas ? null : `at most ${replicas} at random; ${cluster}`;
+    case 'list':
+      return validateListSize(itemsOf(on), { replicas, machines });
     default:
       return null;
   }
+}
+
+/** Each random choice of a list needs voters that its other items have left. */
+function validateListSize(items: readonly Selector[], size: ClusterSize): string | null {
+  const [problem] = items.flatMap((item) => validateSelectorSize(item, size) ?? []);
+  if (problem !== undefined) return problem;
+  const { replicas } = size;
+  const followers = items.filter(({ kind }) => kind === 'followers');
+  if (maxSelected({ kind: 'list', items: followers }, replicas) >= replicas)
+    return `at most ${formatCounted(replicas - 1, 'follower')} in this list; one of the ${replicas} replicas is the leader`;
+  // An id, `it` or the leader of another group can coincide with another item, so it needs no voter of its own.
+  const distinct = items.filter((item) =>
+    item.kind === 'leader' ? item.group === undefined : item.kind !== 'ids' && item.kind !== 'it',
+  );
+  return maxSelected({ kind: 'list', items: distinct }, replicas) > replicas
+    ? `at most ${formatCounted(replicas, 'replica')} in this list, which is the size of the cluster`
+    : null;
 }
 
 /** Returns the largest number of replicas that the selector can select. */
@@ -279,6 +300,8 @@ function maxSelected(on: Selector, replicas: number): number {
       return on.count;
     case 'all':
       return replicas;
+    case 'list':
+      return on.items.reduce((sum, item) => sum + maxSelected(item, replicas), 0);
   }
 }
 

@@ -72,11 +72,11 @@ type PartitionSettings = z.output<typeof partitionSettings>;
 function partitionOfShorthand(target: z.output<typeof partitionTarget>): Fault {
   if (typeof target === 'string') return partitionOf({ shape: target });
   if (target.kind !== 'groups') return partitionOf({ on: target });
-  const { ids, groups } = target;
+  const { on, groups } = target;
   return {
     kind: 'partition',
     shape: 'cut-off',
-    on: { kind: 'ids', ids },
+    on,
     from: null,
     direction: 'both',
     groups,

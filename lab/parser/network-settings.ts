@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Fault, LinkSpec } from '../scenario/scenario.ts';
 import {
+  bandwidth,
   durationRange,
   expecting,
   keyword,
@@ -8,7 +9,6 @@ import {
   replicaIds,
   section,
   selector,
-  size,
 } from '../scenario/settings.ts';
 
 /** The settings that the fault `network` and the items of `network.links` share. */
@@ -21,7 +21,7 @@ const conditions = {
   latency: durationRange().optional().describe('The one-way latency, sampled for each message.'),
   loss: percentage().optional().describe('The percentage of messages that are dropped.'),
   duplicate: percentage().optional().describe('The percentage of messages that are duplicated.'),
-  bandwidth: size('1B').optional().describe('The bandwidth of each link, per second.'),
+  bandwidth: bandwidth().optional().describe('The bandwidth of each link, such as `100Mbps` or `2MiB/s`.'),
 };
 
 type Conditions = z.output<ReturnType<typeof section<typeof conditions>>>;

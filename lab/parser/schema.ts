@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import {
+  bandwidth,
   duration,
   durationRange,
   flag,
@@ -148,7 +149,9 @@ export const networkSettings = withFeatureSettings('network', {
   latency: durationRange().prefault('1ms..5ms').describe('The one-way latency, sampled for each message.'),
   loss: percentage().prefault('0%').describe('The percentage of messages that are dropped.'),
   duplicate: percentage().prefault('0%').describe('The percentage of messages that are duplicated.'),
-  bandwidth: size('1B').optional().describe('The bandwidth of each link, per second. Default: no limit.'),
+  bandwidth: bandwidth()
+    .optional()
+    .describe('The bandwidth of each link, such as `100Mbps` or `2MiB/s`. Default: no limit.'),
   links,
 });
 

@@ -422,8 +422,8 @@ export type PartitionShape =
       readonly on: Selector;
       readonly from: Selector | null;
       readonly direction: 'both' | 'outgoing' | 'incoming';
-      /** Divides `on` into groups that are also cut off from each other. */
-      readonly groups?: readonly (readonly NodeId[])[];
+      /** Divides `on` into groups that are also cut off from each other. No replica is in two of them. */
+      readonly groups?: readonly Selector[];
     }
   /**
    * The selected replica reaches all others, which are split into two halves that cannot reach each other.
@@ -520,6 +520,8 @@ export type Selector =
   | { readonly kind: 'random'; readonly count: number }
   /** The replica on which the event that triggered the fault (the timeline step's `when`) occurred. */
   | { readonly kind: 'it' }
+  /** The replicas of all `items`. A random choice is made among the replicas that no other item selects. */
+  | { readonly kind: 'list'; readonly items: readonly Selector[] }
   | { readonly kind: 'all' };
 
 /** The requirements that a run must meet in addition to safety. A null bound is not checked. */

@@ -11,6 +11,8 @@ import {
   parseOffset,
 } from '../../src/tooling/durations.ts';
 import type { Parsed } from '../../src/tooling/parsed.ts';
+import type { Selector } from './scenario.ts';
+import { bandwidthExpected, bandwidthPattern, parseBandwidth } from './values/bandwidths.ts';
 import { parsePercentage, percentageExpected, percentagePattern } from './values/percentages.ts';
 import {
   parsePartition,
@@ -18,6 +20,7 @@ import {
   parseReplicaId,
   parseReplicaIds,
   parseSelector,
+  parseSelectorList,
   partitionExpected,
   partitionShapes,
   replacementsExpected,
@@ -102,6 +105,11 @@ export function size(least = '0B') {
   });
 }
 
+/** The schema of a bandwidth, such as `100Mbps` or `2MiB`. The parsed value is in bytes per second. */
+export function bandwidth() {
+  return quantity(bandwidthExpected, bandwidthPattern, parseBandwidth);
+}
+
 /** The schema of a clock rate relative to true time. The parsed value is in thousandths. */
 export function rate() {
   const error = 'a clock rate from 0.1 to 10 with at most three decimals, such as 1.05';
@@ -141,40 +149,36 @@ export function replacements() {
     .meta({ minProperties: 1, propertyNames: { pattern: replicaIdPattern } });
 }
 
-export const selector = z
-  .union(
-    [
-      text(selectorExpected, parseSelector).meta({
-        pattern: selectorPattern,
-        examples: [...selectorWords, 'n1'],
-      }),
-      idList(selectorExpected).transform((ids) => ({ kind: 'ids' as const, ids })),
-    ],
-    { error: selectorExpected },
-  )
-  .meta({
-    id: 'selector',
-    description:
-      'Selects the replicas to inject a fault into. They are chosen when the fault starts, and listed in the results.',
-  });
+const selectorText = text(selectorExpected, parseSelector).meta({
+  pattern: selectorPattern,
+  examples: [...selectorWords, 'n1'],
+});
 
-/** The schema of one side of a partition (`[n1, n2]`), or of several (`[[n1, n2], [n3]]`). */
+const selectorList = z
+  .array(selectorText, { error: selectorExpected })
+  .transform((items, context) => unwrap(parseSelectorList(items), context))
+  .meta({ minItems: 1 });
+
+export const selector = z.union([selectorText, selectorList], { error: selectorExpected }).meta({
+  id: 'selector',
+  description:
+    'Selects the replicas to inject a fault into. They are chosen when the fault starts, and listed in the results.',
+});
+
+/** The schema of one side of a partition (`[n1, n2]`), or of several (`[[leader, one follower], [n3]]`). */
 const partitionSides = z
-  .array(
-    z.union([z.string().meta({ pattern: replicaIdPattern }), idList(selectorExpected)], {
-      error: 'a replica id such as n1',
-    }),
-    { error: selectorExpected },
-  )
-  .transform((items, context) => {
-    const ids = unwrap(parseReplicaIds(items.flat()), context);
-    const groups = items.filter((item) => typeof item !== 'string');
-    if (groups.length === 0) return { kind: 'ids' as const, ids };
-    if (groups.length < items.length)
-      context.addIssue({ code: 'custom', message: 'every side as a list, such as [[n1, n2], [n3]]' });
-    return { kind: 'groups' as const, ids, groups };
+  .array(z.union([selectorText, selectorList.transform((side) => ({ side }))], { error: selectorExpected }), {
+    error: selectorExpected,
   })
-  .meta({ minItems: 1, uniqueItems: true });
+  .transform((items, context) => {
+    const selectors = items.map((item): Selector => ('side' in item ? item.side : item));
+    const on = unwrap(parseSelectorList(selectors), context);
+    if (!items.some((item) => 'side' in item)) return on;
+    if (!items.every((item) => 'side' in item))
+      context.addIssue({ code: 'custom', message: 'every side as a list, such as [[n1, n2], [n3]]' });
+    return { kind: 'groups' as const, on, groups: selectors };
+  })
+  .meta({ minItems: 1 });
 
 /**
  * The schema of the short form of a partition fault: the replicas to cut off (`partition: leader`), or the

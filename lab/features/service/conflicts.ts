@@ -1,6 +1,7 @@
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
 import type { Fault } from '../../scenario/scenario.ts';
+import { groupsIn } from '../../scenario/values/selectors.ts';
 import { steps } from './settings.ts';
 
 type Paths = Contradiction['path'][];
@@ -34,7 +35,7 @@ export function findConflicts({
     keys.filter((key) => written[part][key] !== undefined).map((key) => [part, key]);
   const refuse = (expected: string, ...paths: Paths[]): Contradiction[] =>
     paths.flat().map((path) => ({ path, expected }));
-  const namedGroups = (fault: Fault): string[] => (isForProgram ? [] : groupsIn(fault));
+  const namedGroups = (fault: Fault): string[] => (isForProgram ? [] : groupsIn({ fault }));
   if (written.workload.service === undefined)
     return [
       ...refuse(
@@ -130,7 +131,3 @@ export function findConflicts({
     ),
   ];
 }
-
-/** Returns the groups that the selectors of a fault name. */
-const groupsIn = (fault: Fault): string[] =>
-  Object.values(fault).flatMap((value) => (value?.kind === 'leader' ? (value.group ?? []) : []));

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { MembershipWish, Selector } from '../scenario.ts';
+import { idsIn } from '../values/selectors.ts';
 import type { Path } from '../yaml-document.ts';
 import type { Contradiction, PartialScenario } from './partial-scenario.ts';
 
@@ -80,7 +81,7 @@ function membersAfter(change: MembershipWish, before: ReadonlySet<NodeId>): Read
 }
 
 function idsOf(selector: Selector | null): readonly NodeId[] {
-  return selector?.kind === 'ids' ? selector.ids : [];
+  return selector === null ? [] : idsIn(selector);
 }
 
 export function idsUpTo(count: number): NodeId[] {

@@ -1,7 +1,7 @@
 import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { expected, type Parsed, parsed } from '../../../src/tooling/parsed.ts';
-import type { Selector } from '../scenario.ts';
+import type { Selector, TimelineStep } from '../scenario.ts';
 
 export const selectorWords = [
   'leader',
@@ -18,7 +18,7 @@ export const selectorWords = [
 
 export const selectorExpected =
   'a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, ' +
-  'or replica ids such as n1 or [n1, n3]';
+  'a replica id such as n1, or a list such as [n1, n3] or [leader, one follower]';
 
 /** The syntax of a selector, for the JSON Schema. */
 export const selectorPattern =
@@ -57,6 +57,30 @@ export function parseSelector(text: string): Parsed<Selector> {
     return expected(`several ids as a list: [${words.split(/[ ,]+/).join(', ')}]`);
   }
   return expected(selectorExpected + spellingHint(words, selectorWords));
+}
+
+/**
+ * Combines the items of a list such as `[leader, one follower]`. A list of ids stays one selector of ids, and a list of one
+ * item is that item.
+ */
+export function parseSelectorList(items: readonly Selector[]): Parsed<Selector> {
+  const [first] = items;
+  if (first === undefined) return expected('at least one replica id, such as [n1]');
+  const ids = items.flatMap(idsIn);
+  const repeated = validateIds(ids, selectorExpected);
+  if (repeated !== null) return repeated;
+  if (items.every(({ kind }) => kind === 'ids')) return parsed({ kind: 'ids', ids });
+  return parsed(items.length === 1 ? first : { kind: 'list', items });
+}
+
+/** Returns the items of a list, also those of its nested lists, or else the selector itself. */
+export function itemsOf(selector: Selector): readonly Exclude<Selector, { kind: 'list' }>[] {
+  return selector.kind === 'list' ? selector.items.flatMap(itemsOf) : [selector];
+}
+
+/** Returns the ids that a selector names explicitly. */
+export function idsIn(selector: Selector): readonly NodeId[] {
+  return itemsOf(selector).flatMap((item) => (item.kind === 'ids' ? item.ids : []));
 }
 
 /** The name of a user's group keeps its case. */
@@ -112,4 +136,10 @@ function validateIds(ids: readonly string[], syntax: string): Parsed<never> | nu
     if (ids.indexOf(id) !== position) return expected(`each replica only once; ${id} appears twice`);
   }
   return null;
+}
+
+/** Returns the groups of a service that the selectors of a step name with `leader of`. */
+export function groupsIn({ fault }: Pick<TimelineStep, 'fault'>): string[] {
+  const items = Object.values(fault).flatMap((value) => (value?.kind === 'list' ? itemsOf(value) : [value]));
+  return items.flatMap((item) => (item?.kind === 'leader' ? (item.group ?? []) : []));
 }

@@ -2,6 +2,7 @@
 
 import { isPartialLoss } from '../../scenario/fault-traits.ts';
 import type { Expectations, Scenario, TimelineStep } from '../../scenario/scenario.ts';
+import { groupsIn } from '../../scenario/values/selectors.ts';
 
 export type SubjectKind = 'application' | 'state machine' | 'command';
 
@@ -77,11 +78,6 @@ export function expectationsIn(expect: Partial<Expectations>): string[] {
         .replace(/[A-Z]/g, '-$&')
         .toLowerCase(),
     );
-}
-
-/** Returns the groups of a service that a step names with `leader of`. */
-export function groupsIn({ fault }: TimelineStep): string[] {
-  return Object.values(fault).flatMap((value) => (value?.kind === 'leader' ? (value.group ?? []) : []));
 }
 
 function namesIn(step: TimelineStep): string[] {

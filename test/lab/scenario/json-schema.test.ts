@@ -87,7 +87,7 @@ describe('the JSON Schema of scenario files', () => {
       { duration: '30s', cluster: { replicas: 0 } },
       { duration: '30s', network: { loss: '0.05' } },
       timeline({ at: '5s', partition: 'leadr' }),
-      timeline({ at: '5s', partition: ['n1', 'leader'] }),
+      timeline({ at: '5s', partition: ['n1', 'ring'] }),
       timeline({ at: '5s', partition: { shape: 'star' } }),
       timeline({ at: '5s', disk: 'leader' }),
       timeline({ at: '5s', disk: { on: 'leader', full: 64 } }),

@@ -4,7 +4,7 @@ import { ScenarioError } from '../../../lab/scenario/problems.ts';
 
 const selectorExpected =
   'a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, ' +
-  'or replica ids such as n1 or [n1, n3]';
+  'a replica id such as n1, or a list such as [n1, n3] or [leader, one follower]';
 const durationExpected = 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m';
 const faultExpected =
   'exactly one fault: partition, network, disk, clock, crash, close, pause, suspend, wipe, unmount, state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory, hang, surge';
@@ -90,14 +90,14 @@ describe('a validation problem is reported with its position, what was found and
       '2:28: timeline[0].pause: found 2, expected a selector such as leader, or a mapping with `on`',
     ],
     [
-      'a role in a list of ids',
-      'duration: 5s\ntimeline: [{at: 1s, pause: [n1, leader]}]',
-      '2:28: timeline[0].pause: found [n1, leader], expected a list of replica ids such as [n1, n3]; "leader" is not a replica id',
+      'a role in a list of new members',
+      'duration: 5s\ntimeline: [{at: 1s, membership: {add: [n1, leader]}}]',
+      '2:39: timeline[0].membership.add: found [n1, leader], expected a list of replica ids such as [n1, n3]; "leader" is not a replica id',
     ],
     [
-      'a number in a list of ids',
+      'a number in a list of selectors',
       'duration: 5s\ntimeline: [{at: 1s, pause: [n1, 2]}]',
-      '2:33: timeline[0].pause[1]: found 2, expected a replica id such as n1',
+      '2:33: timeline[0].pause[1]: found 2, expected a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, a replica id such as n1, or a list such as [n1, n3] or [leader, one follower]',
     ],
     [
       'a session timeout below the minimum',
