@@ -23,6 +23,11 @@ describe('isDamagedDatabase', () => {
     ],
     ['a missing file under Wine', levelError('LEVEL_IO_ERROR', 'a.ldb: File not found.'), true],
     ['a truncated file on Windows', levelError('LEVEL_IO_ERROR', 'IO error: shard-0/000005.ldb'), true],
+    [
+      'EINVAL from a sync of the journal',
+      levelError('LEVEL_IO_ERROR', 'IO error: shard-0/000007.log: Invalid argument'),
+      false,
+    ],
     ['a full disk', full, false],
     ['a full disk, wrapped', wrapped(full), false],
     ['a lock held by another process', wrapped(levelError('LEVEL_LOCKED')), false],

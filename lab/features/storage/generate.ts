@@ -63,8 +63,8 @@ const failure = (random: SimulatedRandom, at: number, on: string): StepDocument 
 });
 
 /**
- * Most bytes of a small snapshot file are padding, so only many places of rot hit its content. The watermark never rots
- * together with the blocks, because it can be the only evidence of their loss (docs/internals/decisions/0005).
+ * Most bytes of a small snapshot file are padding, so only many places of rot hit its content. The watermark is lost
+ * only together with all blocks, because it can be the only evidence that some are (docs/internals/decisions/0005).
  */
 const damages: readonly (readonly Settings[])[] = [
   [{ rot: 'blocks', places: 1 }],
@@ -95,6 +95,14 @@ const damageBeforeRestart: Episode = (random, at) => [...damage(random, at), res
 const commonEpisodes: readonly Episode[] = [
   damageBeforeRestart,
   damageBeforeRestart,
+  (random, at) => [
+    { at, for: 100, fault: { crash: { on: VICTIM, power: random.chance(500) } } },
+    {
+      at: at + 1,
+      fault: { disk: { on: VICTIM, rot: 'mark', places: pick(random, ['all', 'missing-file']) } },
+    },
+    { at: at + 1, fault: { disk: { on: VICTIM, rot: 'blocks', places: 'all' } } },
+  ],
   // The recovery is interrupted too.
   (random, at) => [
     ...damageBeforeRestart(random, at),

@@ -1,6 +1,6 @@
 import { Histogram } from '../../metrics/histogram.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { isDamagedDatabase } from '../../platform/database.ts';
+import { isDamagedDatabase, mayBeFailedSync } from '../../platform/database.ts';
 import type { DirectoryLock } from '../../platform/disk.ts';
 import { sizes } from '../../platform/sizes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
@@ -36,6 +36,7 @@ import { WatermarkFile } from './metadata/watermark-file.ts';
 import { removeSnapshotFolder, removeUnfinishedSnapshots } from './own-files.ts';
 import { bytesIn, isQuarantineName, quarantinedFolders, STORAGE_QUARANTINE } from './quarantined-folders.ts';
 import { FoundLogs } from './recovery/found-logs.ts';
+import { isBlank } from './recovery/group-records.ts';
 import { reopenGroupLog } from './recovery/open-log.ts';
 import { type OpenedShard, openShard, shardName, shardNumberOf } from './recovery/open-shard.ts';
 import { refuseTooManyQuarantines } from './recovery/quarantine.ts';
@@ -325,16 +326,20 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    * and only an opening of the storage checks its files and replaces it.
    */
   failLog(what: string, cause: unknown, backend: Backend): StorageFailed {
-    const concernsOneLog = this.isShared && !isDamagedDatabase(cause);
-    return concernsOneLog ? this.#failureOf(what, cause) : this.fail(what, cause, backend);
+    if (!isDamagedDatabase(cause))
+      return this.isShared ? this.#failureOf(what, cause) : this.fail(what, cause);
+    this.#reportDamage(cause, backend);
+    return this.fail(what, cause);
   }
 
   /**
-   * The backend that stores a host's list of its groups. If its database is damaged, the next opening gives up the whole
-   * storage and ends all replicas, whose memory may hold the last copy. That damage thus counts as a loss of the directory.
+   * If the database with a host's list of its groups is damaged, the next opening gives up the whole storage and ends
+   * all replicas, whose memory may hold the last copy. That damage thus counts as a loss of the directory.
    */
-  get #registryBackend(): Backend | undefined {
-    return this.#shards[shardNumberOf(REGISTRY, this.#settings.shards)]?.shard.backend;
+  #reportDamage(cause: unknown, backend: Backend | undefined): void {
+    const registry = this.#shards[shardNumberOf(REGISTRY, this.#settings.shards)]?.shard.backend;
+    if (this.#failure === null && this.isShared && backend === registry)
+      this.#watch?.reportLoss(`its database was damaged: ${messageOf(cause)}`);
   }
 
   #failureOf(what: string, cause: unknown): StorageFailed {
@@ -348,8 +353,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    */
   fail(what: string, cause: unknown, backend?: Backend): StorageFailed {
     if (this.#failure === null) {
-      if (this.isShared && isDamagedDatabase(cause) && backend === this.#registryBackend)
-        this.#watch?.reportLoss(`its database was damaged: ${messageOf(cause)}`);
+      if (isDamagedDatabase(cause) && !mayBeFailedSync(cause)) this.#reportDamage(cause, backend);
       this.#failure = this.#failureOf(what, cause);
       for (const { shard } of this.#shards) shard.rejectQueued(this.#failure);
       if (this.#closing === null) this.#resolveFailed(this.#failure);
@@ -358,7 +362,14 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   async saveHardState(group: GroupId, hardState: HardState): Promise<void> {
-    await this.#files().hardStates.write(group, hardState);
+    const { hardStates, marks } = this.#files();
+    // Without this watermark, a crash before the first block would look like a loss. See `isBlank`.
+    if (hardStates.isEmpty) {
+      marks.set(group, {});
+      await marks.settle();
+      if (this.#failure !== null) throw this.#failure;
+    }
+    await hardStates.write(group, hardState);
   }
 
   async saveFloor(group: GroupId, floor: FloorRecord): Promise<void> {
@@ -484,6 +495,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       fileNames,
       hardStates: this.#hardStates,
       marks: this.#marks,
+      wasBlank: isBlank(this.#marks, this.#shards),
     };
     const logs = new FoundLogs(settings, { files, shards: this.#shards, hasHardState }, (group) =>
       this.#snapshotsOf(group),

@@ -13,7 +13,13 @@ import type { FloorRecord } from '../disk/metadata/floor-file.ts';
 import { HardStateFiles, hardStateNames } from '../disk/metadata/hard-state-file.ts';
 import { FORMAT_VERSION, type IdentityRecord, readIdentity, seedOf } from '../disk/metadata/identity-file.ts';
 import { WatermarkFile } from '../disk/metadata/watermark-file.ts';
-import { FoundBlocks, groupsIn, type RecordSources, readRecords } from '../disk/recovery/group-records.ts';
+import {
+  FoundBlocks,
+  groupsIn,
+  isBlank,
+  type RecordSources,
+  readRecords,
+} from '../disk/recovery/group-records.ts';
 import { shardNumberOf } from '../disk/recovery/open-shard.ts';
 import { type FoundHardState, type Records, recover, type Verdict } from '../disk/recovery/recover.ts';
 import {
@@ -139,12 +145,20 @@ export class StoppedDirectory {
       names,
       await this.#options.platform.disk.nameFolding?.(directory, 'identity'),
     );
-    this.#sources = { disk, directory, seed, fileNames, hardStates, marks };
     const { shards } = this.identity;
     for (let number = 0; number < shards; number += 1) {
       this.step({ doing: 'reading shards', done: number, all: shards });
       this.shards.push(await this.#readShard(number));
     }
+    this.#sources = {
+      disk,
+      directory,
+      seed,
+      fileNames,
+      hardStates,
+      marks,
+      wasBlank: isBlank(marks, this.shards),
+    };
   }
 
   /** The groups that have any data on disk, sorted. */

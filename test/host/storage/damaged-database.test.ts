@@ -44,13 +44,17 @@ async function hosts() {
     const refuse = () => Promise.reject(error);
     Object.assign(databases[`${id}/data/shard-${shardNumberOf(group, 2)}`], { get: refuse, getMany: refuse });
   };
+  /** Makes every write to a group's database fail until it is opened again. */
+  const failWrite = (id, group, error) => {
+    databases[`${id}/data/shard-${shardNumberOf(group, 2)}`].batch = () => Promise.reject(error);
+  };
   const ready = () =>
     world.until(() => Object.values(nodes).every((node) => node.status().notReady === null));
   for (const id of 'abc') await start(id);
   await ready();
   for (const group of [near, far]) await world.settle(nodes[`a${group}`].propose(7));
   await world.advance(200);
-  return { world, nodes, events, start, ready, breakReads };
+  return { world, nodes, events, start, ready, breakReads, failWrite };
 }
 
 describe('a damaged database', () => {
@@ -84,6 +88,28 @@ describe('a damaged database', () => {
     expect(Object.values(nodes).map((node) => node.status().directoryLost)).toEqual(Array(6).fill(true));
     expect(await backup()).toEqual(before);
   });
+});
+
+const invalidArgument = (file) =>
+  Object.assign(new Error(`IO error: shard-0/${file}: Invalid argument`), { code: 'LEVEL_IO_ERROR' });
+
+it.each(['000007.log', '000008.ldb'])(
+  'EINVAL from a sync of %s only makes the host reopen its storage',
+  async (file) => {
+    const { world, nodes, events, ready, failWrite } = await hosts();
+    failWrite('a', near, invalidArgument(file));
+    nodes[`a${near}`].propose(1).catch(() => {});
+    await world.advance(5000);
+    expect(events.sort()).toEqual([`a${far} failed`, `a${near} failed`].sort());
+    await ready();
+  },
+);
+
+it('EINVAL from a read of a table counts as damage', async () => {
+  const { world, events, breakReads } = await hosts();
+  breakReads('a', near, invalidArgument('000005.ldb'));
+  await world.advance(5000);
+  expect(events.filter((event) => event.endsWith('quarantined'))).toHaveLength(2);
 });
 
 it("an I/O error of a database leaves the other shard's group alone, and is retried without limit", async () => {

@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
 import type { AbstractBatchOptions } from 'abstract-level';
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
-import type { Database, OpenDatabase } from '../../../platform/database.ts';
+import { type Database, mayBeFailedSync, type OpenDatabase } from '../../../platform/database.ts';
 import { type Disk, nullWhenMissing } from '../../../platform/disk.ts';
 import { sizes } from '../../../platform/sizes.ts';
 import type { GroupId } from '../../../raft/identity.ts';
@@ -65,7 +65,10 @@ export class LevelBackend implements Backend {
   }
 
   async scan(): Promise<Scan> {
-    const opened = await retryOnIoError(() => this.#database.open());
+    const open = (): Promise<void> => this.#database.open();
+    const opened = await retryOnIoError(() =>
+      open().catch((error) => (mayBeFailedSync(error) ? open() : Promise.reject(error))),
+    );
     if ('error' in opened) {
       const name = basename(this.#directory);
       return unreadableShard(describeUnreadableDatabase(name, opened.error.message));

@@ -20,6 +20,8 @@ export interface RecordSources {
   readonly fileNames: LogFileNames;
   readonly hardStates: HardStateFiles;
   readonly marks: WatermarkFile;
+  /** See `isBlank`. */
+  readonly wasBlank: boolean;
 }
 
 /**
@@ -35,12 +37,20 @@ export function groupsIn(
 }
 
 /**
+ * Whether a storage has neither a block nor a watermark. It syncs a watermark before its first hard state, so a blank
+ * storage with a term has lost data. One log without both shows nothing, because its group may only have voted.
+ */
+export function isBlank(marks: WatermarkFile, shards: readonly { readonly found: FoundBlocks }[]): boolean {
+  return marks.groups.length === 0 && shards.every(({ found }) => found.groups.length === 0);
+}
+
+/**
  * Collects one group's on-disk state as input for `recover`. Also returns the floor (compaction point), which
  * is null if it is absent or damaged.
  */
 export async function readRecords(
   group: GroupId,
-  { disk, directory, seed, fileNames, hardStates, marks }: RecordSources,
+  { disk, directory, seed, fileNames, hardStates, marks, wasBlank }: RecordSources,
   found: FoundBlocks,
 ): Promise<{ readonly records: Records; readonly floor: FloorRecord | null }> {
   const mark = marks.find(group);
@@ -49,11 +59,14 @@ export async function readRecords(
   // compaction point (floor) file, the floor file is lost or stale.
   const isLost = record !== 'damaged' && (record?.lowestNumber ?? 0) < mark.lowestNumber;
   const floor = isLost ? 'damaged' : record;
+  const hardState = hardStates.find(group);
+  const isEmptied = wasBlank && hardState.kind === 'found' && hardState.hardState.term > 0;
+  const firstNumber = floor === null || floor === 'damaged' ? 1 : floor.lowestNumber;
   const records: Records = {
     blocks: Array.from(found.of(group), (block) => (block.intact ? toIntactBlock(block.header) : block)),
     stray: found.stray.after(group),
-    hardState: hardStates.find(group),
-    markedNumber: mark.durableNumber,
+    hardState,
+    markedNumber: isEmptied ? firstNumber : mark.durableNumber,
     floor,
   };
   return { records, floor: floor === 'damaged' ? null : floor };
