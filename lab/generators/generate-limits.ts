@@ -17,6 +17,7 @@ const smallValues: Readonly<Record<string, readonly (number | string)[]>> = {
   'limits.uncommitted': ['256B', '1KiB'],
   'limits.apply': ['1B', '200B'],
   'limits.pending-requests': [2, 4],
+  'limits.request-weight': ['12KiB', '20KiB'],
   'sessions.timeout': ['1s'],
   'sessions.result-bytes': ['1B', '64B'],
   'snapshots.bytes-per-second': [2_000, 10_000],

@@ -129,6 +129,11 @@ export const clusterSettings = withFeatureSettings('cluster', {
     'pending-requests': integer(1, 10_000_000)
       .default(65_536)
       .describe('The maximum number of pending requests on one replica.'),
+    'request-weight': size('1B')
+      .optional()
+      .describe(
+        'The option `requestWeightMax`. Every second simulated replica gets twice as much, so that a leader refuses what its follower has taken.',
+      ),
   })
     .transform((limits) => ({
       messageBytes: limits.message,
@@ -139,6 +144,7 @@ export const clusterSettings = withFeatureSettings('cluster', {
       cacheBytes: limits.cache,
       applyBytes: limits.apply,
       pendingRequests: limits['pending-requests'],
+      ...(limits['request-weight'] !== undefined && { requestWeight: limits['request-weight'] }),
     }))
     .prefault({})
     .describe("The limits on a replica's memory use."),

@@ -112,6 +112,7 @@ export interface LimitSpec {
   readonly cacheBytes: number;
   readonly applyBytes: number;
   readonly pendingRequests: number;
+  readonly requestWeight?: number;
 }
 
 export interface SnapshotSpec {

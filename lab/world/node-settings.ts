@@ -12,9 +12,11 @@ import type { ClusterSpec } from '../scenario/scenario.ts';
 export function nodeSettings(
   { snapshots, sessions, limits, options, hooks, ...cluster }: ClusterSpec,
   ownRaftOptions: Partial<RaftOptions> = {},
+  position = 0,
 ): Pick<
   RaftNodeOptions<unknown, unknown, unknown, unknown>,
   | 'pendingRequestsMax'
+  | 'requestWeightMax'
   | 'snapshots'
   | 'sessionsMax'
   | 'sessionTimeoutMs'
@@ -28,6 +30,7 @@ export function nodeSettings(
     ...options?.node,
     ...(hooks && { versionActivation: hooks.activation, isolateDiverged: hooks.isolate }),
     pendingRequestsMax: limits.pendingRequests,
+    requestWeightMax: limits.requestWeight && limits.requestWeight * (1 + (position % 2)),
     snapshots:
       bytes !== undefined
         ? scalingSnapshotPolicy({ bytes, keepEntries: snapshots.keepEntries })

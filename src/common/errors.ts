@@ -118,7 +118,7 @@ export class CommandRefused extends KontikiError {
  * leaves no idempotency record, so a later attempt with the same key can succeed. Only the methods of `bind` throw it.
  */
 export class CommandFailed extends ErrorWithReason<
-  'handler-failed' | 'unknown-command' | 'short-of-memory' | 'outdated-caller'
+  'handler-failed' | 'unknown-command' | 'short-of-memory' | 'too-large' | 'outdated-caller'
 > {
   readonly code = 'KONTIKI_COMMAND_FAILED';
   readonly outcomeKnown = true;
@@ -140,7 +140,7 @@ export type OverloadReason =
   | 'pending-requests'
   /** The total size of the commands proposed in one event-loop turn exceeds `raft.uncommittedBytesMax`. */
   | 'queued-bytes'
-  /** The decoded request does not fit into a member's heap beside what that holds now. */
+  /** The queries that a member runs would together weigh more than `requestWeightMax`. */
   | 'short-of-memory'
   /** The session already has as many unanswered commands as the `sessionWindow` option allows. */
   | 'session-window'

@@ -48,19 +48,7 @@ export const SMALL_CLAIMS_SHARE = 0.05;
 /** The share that a heap can bear for the time of one migration. */
 export const PEAK_SHARE = 0.95;
 
-// Decoded requests (`RequestHeap`). These are shares of the whole heap.
+// Requests (`WeightLimit`).
 
-/** A request may fill the heap up to this share for the moment in which it is decoded. */
-export const REQUEST_PEAK_SHARE = 0.95;
-/** Queries that wait may fill the heap up to this share. V8 gives up after a few collections in a row of a fuller one. */
-export const KEPT_REQUESTS_SHARE = 0.75;
-/** A request that takes at most this share always has room, in the rest of the heap. */
-export const MINOR_REQUEST_SHARE = 0.02;
-/** The live memory of a member that has no state and no load. */
-export const EMPTY_MEMBER_BYTES = 12 * 2 ** 20;
-/** A request of at most this encoded size is not checked. Ordinary data then decodes to 250 KiB at most, and any to 16 MiB. */
-export const SMALL_REQUEST_BYTES = 4096;
-/** A leader asks for its followers' heaps only for a decoded command or row of at least this size. Every heap has room for less. */
-export const ASK_MEMBERS_FROM_BYTES = 16 * 2 ** 20;
-/** While a leader stores a row, it holds the input, its copy, and the new and the old row for the indexes. */
-export const ROW_COPIES = 4;
+/** A request may weigh this share of the whole heap. A weight has a margin, which covers the copies that a call needs. */
+export const REQUEST_SHARE = 0.25;

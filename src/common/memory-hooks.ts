@@ -1,22 +1,10 @@
 // The contract between the node and a state machine that keeps its state in memory. It is not public: only
 // `coordination()` and definitions have it.
 import type { HeapUsage } from '../platform/heap.ts';
-import type { DecodedSize } from './codec/decoded-size.ts';
 import { BASE_BYTES, FULL_SHARE, RESERVED_SHARE_MAX, STATE_SHARE } from './memory-factors.ts';
 
 /** The key of the `MemoryHooks` among a state machine's hooks. */
 export const memoryHooks: unique symbol = Symbol.for('kontiki.memory');
-
-/** The key of the `RequestHooks` among a state machine's hooks. `sqlDatabase` has them too. */
-export const requestHooks: unique symbol = Symbol.for('kontiki.requests');
-
-/** Helps a node to refuse the requests that do not fit into a heap. */
-export interface RequestHooks {
-  /** Returns the heap that a replica needs beside a decoded command while it applies it. Default: none. */
-  appliedBytes?(size: DecodedSize): number;
-  /** Like `appliedBytes`, for a query. */
-  answeredBytes?(size: DecodedSize): number;
-}
 
 export interface MemoryHooks {
   /** Estimates the memory that the state takes, in bytes. It is about the same on all members. */
@@ -31,6 +19,8 @@ export interface MemoryHooks {
   capacity(heap?: HeapUsage): number;
   /** Whether a command, which may be malformed, must be refused while a member is short of memory. */
   grows?(command: unknown): boolean;
+  /** Returns the encoded values in a command that only their readers decode. Each must be within the weight limit. */
+  valuesIn?(command: unknown): Uint8Array[];
   /** What messages call the state. Default: the store. */
   readonly noun?: string;
   /** Says what takes the most, what happens during a shortage, and what to delete. The default is the text for a store of keys. */

@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { shallowCopyOf } from './codec/index-keys.ts';
 
 /**
  * Returns a deep copy of plain objects, arrays, maps, sets, dates and bytes. It keeps cycles and shared parts. Any other object,
@@ -31,10 +32,10 @@ function readableCopy(value: object): object {
 /** Returns the object itself if it is not plain. The copy of a map or a set is still empty. */
 function shallowCopy(value: object): object {
   const prototype: object | null = Object.getPrototypeOf(value);
-  if (prototype === null) return Object.assign(Object.create(null), value);
+  if (prototype === null) return Object.setPrototypeOf(shallowCopyOf(value), null);
   switch (ownClassOf(prototype)) {
     case 'Object':
-      return { ...value };
+      return shallowCopyOf(value);
     case 'Array':
       return Array.isArray(value) ? value.slice() : value;
     case 'Map':

@@ -1,6 +1,9 @@
 // Turns a caller's input into the call that travels (envelope.ts), and chooses its format.
+
 import { isDeepStrictEqual } from 'node:util';
+import { weightOfData } from '../common/codec/weight.ts';
 import { CommandRefused } from '../common/errors.ts';
+import { weightLimits } from '../common/requests/weight-limit.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { asData, copyData, copyForSchema } from './data.ts';
 import {
@@ -57,7 +60,18 @@ export class CallSender {
 
   /** @throws CommandRefused if the input or the key is invalid. */
   callOf(name: string, given: unknown, key?: string): Call {
+    this.#checkWeight(name, given);
     return callOf(this.#plan, name, given, key, askedFormats.get(this.#target));
+  }
+
+  /** A call copies its input, so a member refuses one of its own that is too heavy before that. */
+  #checkWeight(name: string, input: unknown): void {
+    const limit = weightLimits.get(this.#target);
+    if (limit === undefined || typeof input !== 'object') return;
+    const kind = this.#plan.commands.has(name) ? 'command' : 'query';
+    const max = limit.maxOf(kind);
+    const weight = weightOfData(input, max);
+    if (weight > max) throw limit.refusalOf(kind, weight, `the ${kind} weighs at least`);
   }
 
   /** Returns the next attempt if the refusal concerns only the format of the call, and otherwise null. */

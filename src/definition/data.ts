@@ -1,8 +1,10 @@
 // Decides what a defined state machine accepts as data. The rule is part of the format, because it refuses
 // commands. It accepts only what the default codec carries unchanged, so a node and a client in another
 // process get equal results.
+
 import { types } from 'node:util';
 import { isFakeDatePrototype } from '../common/codec/fake-date.ts';
+import { prepareForKey } from '../common/codec/index-keys.ts';
 import { losesMark } from '../common/codec/value-packer.ts';
 import { fieldOf, invalidValue } from './refusals.ts';
 
@@ -132,8 +134,8 @@ function isRoot(prototype: object): boolean {
 }
 
 function copyArray(items: readonly unknown[], depth: number, keeps: Kept): unknown[] {
-  // An array that grows from nothing gets room for 17 items.
-  const copied = new Array<unknown>(Math.min(items.length, 16));
+  // An array that grows has room to spare. A sparse one of any length must not get that room before its first hole is found.
+  const copied = new Array<unknown>(keeps !== 'none' && items.length - 1 in items ? items.length : 0);
   let at = 0;
   try {
     for (; at < items.length; at += 1) {
@@ -152,6 +154,7 @@ function copyArray(items: readonly unknown[], depth: number, keeps: Kept): unkno
 function copyFields(fields: Readonly<Record<string, unknown>>, depth: number, keeps: Kept): object {
   const copied: Record<string, unknown> = {};
   let name = '';
+  let takesAnyKey = false;
   try {
     for (name of Object.keys(fields)) {
       const field = fields[name];
@@ -159,7 +162,9 @@ function copyFields(fields: Readonly<Record<string, unknown>>, depth: number, ke
       if (name === '__proto__' || !isPlainText(name))
         throw new NotData('is not allowed as the name of a field');
       const part = copy(field, depth + 1, keeps);
-      if (keeps !== 'none') copied[name] = part;
+      if (keeps === 'none') continue;
+      if (!takesAnyKey) takesAnyKey = prepareForKey(copied, name);
+      copied[name] = part;
     }
   } catch (error) {
     if (error instanceof NotData) error.path.unshift(name);

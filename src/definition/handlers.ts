@@ -19,6 +19,7 @@ import type { Handler, Plan } from './plan.ts';
 import { malformedCall, unknownQuery } from './refusals.ts';
 import { Slips } from './slips.ts';
 import { Database } from './tables/database.ts';
+import { TooHeavy } from './tables/row-limits.ts';
 
 /** The error for a handler that has thrown anything but a refusal. The mode decides what follows from it. */
 export class HandlerThrew extends Error {}
@@ -210,5 +211,6 @@ function portable({ message, details }: CommandRefused): CommandRefused {
 
 function failureOf(kind: 'command' | 'timer' | 'schema of', name: string, cause: unknown): Error {
   if (isInstance(cause, CommandRefused)) return portable(cause);
+  if (isInstance(cause, TooHeavy)) return cause;
   return new HandlerThrew(`the ${kind} ${name} threw: ${messageOf(cause)}`, { cause });
 }

@@ -1,5 +1,4 @@
 import { InvalidOptions } from '../common/errors.ts';
-import { type RequestHooks, requestHooks } from '../common/memory-hooks.ts';
 import { type DefinedHooks, definedKey, type MemoryPart, withRemedy } from '../node/base/defined-hooks.ts';
 import type { EvaluationHooks } from '../node/base/evaluation.ts';
 import {
@@ -40,14 +39,6 @@ export interface MachineInternals extends DefinedHooks {
 type Mode = ReplayedCommands | LoggedWrites;
 /** Only the manifest of `LoggedWrites` is stored with an index. See `EvaluationHooks.changeoverIndex`. */
 type ManifestRow = readonly [manifest: string, changeoverIndex?: Index];
-
-/**
- * With `replicate: 'commands'`, a replica cannot refuse a row for its heap. So a command needs room for the copies of a row that
- * holds its sparse objects: one to store it, and two for the indexes of the new row and of the old one.
- */
-const DEFINED_REQUESTS: RequestHooks = {
-  appliedBytes: ({ sparseBytes }) => 3 * sparseBytes,
-};
 
 const CODECS = ['codec', 'resultCodec', 'queryCodec', 'answerCodec'];
 const FOREIGN_LOG = 'the log was not written for a state machine from defineStateMachine';
@@ -93,7 +84,6 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       digest: () => digestOf(database),
       migrate: (migration) => this.#migrate(migration),
       tryMigrate: (migration) => this.#migrate({ ...migration, isTrial: true }),
-      ...{ [requestHooks]: DEFINED_REQUESTS },
       [definedKey]: {
         plan,
         database,
@@ -178,8 +168,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       limitMigrations(bytesMax) {
         writes.migrations.bytesMax = bytesMax;
       },
-      limitRows: (heapMax) => {
-        this.#database.rowHeapMax = heapMax;
+      limitWeights: (limit) => {
+        this.#database.shared.weights = limit;
       },
       watchDelays(hasDelay) {
         writes.migrations.hasDelay = hasDelay;

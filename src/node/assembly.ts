@@ -1,7 +1,7 @@
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { logCodec, userCodec } from '../common/codec/command-codec.ts';
-import { type RequestHooks, requestHooks } from '../common/memory-hooks.ts';
 import { copyPlain } from '../common/plain-copy.ts';
+import { WeightLimit } from '../common/requests/weight-limit.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { Slices } from '../platform/slices.ts';
@@ -20,7 +20,6 @@ import { customPlatformOf, hostingOf } from './hosting.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
 import { Consistency } from './peers/consistency/consistency.ts';
 import { ReplicaMemory } from './peers/memory/replica-memory.ts';
-import { type RequestHeap, requestHeapOf } from './peers/memory/request-heap.ts';
 import { LeadershipRequests } from './requests/leadership-requests.ts';
 import { MembershipRequests } from './requests/membership-requests.ts';
 import { ProposalQueue } from './requests/proposals/proposal-queue.ts';
@@ -80,11 +79,9 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly codec: CommandCodec<Command>;
   readonly plugin: NodePlugin | undefined;
   readonly memory: ReplicaMemory | null;
-  /** Null in a simulation that has no heap. */
-  readonly requestHeap: RequestHeap | null;
-  /** The same, but also null with a custom codec, whose commands cannot be measured. */
-  readonly commandHeap: RequestHeap | null;
-  readonly requestHooks: RequestHooks | undefined;
+  readonly weights: WeightLimit;
+  /** The same, but null with a custom codec, whose commands cannot be weighed. */
+  readonly commandWeights: WeightLimit | null;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
@@ -125,9 +122,8 @@ export class NodeParts<Command, Result, Query, Answer> {
     const isOwn = this.plugin !== undefined || definedHooksOf(stateMachine[hooks]) !== undefined;
     this.forCaller = isOwn ? (value) => value : copyPlain;
     this.pending.forCaller = this.forCaller;
-    this.requestHeap = requestHeapOf(heapOf(customPlatformOf(options)));
-    this.commandHeap = options.codec === undefined ? this.requestHeap : null;
-    this.requestHooks = Reflect.get(stateMachine[hooks] ?? {}, requestHooks);
+    this.weights = new WeightLimit(heapOf(customPlatformOf(options)), options.requestWeightMax);
+    this.commandWeights = options.codec === undefined ? this.weights : null;
     this.instruments = new Instruments({ id, group }, clock);
     this.storage = new ObservedStorage(options.storage, this.instruments);
     this.settings = {
@@ -164,6 +160,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.sessions = new NodeSessions(this, options, codec);
     const { defined } = this.versions;
     this.memory = ReplicaMemory.of(stateMachine[hooks], this.timed, customPlatformOf(options));
+    defined?.evaluation?.limitWeights(this.weights);
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(
       observed,

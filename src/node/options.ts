@@ -142,6 +142,11 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
    */
   readonly commandBytesMax?: number | undefined;
   /**
+   * The maximum weight of a command, query, row or value, which is an upper bound of its decoded size in bytes. Set it alike on all
+   * members. Default: a quarter of the smallest member's heap.
+   */
+  readonly requestWeightMax?: number | undefined;
+  /**
    * If true, `propose` and all session calls work on any replica: a follower forwards the command to the
    * leader, and waits for a leader if none is known. If false, a follower rejects with `NotLeader`. The
    * `forward` option of a call overrides this setting. Default: false.
@@ -238,6 +243,7 @@ const nodeOptions: OptionTable<AnyOptions> = {
   pendingRequestsMax: aPositiveInteger,
   subscriptionsMax: aPositiveInteger,
   commandBytesMax: aPositiveInteger,
+  requestWeightMax: aPositiveInteger,
   storageStallMs: aPositiveInteger,
   applyStallMs: aPositiveInteger,
   raft: andThen(expecting('an object', isOptions), validateRaft),

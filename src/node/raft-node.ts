@@ -5,6 +5,7 @@ import { commandLimits } from '../common/requests/joined-calls.ts';
 import type { MembershipOptions, RequestedChange } from '../common/requests/membership.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';
+import { weightLimits } from '../common/requests/weight-limit.ts';
 import type { ConsistencyCheck, RepairStateOptions, StateRepaired } from '../common/status/consistency.ts';
 import type { NodeStatus } from '../common/status/node-status.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
@@ -121,6 +122,7 @@ export class RaftNode<Command, Result, Query, Answer>
     if (hosting !== undefined) this.#reporter.internal.on('stopped', hosting.onStopped);
     this.#parts = new NodeParts(options, raft, (name, event) => this.#onEvent(name, event));
     if (options.commandBytesMax !== undefined) commandLimits.set(this, options.commandBytesMax);
+    weightLimits.set(this, this.#parts.weights);
     this.#leaderWait = new LeaderWait(this.#reporter.internal, this.#parts.replica, this.#parts.clock);
     const clients =
       options.serveClients === true ? new ClientService(new ServingNode(this, this.#parts, options)) : null;

@@ -1,8 +1,6 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-
-/** The part of V8's heap limit that is reserved for new objects, and so cannot hold the states of a search. */
-const YOUNG_BYTES = 48 * 2 ** 20;
+import { nodeHeap } from '../../../src/platform/system/node-heap.ts';
 
 /** Returns whether a search must stop growing, because Node aborts the process when its heap is full. */
 export function isHeapNearlyFull(): boolean {
@@ -15,6 +13,5 @@ export function isHeapNearlyFull(): boolean {
 }
 
 function usedShare(): number {
-  const heap = getHeapStatistics();
-  return heap.used_heap_size / (heap.heap_size_limit - YOUNG_BYTES);
+  return getHeapStatistics().used_heap_size / nodeHeap.limit();
 }

@@ -513,7 +513,11 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
           codec,
           ...startupOptions(this, addresses, this.#flagsOf(group), position),
           serveClients: servesClients || extensions.some((one) => one.servesClients),
-          ...nodeSettings(cluster, Object.assign({}, ...extensions.map((one) => one.raftOptions?.(process)))),
+          ...nodeSettings(
+            cluster,
+            Object.assign({}, ...extensions.map((one) => one.raftOptions?.(process))),
+            position,
+          ),
           observer: observerOfNextNode(),
         });
         return [group.name, { options, faults: this.groups.faultsOf(group.name) }];

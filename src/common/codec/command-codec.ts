@@ -54,13 +54,6 @@ export function logCodec<Command>(dropped?: () => number): CommandCodec<Command>
   return codecWith(ofCommands(new ValuePacker(logMemory(dropped))));
 }
 
-/** Returns the default codec for large values that it has just decoded. It needs no heap to encode them again. */
-export function reencodingCodec<Value>(): CommandCodec<Value> {
-  const packer = new ValuePacker();
-  packer.packsDecoded = true;
-  return codecWith(packer);
-}
-
 function ofCommands(packer: ValuePacker): ValuePacker {
   packer.onLostClass = warnOfLostMethods;
   packer.hiddenData = hiddenInCall;

@@ -31,8 +31,8 @@ export class PackedReader {
     if (depth > DEPTH_MAX)
       throw new RangeError(`the encoded value is nested more than ${DEPTH_MAX} levels deep`);
     const tag = this.#uint(1);
-    if (tag < 0x80 || tag >= 0xe0) return;
-    if (tag < 0x90) this.object(this.#count(tag & 0x0f), depth);
+    if (tag < 0x80 || tag >= 0xe0) this.scalar(0);
+    else if (tag < 0x90) this.object(this.#count(tag & 0x0f), depth);
     else if (tag < 0xa0) this.array(this.#count(tag & 0x0f), depth);
     else if (tag < 0xc0) this.text(tag & 0x1f);
     else if (tag >= 0xde) this.object(this.#count(this.#uint(2 << (tag - 0xde))), depth);
@@ -57,8 +57,8 @@ export class PackedReader {
     this.skip(length);
   }
 
-  /** Reads a number or a bigint that does not fit into its tag. */
-  protected number(_tag: number, length: number): void {
+  /** Reads a number, a bigint, a boolean or null, which has `length` bytes beside its tag. */
+  protected scalar(length: number): void {
     this.skip(length);
   }
 
@@ -82,12 +82,13 @@ export class PackedReader {
 
   #other(tag: number, depth: number): void {
     if (tag >= 0xd4) this.#extension(1 << (tag - 0xd4), depth);
-    else if (tag >= 0xcc) this.number(tag, 1 << (tag & 0x03));
-    else if (tag >= 0xca) this.number(tag, tag === 0xca ? 4 : 8);
+    else if (tag >= 0xcc) this.scalar(1 << (tag & 0x03));
+    else if (tag >= 0xca) this.scalar(tag === 0xca ? 4 : 8);
     else if (tag >= 0xc7) this.#extension(this.#uint(1 << (tag - 0xc7)), depth);
     else if (tag >= 0xc4) this.binary(this.#uint(1 << (tag - 0xc4)));
     else if (tag === 0xc1)
       throw new RangeError('the encoded value contains the reserved MessagePack tag 0xc1');
+    else this.scalar(0);
   }
 
   #extension(length: number, depth: number): void {

@@ -24,8 +24,6 @@ export class ValuePacker {
   onLostClass: ((prototype: object) => void) | null = null;
   /** Refuses the instances with data outside their fields. Results and events have no such rule, because old entries must replay. */
   hiddenData: HiddenDataRule | null = null;
-  /** Whether all values come straight from the decoder. Their arrays then need no check, which takes 40 bytes for each item. */
-  packsDecoded = false;
   readonly #lostPrototypes = new Set<object>();
   readonly #writer: ByteWriter;
   readonly #regExpRule: RegExpRule;
@@ -172,7 +170,7 @@ export class ValuePacker {
 
   #array(values: readonly unknown[], depth: number): void {
     const { length } = values;
-    if (!this.packsDecoded && !hasOnlyItems(values))
+    if (!hasOnlyItems(values))
       this.#refuse(depth, 'is an array with holes or extra properties', 'Convert it with Array.from()');
     this.#writer.array(length);
     for (let at = 0; at < length; at += 1) {
@@ -338,9 +336,10 @@ export class ValuePacker {
 
 /** `Object.keys` lists array indexes first and in order, so checking the count and the last key is enough. */
 function hasOnlyItems(values: readonly unknown[]): boolean {
-  const { length } = values;
-  const keys = Object.keys(values);
-  return keys.length === length && (length === 0 || keys[length - 1] === String(length - 1));
+  // `Object.keys` would make a string for each item.
+  if (Object.values(values).length !== values.length) return false;
+  for (let at = 0; at < values.length; at += 1) if (!(at in values)) return false;
+  return true;
 }
 
 const refusalsOfText = new WeakSet<object>();

@@ -1,26 +1,30 @@
 import { Buffer } from 'node:buffer';
-import { Unpackr } from 'msgpackr';
+import { pack, Unpackr } from 'msgpackr';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { prepareForKey } from './index-keys.ts';
 import { checkPacked, isArrayTag, PREFIX_EXTENSIONS, SELF_CONTAINED_EXTENSIONS } from './packed-check.ts';
 import { fieldName, NAME_LENGTH_MAX, shortText } from './short-texts.ts';
-import { losesMark } from './value-packer.ts';
+import { DEPTH_MAX, losesMark } from './value-packer.ts';
 
 /**
  * Decodes MessagePack to the value that msgpackr returns, or throws msgpackr's error.
  *
  * msgpackr cuts the strings of a value out of blocks of up to 6,000 characters, and V8 keeps a whole block
  * alive for any one of them. A state machine that keeps the id of each command would thereby keep the
- * commands. This decoder gives each string its own memory. It reads only what `ValuePacker` writes, and
- * leaves all other input to msgpackr.
+ * commands. This decoder gives each string its own memory, and keeps objects within their weight (index-keys.ts). It reads what
+ * `ValuePacker` writes, and leaves other input, which only old entries have, to msgpackr.
  *
- * @param isUntrusted - If true, such input must first pass `checkPacked`.
+ * @param isUntrusted - If true, other input is refused with a RangeError.
  */
 export function unpackValue(bytes: Uint8Array, isUntrusted: boolean): unknown {
   try {
     return unpacker.unpack(bytes);
-  } catch {
-    if (isUntrusted) checkPacked(bytes);
-    return unpackr.unpack(bufferOf(bytes));
+  } catch (error) {
+    if (!isUntrusted) return unpackr.unpack(bufferOf(bytes));
+    checkPacked(bytes);
+    throw error === UNUSUAL
+      ? new RangeError('the encoded value is not one that the default codec writes')
+      : error;
   }
 }
 
@@ -32,8 +36,6 @@ class ValueUnpacker {
   #end = 0;
   /** How many more array items the input can hold. Nested headers could otherwise each claim all of it. */
   #itemsLeft = 0;
-  /** Whether a value is only being measured, because msgpackr will decode it. */
-  #isMeasuring = false;
 
   /** @throws if the input is unusual or malformed. */
   unpack(bytes: Uint8Array): unknown {
@@ -45,7 +47,6 @@ class ValueUnpacker {
     }
     this.#at = 0;
     this.#end = this.#itemsLeft = bytes.length;
-    this.#isMeasuring = false;
     try {
       const value = this.#value(0);
       if (this.#at !== this.#end) throw UNUSUAL;
@@ -57,6 +58,7 @@ class ValueUnpacker {
   }
 
   #value(depth: number): unknown {
+    if (depth > DEPTH_MAX) throw UNUSUAL;
     const tag = this.#uint8();
     if (tag < 0x80) return tag;
     if (tag >= 0xe0) return tag - 0x100;
@@ -85,6 +87,8 @@ class ValueUnpacker {
       case 0xc8:
       case 0xc9:
         return this.#extension(start, this.#size(tag - 0xc7), depth);
+      case 0xca:
+        return this.#view.getFloat32(this.#skip(4));
       case 0xcb:
         return this.#view.getFloat64(this.#skip(8));
       case 0xcc:
@@ -109,18 +113,19 @@ class ValueUnpacker {
 
   #array(length: number, depth: number): unknown[] {
     this.#itemsLeft -= length;
-    if (this.#itemsLeft < 0 || depth >= USUAL_DEPTH_MAX) throw UNUSUAL;
+    if (this.#itemsLeft < 0) throw UNUSUAL;
     const items = new Array<unknown>(length);
     for (let at = 0; at < length; at += 1) items[at] = this.#value(depth + 1);
     return items;
   }
 
   #object(size: number, depth: number): object {
-    if (depth >= USUAL_DEPTH_MAX) throw UNUSUAL;
     const object: Record<string, unknown> = {};
+    let takesAnyKey = false;
     for (let left = size; left > 0; left -= 1) {
       const key = this.#key(depth + 1);
       if (typeof key !== 'string' || key === '__proto__') throw UNUSUAL;
+      if (!takesAnyKey) takesAnyKey = prepareForKey(object, key);
       object[key] = this.#value(depth + 1);
     }
     return object;
@@ -141,21 +146,21 @@ class ValueUnpacker {
     return text;
   }
 
-  /** Lets msgpackr build a date, a typed array or an error from the bytes of that part alone. */
+  /** Lets msgpackr build a date, a typed array or a bigint from the bytes of that part alone. */
   #extension(start: number, length: number, depth: number): unknown {
     const type = this.#uint8();
     this.#skip(length);
     const isMarker = this.#bytes[start] === 0xd4;
     if (isMarker && type === UNDEFINED) return undefined;
-    if (isMarker && PREFIX_EXTENSIONS.includes(type)) {
-      if (!isArrayTag(this.#bytes[this.#at] ?? 0)) throw UNUSUAL;
-      if (type === SET) return new Set(this.#value(depth) as unknown[]);
-      const wasMeasuring = this.#isMeasuring;
-      this.#isMeasuring = true;
-      this.#value(depth);
-      this.#isMeasuring = wasMeasuring;
-    } else if (!SELF_CONTAINED_EXTENSIONS.includes(type)) throw UNUSUAL;
-    return this.#isMeasuring ? null : unpackr.unpack(this.#bytes, { start, end: this.#at });
+    if (SELF_CONTAINED_EXTENSIONS.includes(type))
+      return unpackr.unpack(this.#bytes, { start, end: this.#at });
+    if (!isMarker || !PREFIX_EXTENSIONS.includes(type) || !isArrayTag(this.#bytes[this.#at] ?? 0))
+      throw UNUSUAL;
+    const parts = this.#value(depth) as unknown[];
+    if (type === SET) return new Set(parts);
+    const [first, second, cause] = parts;
+    if (typeof first !== 'string' || typeof second !== 'string') throw UNUSUAL;
+    return type === ERROR ? errorOf(first, second, cause) : new RegExp(first, second);
   }
 
   /** Reads an unsigned integer of `2 ** order` bytes. */
@@ -177,9 +182,17 @@ class ValueUnpacker {
   }
 }
 
-/** Deeper values are left to msgpackr, which needs less stack for them. */
-const USUAL_DEPTH_MAX = 100;
+/** msgpackr chooses the class of an error, and gets no cause, because it would decode that in its own way. */
+function errorOf(name: string, message: string, cause: unknown): Error {
+  const error: Error = unpackr.unpack(
+    Buffer.concat([Buffer.of(0xd4, ERROR, 0), pack([name, message, null])]),
+  );
+  if (Object.hasOwn(error, 'cause')) error.cause = cause;
+  return error;
+}
+
 const UNDEFINED = 0x00;
+const ERROR = 0x65;
 const SET = 0x73;
 const UNUSUAL = Symbol('unusual input');
 

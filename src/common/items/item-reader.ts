@@ -1,3 +1,4 @@
+import { prepareForKey } from '../codec/index-keys.ts';
 import { fieldName, NAME_LENGTH_MAX, shortText } from '../codec/short-texts.ts';
 import { BINARY_TYPES, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
 
@@ -6,13 +7,13 @@ import { BINARY_TYPES, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
  */
 export class ItemReader {
   readonly #bytes: Buffer;
-  readonly #onObject: ((object: object) => void) | undefined;
+  readonly #onPart: ((part: unknown) => void) | undefined;
   #at = 0;
 
-  /** @param onObject - Sees each decoded object, and may end the reading with an error. */
-  constructor(frame: Buffer, onObject?: (object: object) => void) {
+  /** @param onPart - Sees each decoded part of an item, and may end the reading with an error. */
+  constructor(frame: Buffer, onPart?: (part: unknown) => void) {
     this.#bytes = frame;
-    this.#onObject = onObject;
+    this.#onPart = onPart;
   }
 
   get isAtEnd(): boolean {
@@ -65,6 +66,12 @@ export class ItemReader {
     }
   }
 
+  #part(depth: number): unknown {
+    const part = this.#value(depth);
+    this.#onPart?.(part);
+    return part;
+  }
+
   #text(): string {
     const start = this.#skip(this.#size());
     return shortText(this.#bytes, start, this.#at - start) ?? this.#bytes.toString('utf8', start, this.#at);
@@ -78,28 +85,29 @@ export class ItemReader {
 
   #values(count: number, depth: number): unknown[] {
     const values: unknown[] = [];
-    while (values.length < count) values.push(this.#value(depth + 1));
-    return values;
+    while (values.length < count) values.push(this.#part(depth + 1));
+    // An array that has grown has room to spare.
+    return values.slice();
   }
 
   #map(depth: number): Map<unknown, unknown> {
     const map = new Map<unknown, unknown>();
-    for (let left = this.#size(); left > 0; left -= 1)
-      map.set(this.#value(depth + 1), this.#value(depth + 1));
+    for (let left = this.#size(); left > 0; left -= 1) map.set(this.#part(depth + 1), this.#part(depth + 1));
     return map;
   }
 
   #object(object: Record<string, unknown>, depth: number): object {
+    let takesAnyKey = false;
     for (let left = this.#size(); left > 0; left -= 1) {
       const key = this.#name(depth + 1);
-      const value = this.#value(depth + 1);
+      const value = this.#part(depth + 1);
       if (typeof key !== 'string') throw malformed();
+      if (!takesAnyKey) takesAnyKey = prepareForKey(object, key);
       // An assignment to this key would set the prototype.
       if (key === '__proto__')
         Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
       else object[key] = value;
     }
-    this.#onObject?.(object);
     return object;
   }
 

@@ -50,6 +50,8 @@ export interface NodeStatus {
   readonly definition?: DefinitionStatus;
   /** Present while a definition or a store of keys is running. */
   readonly memory?: MemoryStatus;
+  /** The limit on the weight of a command. Only a leader counts the other members' heaps. It is absent in a simulation without a limit. */
+  readonly requestWeightMax?: number;
   readonly configuration: Configuration;
   /**
    * An upper bound, in milliseconds, on how stale this replica's state machine is: it reflects every command

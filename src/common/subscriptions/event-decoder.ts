@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
 import type { CommandCodec } from '../codec/command-codec.ts';
+import { shallowCopyOf } from '../codec/index-keys.ts';
 
 /** Larger events are not remembered, which bounds the memory that an idle decoder keeps alive. */
 const REMEMBERED_BYTES_MAX = 16 * 1024;
@@ -65,7 +66,7 @@ function copyOf(value: unknown): unknown {
     return items.includes(NOT_PLAIN) ? NOT_PLAIN : items;
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) return NOT_PLAIN;
-  const fields: Record<string, unknown> = { ...value };
+  const fields = shallowCopyOf(value);
   for (const name of Object.keys(fields)) {
     fields[name] = copyOf(fields[name]);
     if (fields[name] === NOT_PLAIN) return NOT_PLAIN;

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { capacityOf, type MemoryHooks } from '../../common/memory-hooks.ts';
 import type { Heap } from '../../platform/heap.ts';
 import { JOB_KEY_PREFIX, JOB_REQUEST_PREFIX } from '../protocol.ts';
@@ -25,6 +26,7 @@ export function memoryOf(state: () => State, historyBytes: number, heap: Pick<He
       if (command[0] === 'transaction') return command.slice(2).flat().some(isUsersPut);
       return command[0] === 'puts' || isUsersPut(command);
     },
+    valuesIn: (command) => [command].flat(3).filter(types.isUint8Array),
   };
 }
 

@@ -8,7 +8,7 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import { copyData } from '../data.ts';
 import { Database, type Declaration } from '../tables/database.ts';
 import type { Cell, Table } from '../tables/declarations.ts';
-import { operatorRows } from '../tables/row-heap.ts';
+import { operatorRows } from '../tables/row-limits.ts';
 import { decodeRow } from '../tables/row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from '../tables/row-writer.ts';
 import type { Store } from '../tables/store.ts';
@@ -83,7 +83,7 @@ function write(tables: Tables, { request, data }: OperatorCall): Preview {
 /** Writes as a handler does, so that the same limits and indexes apply. Returns the sort key. */
 function put(tables: Tables, store: Store, data: Uint8Array): string {
   const declaration = declarationOf(tables, store);
-  const value = copyData(operatorRows(data, tables.database.rowHeapMax).read(), store.name);
+  const value = copyData(operatorRows(data, tables.database.shared).read(), store.name);
   const handle: Cell<unknown> & Table<unknown, unknown, never> = Reflect.get(
     tables.database.tables,
     store.name,

@@ -2,7 +2,7 @@
 import type { OperatorCall } from '../../node/base/evaluation.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { hasInvalidType, INVALID_KEY_TYPE } from '../tables/indexes.ts';
-import { operatorRows } from '../tables/row-heap.ts';
+import { operatorRows } from '../tables/row-limits.ts';
 import { sortKey } from '../tables/sort-key.ts';
 import type { Keys } from '../tables/store.ts';
 import { refusalOfCorrection } from './corrections.ts';
@@ -15,7 +15,7 @@ type KeyOf = (row: object) => unknown;
 /** @throws CommandRefused if nothing can be imported into the table. */
 export function checkImport(tables: Tables, { request, data }: OperatorCall): CheckedBatch {
   try {
-    const items = operatorRows(data ?? new Uint8Array(), tables.database.rowHeapMax);
+    const items = operatorRows(data ?? new Uint8Array(), tables.database.shared);
     return checkRows(importTarget(tables, (request as Import).table), items);
   } catch (error) {
     throw refusalOfCorrection(error, 'import');

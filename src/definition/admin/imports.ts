@@ -6,7 +6,7 @@ import type { OperatorCall, Shortage } from '../../node/base/evaluation.ts';
 import { copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Undo } from '../tables/indexes.ts';
-import { operatorRows } from '../tables/row-heap.ts';
+import { operatorRows } from '../tables/row-limits.ts';
 import { decodeRow } from '../tables/row-reader.ts';
 import type { Keys, Store } from '../tables/store.ts';
 import { EXAMPLES_MAX, IMPORT_ROWS_MAX, type Import, type ImportedBatch, type KeyParts } from './protocol.ts';
@@ -34,7 +34,7 @@ export function importRows(tables: Tables, { request, data }: OperatorCall, limi
   const { database } = tables;
   const { store, keys } = importTarget(tables, (request as Import).table);
   const batch = new Batch(store, keys, limits);
-  const items = operatorRows(data ?? new Uint8Array(), database.rowHeapMax);
+  const items = operatorRows(data ?? new Uint8Array(), database.shared);
   while (!items.isAtEnd && batch.taken < IMPORT_ROWS_MAX) {
     try {
       database.atomically(() => batch.take(items.read(), database.undo));

@@ -6,7 +6,7 @@ import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarati
 import type { Undo } from './indexes.ts';
 import { type AnyRange, count, list, page } from './ranges.ts';
 import { Readers, ReadLog, ReadSet } from './readers.ts';
-import { asRow, type RowHeapMax } from './row-heap.ts';
+import { asRow } from './row-limits.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
 import { CELL, type Keys, type Shared, Store } from './store.ts';
@@ -37,7 +37,6 @@ export class Database {
   onLateLoop = (_table: string): void => {};
   readonly shared: Shared;
   readonly cursors: Cursors;
-  rowHeapMax: RowHeapMax = () => Number.POSITIVE_INFINITY;
   readonly #stores = new Map<string, Store>();
   /** All watched queries. A restore or an activation can change any result. */
   readonly allReaders = new Readers();
@@ -54,6 +53,7 @@ export class Database {
       deferredChecks: [],
       trustsLog: false,
       journal: null,
+      weights: null,
       rowsRead: 0,
       reads: null,
       writeFailure: null,
@@ -91,12 +91,7 @@ export class Database {
     for (const [name, store] of other.#stores) this.storeOrUndeclared(name).content = store.freeze();
     this.shared.isTorn = false;
     this.shared.writeFailure = null;
-    this.rowHeapMax = other.rowHeapMax;
-  }
-
-  /** Only the leader has a journal. Any other replica must store what it is given. */
-  get #rowHeapMax(): RowHeapMax | null {
-    return this.shared.journal === null ? null : this.rowHeapMax;
+    this.shared.weights = other.shared.weights;
   }
 
   /** Returns a promise if the caller must let the event loop run before its next step. */
@@ -280,7 +275,7 @@ export class Database {
         const undo = this.#undoFor(store);
         if (typeof row !== 'object' || row === null)
           throw invalidValue(store.name, 'takes only objects as rows');
-        store.put(asRow(row, store.name, this.#rowHeapMax), undo);
+        store.put(asRow(row, store.name), undo);
         return row;
       },
       delete: (key: unknown) => store.delete(key, this.#undoFor(store)),
@@ -297,7 +292,7 @@ export class Database {
         return row === undefined ? copyData(initial, store.name) : row[0];
       },
       set: (value: unknown) => {
-        store.put([asRow(value, store.name, this.#rowHeapMax)], this.#undoFor(store));
+        store.put([asRow(value, store.name)], this.#undoFor(store));
         return value;
       },
       clear: () => store.clear(this.#undoFor(store)),

@@ -1,3 +1,4 @@
+import { prepareForKey } from '../../common/codec/index-keys.ts';
 import { Tag } from '../../common/items/item-tags.ts';
 import { BUFFER, type Encoded } from './row-writer.ts';
 
@@ -75,16 +76,18 @@ class RowReader {
 
   #fields(): object {
     const fields: Record<string, unknown> = {};
+    let takesAnyKey = false;
     for (let left = this.#size(); left > 0; left -= 1) {
       const name = this.#name();
+      if (!takesAnyKey) takesAnyKey = prepareForKey(fields, name);
       fields[name] = this.value();
     }
     return fields;
   }
 
   #items(length: number): unknown[] {
-    const items: unknown[] = [];
-    for (let left = length; left > 0; left -= 1) items.push(this.value());
+    const items = new Array<unknown>(length);
+    for (let at = 0; at < length; at += 1) items[at] = this.value();
     return items;
   }
 

@@ -1,3 +1,4 @@
+import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { Steps } from '../../platform/steps.ts';
 import { invalidValue } from '../refusals.ts';
 import { EntrySorter } from './entry-sorter.ts';
@@ -15,6 +16,7 @@ import { type CheckContext, KeyChecks } from './key-checks.ts';
 import { MisplacedRows } from './misplaced-rows.ts';
 import { unreadableIndex } from './mistakes.ts';
 import { Readers, type ReadLog } from './readers.ts';
+import { checkRowWeight } from './row-limits.ts';
 import { decodeRow } from './row-reader.ts';
 import { type Encoded, encodeRow, hashOf, ROW_BYTES_MAX } from './row-writer.ts';
 import { KEY_BYTES_MAX, sortKey } from './sort-key.ts';
@@ -64,6 +66,8 @@ export interface TableLoader {
 export interface Shared extends IndexContext, CheckContext {
   /** Gets every write, while handlers or migrations run on the leader. */
   journal: { push(write: Write): void } | null;
+  /** Null without a node. It counts only while there is a journal. */
+  weights: WeightLimit | null;
   rowsRead: number;
   /** Gets every read, while a watched query runs. */
   reads: ReadLog | null;
@@ -115,6 +119,10 @@ export class Store {
   get isStrict(): boolean {
     const { trustsLog, journal, mode } = this.#shared;
     return this.#hasUsersKeys && (trustsLog || journal !== null || mode === 'reading');
+  }
+
+  get indexCount(): number {
+    return this.#indexes.length;
   }
 
   /** An estimate. The indexes share the strings of the rows. */
@@ -204,6 +212,7 @@ export class Store {
     const given = this.#keys.key(row as never);
     const key = this.#storedKeyOf(given);
     // Only the leader checks, because a replica's code must not decide whether it takes a row.
+    if (this.#shared.journal !== null && !this.isInternal) checkRowWeight(this.#shared, row, encoded.length);
     if (this.#shared.journal !== null && this.#hasUsersKeys) {
       this.checks.onPut(given, key);
       for (const [at, index] of this.#indexes.entries()) index.checkUnique(this.#indexAt(at), row, key);

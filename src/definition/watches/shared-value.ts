@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { shallowCopyOf } from '../../common/codec/index-keys.ts';
 import { copyData } from '../data.ts';
 
 /** The type of a value of a watch. It is frozen, because equal watches share it. */
@@ -49,7 +50,7 @@ function copierOf(value: unknown): (() => unknown) | null {
     return null;
   }
   return () => {
-    const copy = Array.isArray(value) ? [...value] : { ...value };
+    const copy = Array.isArray(value) ? [...value] : shallowCopyOf(value);
     for (const [name, copier] of copiers) Reflect.set(copy, name, copier());
     return Object.freeze(copy);
   };

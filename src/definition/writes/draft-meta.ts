@@ -1,9 +1,11 @@
+import { weightOfData } from '../../common/codec/weight.ts';
 import type { DraftContext } from '../../node/base/evaluation.ts';
 import type { TimedMeta } from '../../node/base/state-machine.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { Stamp } from '../../storage/library-format.ts';
 import { copyData } from '../data.ts';
 import type { CallMeta } from '../handler-meta.ts';
+import { EXPIRY_TIMER } from '../idempotency.ts';
 import type { DatedTimers } from './dated-timers.ts';
 import { type Change, isEvent, isTimerCancelled, isTimerSet } from './entry.ts';
 
@@ -16,10 +18,13 @@ export class DraftMeta implements CallMeta {
   changes: Change[] = [];
   readonly #context: DraftContext;
   readonly #dates: DatedTimers;
+  readonly #addWeight: (weight: number) => void;
   #stamp: Stamp | null = null;
   #isTimer = false;
 
-  constructor(context: DraftContext, dates: DatedTimers) {
+  /** @param addWeight - Throws once the changes of a handler weigh too much. */
+  constructor(context: DraftContext, dates: DatedTimers, addWeight: (weight: number) => void) {
+    this.#addWeight = addWeight;
     this.#dates = dates;
     this.#context = context;
     this.version = context.version;
@@ -37,11 +42,11 @@ export class DraftMeta implements CallMeta {
   readonly timers: TimedMeta['timers'] = {
     set: (name, delayMs) => {
       this.#dates.cancel(name);
-      this.changes.push([name, Math.max(0, Math.ceil(delayMs)) + this.#context.lagMs()]);
+      this.#changeTimer([name, Math.max(0, Math.ceil(delayMs)) + this.#context.lagMs()]);
     },
     cancel: (name) => {
       this.#dates.cancel(name);
-      this.changes.push([name]);
+      this.#changeTimer([name]);
     },
   };
 
@@ -49,7 +54,7 @@ export class DraftMeta implements CallMeta {
     // A timer that kept setting a past date would always be the first that is due, and so hold up all others.
     if (this.#isTimer && dateMs <= this.stamp.time) this.timers.set(name, 0);
     else {
-      this.changes.push([name]);
+      this.#changeTimer([name]);
       this.#dates.set(name, dateMs);
     }
   }
@@ -58,6 +63,7 @@ export class DraftMeta implements CallMeta {
     if (!this.#context.sequences.has(stream))
       throw new TypeError(`the stream ${String(stream)} is not declared in \`events\``);
     const change: Change = [stream, event, copyData(options?.keys ?? [], `${stream}.keys`)];
+    this.#addWeight(weightOfData(change));
     const sequence = this.#advance(stream, 1);
     // No call lies between the two steps, so a stack overflow cannot separate them.
     this.changes[this.changes.length] = change;
@@ -93,6 +99,12 @@ export class DraftMeta implements CallMeta {
 
   drop(): void {
     for (const change of this.changes.splice(0)) if (isEvent(change)) this.#advance(change[0], -1);
+  }
+
+  #changeTimer(change: Change): void {
+    // The expiry of records must proceed under any limit.
+    if (change[0] !== EXPIRY_TIMER) this.#addWeight(weightOfData(change));
+    this.changes.push(change);
   }
 
   #advance(stream: string, by: number): number {

@@ -1,4 +1,5 @@
 import { type CommandCodec, logCodec, untrustedMsgpackCodec } from '../../common/codec/command-codec.ts';
+import { Weight, weightOfEncoded } from '../../common/codec/weight.ts';
 import { CommandFailed, CommandRefused } from '../../common/errors.ts';
 import type { Draft, DraftContext, Evaluated, OpenedCall, OperatorCall } from '../../node/base/evaluation.ts';
 import { asError } from '../../platform/thrown-value.ts';
@@ -13,6 +14,7 @@ import type { CheckedInput, InputChecks } from '../input-checks.ts';
 import type { Handler } from '../plan.ts';
 import { inactiveCommand, malformedCall } from '../refusals.ts';
 import type { Database } from '../tables/database.ts';
+import { checkWeight } from '../tables/row-limits.ts';
 import { hashData } from '../tables/row-writer.ts';
 import { digestOf } from '../tables/snapshot.ts';
 import type { Store, Write } from '../tables/store.ts';
@@ -65,6 +67,8 @@ export class TableDraft implements Draft {
   #writes: Write[] = [];
   /** The size of the writes that precede the handler's, which do not count toward its limit. */
   #ownBytes = 0;
+  /** The memory that the running handler's writes, timers and events hold until it ends. */
+  #weight = 0;
 
   constructor(applied: Handlers, context: DraftContext) {
     this.#applied = applied.database;
@@ -75,7 +79,7 @@ export class TableDraft implements Draft {
     this.#retries = new TimerRetries(this.#database);
     this.#parts = this.#database.storeOrUndeclared(PARTS_TABLE);
     this.dates = new DatedTimers(this.#database);
-    this.#meta = new DraftMeta(context, this.dates);
+    this.#meta = new DraftMeta(context, this.dates, (weight) => this.#addWeight(weight));
     this.#shortages = new ShortageRules(this.#handlers, this.dates, this.#meta);
     this.#database.shared.trustsLog = true;
     this.#database.shared.journal = { push: (write) => this.#record(write) };
@@ -189,6 +193,7 @@ export class TableDraft implements Draft {
 
   #begin(index: Index, { isTimer } = { isTimer: false }): void {
     this.#writes = [];
+    this.#weight = 0;
     this.#meta.begin(index, isTimer);
     this.#database.shared.rowsRead = 0;
     // The parts of a migration belong to the activation that directly follows them, so these are a deposed leader's.
@@ -221,7 +226,8 @@ export class TableDraft implements Draft {
         for (const change of this.#meta.changes) if (!isEvent(change)) this.#retries.forget(change[0]);
         const entry = this.#encode(head, outcome);
         // The expiry of records has a bound of its own, and must proceed under any limit.
-        if (entry.length - this.#ownBytes <= entryBytesMax || head.handler === EXPIRY_TIMER) return entry;
+        if (head.handler === EXPIRY_TIMER) return entry;
+        if (entry.length - this.#ownBytes <= entryBytesMax) return this.#withinWeight(entry);
         if (head.handler === CORRECTION || head.handler === IMPORT)
           throw new RangeError(
             `it takes ${entry.length} bytes, more than commandBytesMax (${entryBytesMax})`,
@@ -234,9 +240,25 @@ export class TableDraft implements Draft {
     } catch (error) {
       // The undo of an interrupted write may be missing.
       this.#writes.length = earlierWrites;
+      this.#database.shared.writeFailure = null;
       this.#meta.drop();
       throw error;
     }
+  }
+
+  /** Every replica decodes the result and the events of an entry together. */
+  #withinWeight(entry: Uint8Array): Uint8Array {
+    const { shared } = this.#database;
+    if (shared.weights?.mayExceed('command', entry.length))
+      checkWeight(shared, weightOfEncoded(entry), 'the result, events and writes of the handler weigh');
+    return entry;
+  }
+
+  #addWeight(weight: number): void {
+    // Outside a handler, the draft itself sets a failed timer again.
+    if (this.#database.undo === null) return;
+    this.#weight += weight;
+    checkWeight(this.#database.shared, this.#weight, 'the writes of the handler already weigh');
   }
 
   #command(call: Envelope, input: CheckedInput | undefined): Outcome {
@@ -279,6 +301,10 @@ export class TableDraft implements Draft {
   #record(write: Write): void {
     this.#writes.push(write);
     this.#database.undo?.push(this.#forgetLastWrite);
+    const { store, key, row = '' } = write;
+    // The table and each index keep an entry and a step that undoes it, and the log entry copies the bytes.
+    if (!store.isInternal)
+      this.#addWeight(2 * Weight.object * (1 + store.indexCount) + 2 * (key.length + row.length));
   }
 
   readonly #forgetLastWrite = (): void => void this.#writes.pop();

@@ -1,7 +1,9 @@
 // The contract between the node and a state machine whose commands run only on the leader. It is not public.
 // The node passes encoded calls in, and appends the encoded entries that come out. It knows nothing of tables.
+
 import type { MigrationProgress, TriedRows } from '../../common/admin/migration-progress.ts';
 import type { CommandRefused } from '../../common/errors.ts';
+import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { FailingTimers } from '../../common/status/node-status.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { ContentPart, Stamp } from '../../storage/library-format.ts';
@@ -35,8 +37,8 @@ export interface EvaluationHooks {
   areCursorsBehind(releases: Releases): boolean;
   /** @param bytesMax - Returns the memory that the writes of a trial may take. */
   limitMigrations(bytesMax: () => number): void;
-  /** @param heapMax - Returns the heap that one decoded row may take. */
-  limitRows(heapMax: () => number): void;
+  /** Gives the leader's handlers the limit for their rows, events and writes. */
+  limitWeights(limit: WeightLimit): void;
   /** @param hasDelay - Whether a timer of the applied state is pending with a delay. A migration cannot replace that. */
   watchDelays(hasDelay: (timer: string) => boolean): void;
   failingTimers(): FailingTimers | null;

@@ -33,7 +33,7 @@ export interface LeaderPath {
 }
 
 /**
- * Builds the path that a batch of commands takes through a leader, from the `ProposalGate` and the `HeapCheck` to the Raft core.
+ * Builds the path that a batch of commands takes through a leader, from the `ProposalGate` to the Raft core.
  * Each step calls the next, all in one turn:
  *
  * 1. `LeaderStages` pauses the batch during an activation, and lets the *admission stage* make it wait. That stage is

@@ -406,8 +406,7 @@ export class Replica implements ReplicaHandle {
         this.#parts.queue.queued.length > 0 &&
         mayBeProposed(core.state) &&
         !running.forwarding.holdsProposals &&
-        !running.stages.areBusy &&
-        !running.heapCheck?.isWaiting
+        !running.stages.areBusy
       )
         this.wake();
     } catch (error) {
@@ -472,7 +471,7 @@ export class Replica implements ReplicaHandle {
     }
     if (forwarding.holdsProposals) return;
     running.gate.beforeAppend();
-    if (!this.#fitHeaps(running)) return;
+    this.#parts.queue.refuseTooHeavy();
     if (stages.offer(core.state.self.id, this.#parts.queue.queued.all, this.#ownBatch(running)) !== 'passed')
       return;
     this.#parts.queue.flush(
@@ -482,17 +481,12 @@ export class Replica implements ReplicaHandle {
     if (role !== 'leader') services.schedule(forwarding);
   }
 
-  /** See `HeapCheck.clears`. */
-  #fitHeaps({ state, heapCheck }: RunningBoot): boolean {
-    return state.role !== 'leader' || heapCheck === null || heapCheck.clears(this.#parts.queue.queued);
-  }
-
   #ownBatch(running: RunningBoot): WaitingBatch {
     const { stages } = running;
     const { core } = running.boot;
     const { queue } = this.#parts;
     return {
-      take: () => queue.takeBatch(() => this.#fitHeaps(running)),
+      take: () => queue.takeBatch(),
       putBack: () => queue.putBack(),
       release: (proposals) => {
         // Otherwise the next drain forwards or refuses them.

@@ -1,3 +1,4 @@
+import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { BootClock } from '../base/boot-clock.ts';
@@ -7,10 +8,9 @@ import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-
 import { CommitAnnouncer } from '../peers/commit-announcer.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import { FitnessReports } from '../peers/fitness/fitness-reports.ts';
-import { MemberHeaps } from '../peers/memory/member-heaps.ts';
+import { followMemberHeaps } from '../peers/memory/member-heaps.ts';
 import { MemoryGuard } from '../peers/memory/memory-guard.ts';
 import type { ReplicaMemory } from '../peers/memory/replica-memory.ts';
-import type { RequestHeap } from '../peers/memory/request-heap.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { ReleaseCheck } from '../peers/negotiation/release-check.ts';
 import { SharedBoots } from '../peers/shared-boots.ts';
@@ -18,7 +18,6 @@ import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
 import { DefinitionWarnings } from '../requests/evaluation/definition-warnings.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
-import { HeapCheck, type HeapCheckParts } from '../requests/proposals/heap-check.ts';
 import type { LeaderStages } from '../requests/proposals/leader-stages.ts';
 import { ProposalGate } from '../requests/proposals/proposal-gate.ts';
 import type { ProposalQueue } from '../requests/proposals/proposal-queue.ts';
@@ -52,8 +51,8 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly timed: TimedState;
   readonly sessions: { readonly stamps: SessionStamps; readonly applied: AppliedSessions };
   readonly memory: ReplicaMemory | null;
-  readonly commandHeap: RequestHeap | null;
-  readonly requestHooks: HeapCheckParts['requestHooks'];
+  readonly weights: WeightLimit;
+  readonly commandWeights: WeightLimit | null;
 }
 
 /** The features that run beside the Raft core for one boot (one opening of the storage). */
@@ -64,8 +63,6 @@ export class RunningBoot {
   readonly admission: VersionAdmission;
   readonly plugin: RunningPlugin | undefined;
   readonly memory: MemoryGuard | null;
-  /** Null if the commands cannot be measured, or there is no heap. */
-  readonly heapCheck: HeapCheck | null;
   readonly stages: LeaderStages;
   readonly gate: ProposalGate;
   readonly releases: ReleaseCheck;
@@ -81,7 +78,7 @@ export class RunningBoot {
   readonly #clock: BootClock;
 
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions, damage: RecurringDamage) {
-    const { instruments, timed, memory, commandHeap } = parts;
+    const { instruments, timed, memory } = parts;
     const { stamps } = parts.sessions;
     const { persistent } = parts.applier;
     const { state } = boot.core;
@@ -116,17 +113,9 @@ export class RunningBoot {
       stamps: stampKeeper,
     });
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
-    this.heapCheck =
-      commandHeap &&
-      new HeapCheck(
-        commandHeap,
-        new MemberHeaps(state, clock, negotiation, commandHeap.limit, actions.wake),
-        parts,
-      );
+    followMemberHeaps(state, negotiation, parts.weights);
     const { defined } = parts.versions;
     defined?.watchReleases(() => this.releases.mayRunPrevious());
-    const { heapCheck } = this;
-    if (heapCheck !== null) defined?.evaluation?.limitRows(() => heapCheck.rowHeapMax());
     const path = buildLeaderPath(parts, {
       core: boot.core,
       clock,
@@ -138,7 +127,12 @@ export class RunningBoot {
       pluginAdmission: this.plugin?.admission,
     });
     this.stages = path.stages;
-    const forwardingParts = { negotiation, gate: this.gate, stages: this.stages, heapCheck: this.heapCheck };
+    const forwardingParts = {
+      negotiation,
+      gate: this.gate,
+      stages: this.stages,
+      weights: parts.commandWeights,
+    };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
     this.announcer = defined === undefined ? null : new CommitAnnouncer(state, clock, actions.input);

@@ -1,5 +1,5 @@
+import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { RequestHeap } from '../peers/memory/request-heap.ts';
 import type { NodeSessions } from '../requests/sessions/node-sessions.ts';
 import type { ObservedStorage } from '../runtime/observed-storage.ts';
 import type { Replica, ReplicaParts } from '../runtime/replica.ts';
@@ -10,7 +10,7 @@ import type { NodeWatches } from './watches/node-watches.ts';
 export interface AnyNodeParts extends ReplicaParts {
   readonly clock: Clock;
   readonly replica: Replica;
-  readonly requestHeap: RequestHeap | null;
+  readonly weights: WeightLimit;
   readonly storage: ObservedStorage;
   readonly sessions: NodeSessions<unknown, unknown>;
   readonly subscriptions: SubscriptionHub;

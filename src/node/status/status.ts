@@ -29,6 +29,7 @@ export function statusOf({
   consistency,
   whyUnserved,
   settings,
+  weights,
 }: AnyNodeParts): NodeStatus {
   // Call `staleness()` first, because it also brings the Raft core's clock up to date, and other status
   // fields depend on that clock. On an idle replica nothing else would update it.
@@ -40,6 +41,7 @@ export function statusOf({
   const quarantined = running?.quarantines.copies ?? [];
   const rolledBack = running?.boots.rollbacks.members ?? [];
   const memory = running?.memory?.status();
+  const requestWeightMax = weights.maxOf('command');
   const { certificates, plain } = settings.transport.stats();
   const { heartbeatIntervalMs, electionTimeoutMinMs } = settings.raft;
   const notReady = whyNotReady(
@@ -88,6 +90,7 @@ export function statusOf({
     ...(timed.isDeclared ? { timers: timed.status } : {}),
     ...(versions.defined && { definition: definitionOf(versions.defined, last) }),
     ...(memory && { memory }),
+    ...(Number.isFinite(requestWeightMax) && { requestWeightMax }),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
     ...(plain && { plain }),

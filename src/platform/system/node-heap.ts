@@ -1,27 +1,20 @@
+import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
 import { type Heap, type HeapUsage, simulatedHeap } from '../heap.ts';
 import { cgroupMemoryLimit } from './node-cgroup.ts';
-import { collectGarbage } from './node-collector.ts';
 
 const MIB = 2 ** 20;
 /** A container can be resized while it runs, but the kernel can be slow to produce a cgroup's statistics. */
 const CONTAINER_READ_EVERY_MS = 30_000;
-const LIMIT_READ_EVERY_MS = 1000;
-/** A collection counts as recent for this multiple of its duration. */
-const COLLECTION_LASTS = 10;
+/** Unless a flag sets it, the young generation takes at most this share of the heap, and at most three semispaces. */
+const YOUNG_SHARE_MAX = 1 / 10;
+const SEMISPACE_MIB_MAX = Number.parseInt(process.versions.node, 10) < 23 ? 16 : 64;
 
+let oldGenerationBytes: number | undefined;
 let container = { limit: 0, readAt: Number.NEGATIVE_INFINITY };
-let recent = container;
-let collectedUntil = Number.NEGATIVE_INFINITY;
 
-const nodeHeap: Heap = {
-  usage: oldGeneration,
-  recentLimit,
-  allocated,
-  collect,
-  wasJustCollected: () => performance.now() < collectedUntil,
-};
+export const nodeHeap: Heap = { limit, usage };
 
 /**
  * Returns the heap that belongs to a `platform` option. A simulation must not depend on the real heap, so a platform with a
@@ -31,42 +24,35 @@ export function heapOf(platform: { readonly clock?: unknown } | undefined): Heap
   return Object(platform)[simulatedHeap] ?? (platform?.clock === undefined ? nodeHeap : null);
 }
 
-function oldGeneration(): HeapUsage {
-  // V8 reports only the sum of both generations' limits. Its flag overrides the limit of a worker.
-  const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
-  const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1)?.[1];
-  const limits = [
-    getHeapStatistics().heap_size_limit,
-    Number(flag ?? resourceLimits.maxOldGenerationSizeMb) * MIB,
-    containerLimit(),
-  ];
-  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
-  return {
-    limit: Math.min(...limits.filter((limit) => limit > 0)),
-    used: spaces.reduce((sum, space) => sum + space.space_used_size, 0),
-  };
-}
-
-function recentLimit(): number {
-  if (performance.now() - recent.readAt >= LIMIT_READ_EVERY_MS)
-    recent = { limit: oldGeneration().limit, readAt: performance.now() };
-  return recent.limit;
-}
-
-function allocated(): number {
-  return getHeapStatistics().used_heap_size;
-}
-
-function collect(): number | null {
-  const beganAt = performance.now();
-  const isCollected = collectGarbage();
-  const now = performance.now();
-  collectedUntil = now + COLLECTION_LASTS * (now - beganAt);
-  return isCollected ? allocated() : null;
-}
-
-function containerLimit(): number {
+function limit(): number {
+  oldGenerationBytes ??= readOldGeneration();
   if (performance.now() - container.readAt >= CONTAINER_READ_EVERY_MS)
     container = { limit: cgroupMemoryLimit() ?? process.constrainedMemory(), readAt: performance.now() };
-  return container.limit;
+  return container.limit > 0 ? Math.min(oldGenerationBytes, container.limit) : oldGenerationBytes;
+}
+
+function usage(): HeapUsage {
+  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
+  return { limit: limit(), used: spaces.reduce((sum, space) => sum + space.space_used_size, 0) };
+}
+
+/** V8 reports only the sum of both generations' limits. Its flags override the limit of a worker. */
+function readOldGeneration(): number {
+  const both = getHeapStatistics().heap_size_limit;
+  const percent = flag('max-old-space-size-percentage');
+  const memory = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  const mib = percent === undefined ? flag('max-old-space-size') : Math.floor((percent * memory) / 100 / MIB);
+  const given = mib ?? resourceLimits.maxOldGenerationSizeMb;
+  if (given) return Math.min(both, given * MIB);
+  const semispace = flag('max-semi-space-size');
+  // V8 rounds a semispace up to a power of two.
+  if (semispace) return both - 3 * 2 ** Math.ceil(Math.log2(semispace)) * MIB;
+  return both - Math.min(Math.ceil(YOUNG_SHARE_MAX * both), 3 * SEMISPACE_MIB_MAX * MIB);
+}
+
+/** Returns the last value of a numeric flag, whose words may also be joined by underscores. */
+function flag(name: string): number | undefined {
+  const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`.replaceAll('_', '-');
+  const value = [...flags.matchAll(new RegExp(`--${name}[= ]([\\d.]+)`, 'g'))].at(-1)?.[1];
+  return value === undefined ? undefined : Number(value);
 }

@@ -1,4 +1,3 @@
-import { type RequestHooks, requestHooks } from '../../common/memory-hooks.ts';
 import { assertOptions } from '../../common/option-checks.ts';
 import type { MigrationHooks } from '../../node/base/migrations.ts';
 import {
@@ -49,7 +48,6 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
       ...hooksOf(state),
       ...{ [pluginHook]: new DatabasePlugin(migrationHooksOf(state), writerHooksOf(state, options)) },
       ...{ [addressHook]: state.addressOf },
-      ...{ [requestHooks]: requestHooksOf() },
     },
     get sqliteVersion() {
       return state.status.sqliteVersion;
@@ -103,18 +101,6 @@ function hooksOf(state: ReplicaState): StateMachineHooks {
       quarantined: () => state.quarantined(),
       close: () => state.close(),
     },
-  };
-}
-
-/** Each statement has a result, which takes this much of the heap even without rows. */
-const RESULT_BYTES = 250;
-
-function requestHooksOf(): RequestHooks {
-  // The longest array of a large request is its list of statements.
-  const resultBytes: RequestHooks['appliedBytes'] = ({ longestArray }) => RESULT_BYTES * longestArray;
-  return {
-    appliedBytes: resultBytes,
-    answeredBytes: resultBytes,
   };
 }
 

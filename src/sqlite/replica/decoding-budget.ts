@@ -1,22 +1,17 @@
-import { SMALL_REQUEST_BYTES } from '../../common/memory-factors.ts';
-import { decodedSizeOf } from '../../node/requests/proposals/proposal-size.ts';
+import { WEIGHT_PER_BYTE_MAX } from '../../common/codec/weight.ts';
+import { weightOfProposal } from '../../node/requests/proposals/proposal-weight.ts';
 import type { CommandProposal } from '../../raft/log/proposal.ts';
 
-const DECODED_BYTES_MAX = 16 * 2 ** 20;
+const WEIGHT_MAX = 16 * 2 ** 20;
 
-/**
- * Bounds the heap of several commands that are decoded and kept together, as for a trial. The leader has checked each command only
- * by itself (`HeapCheck`).
- */
+/** Bounds the weight of several commands that are decoded and kept together, as for a trial. The leader has weighed each only by itself. */
 export class DecodingBudget {
-  #encodedBytes = 0;
-  #decodedBytes = 0;
+  #weight = 0;
 
-  /** Counts a command, and returns whether all so far are within the budget. */
+  /** Counts a command, and returns whether all so far are within the budget. The first few are assumed to be as heavy as possible. */
   takes(proposal: CommandProposal): boolean {
-    this.#encodedBytes += proposal.payload.length;
-    if (this.#encodedBytes > SMALL_REQUEST_BYTES)
-      this.#decodedBytes += decodedSizeOf(proposal, DECODED_BYTES_MAX)?.bytes ?? 0;
-    return this.#decodedBytes <= DECODED_BYTES_MAX;
+    const bound = WEIGHT_PER_BYTE_MAX * proposal.payload.length;
+    this.#weight += this.#weight + bound <= WEIGHT_MAX / 8 ? bound : weightOfProposal(proposal);
+    return this.#weight <= WEIGHT_MAX;
   }
 }

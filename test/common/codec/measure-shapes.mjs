@@ -1,30 +1,58 @@
-// Prints the heap that each shape takes once decoded, and its estimate. Run it with --expose-gc.
-import { getHeapStatistics } from 'node:v8';
-import { untrustedMsgpackCodec } from '../../../dist/src/common/codec/command-codec.js';
-import { decodedSize } from '../../../dist/src/common/codec/decoded-size.js';
-import { extreme, ordinary } from './shapes.mjs';
+// Prints the weight of fixed and drawn shapes, and the memory that each decoder and copy really takes for them.
+// Usage: node --expose-gc measure-shapes.mjs SEED DRAWN_SHAPES
+import { msgpackCodec, untrustedMsgpackCodec } from '../../../dist/src/common/codec/command-codec.js';
+import { weightOfEncoded } from '../../../dist/src/common/codec/weight.js';
+import { ItemReader } from '../../../dist/src/common/items/item-reader.js';
+import { copyPlain } from '../../../dist/src/common/plain-copy.js';
+import { copyData } from '../../../dist/src/definition/data.js';
+import { decodeRow } from '../../../dist/src/definition/tables/row-reader.js';
+import { encodeRow, itemOf } from '../../../dist/src/definition/tables/row-writer.js';
+import { drawShape, extreme, ordinary } from './shapes.mjs';
 
-const TARGET_BYTES = 12 * 2 ** 20;
+const TARGET_WEIGHT = 6 * 2 ** 20;
+const [seed, drawn] = process.argv.slice(2).map(Number);
 const codec = untrustedMsgpackCodec();
 const kept = [];
 
 function live() {
   globalThis.gc();
-  return getHeapStatistics().used_heap_size;
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
 }
 
-const sizes = {};
-for (const [name, shape] of Object.entries({ ...ordinary, ...extreme })) {
-  const bytes = shape(Math.ceil((5000 * TARGET_BYTES) / decodedSize(shape(5000)).bytes));
-  const estimate = decodedSize(bytes).bytes;
-  // Hidden classes outlast their objects by a collection.
-  live();
+function memoryOf(build) {
+  // Hidden classes and buffers outlast their objects by a collection.
   live();
   const before = live();
-  kept.push(codec.decode(bytes));
-  // The estimate includes the strings that encoding makes for the keys of an object with many indexes.
-  if (/^one object with \w+ indexes$/.test(name)) kept.push(Object.keys(kept[0]));
-  sizes[name] = { encoded: bytes.length, estimate, real: live() - before };
+  kept.push(build());
+  live();
+  const bytes = live() - before;
   kept.length = 0;
+  return bytes;
+}
+
+function measure(name, shape, isData) {
+  const bytes = shape(Math.ceil((200 * TARGET_WEIGHT) / weightOfEncoded(shape(200))));
+  const real = { decoded: memoryOf(() => codec.decode(bytes)) };
+  if (isData) {
+    const value = codec.decode(bytes);
+    const row = encodeRow(copyData(value, 'row'));
+    real.copyData = memoryOf(() => copyData(value, 'value'));
+    real.copyPlain = memoryOf(() => copyPlain(value));
+    if (row !== null) {
+      const item = Buffer.from(itemOf(row), 'latin1');
+      real.row = memoryOf(() => decodeRow(row));
+      real.item = memoryOf(() => new ItemReader(item).read());
+    }
+  }
+  return { name, encoded: bytes.length, weight: weightOfEncoded(bytes), real };
+}
+
+const sizes = Object.entries({ ...ordinary, ...extreme }).map(([name, shape]) => measure(name, shape, false));
+for (let at = 0; at < drawn; at += 1) {
+  const make = drawShape(seed + at);
+  const shape = (count) =>
+    msgpackCodec().encode(Array.from({ length: count }, (_, position) => make(position)));
+  sizes.push(measure(`the shape of seed ${seed + at}`, shape, true));
 }
 console.log(JSON.stringify(sizes));

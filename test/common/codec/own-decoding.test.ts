@@ -40,9 +40,8 @@ it.each([
       deepStrictEqual(decode(encoder.encode(value)), { value, delegated: [] });
 });
 
-it('msgpackr gets a date, a pattern or an error once, and without the strings around it', () => {
-  const error = new Error('outer', { cause: [new Error('inner'), new Date(1)] });
-  for (const part of [new Date(0), new Date(1), new Date(-1), Int16Array.of(1), 2n ** 70n, /a/g, error]) {
+it('msgpackr gets a date, a typed array or a bigint once, and without the strings around it', () => {
+  for (const part of [new Date(0), new Date(1), new Date(-1), Int16Array.of(1), 2n ** 70n]) {
     const value = ['a', part, 'b', part];
     expect(decode(codec.encode(value))).toEqual({ value, delegated: ['part', 'part'] });
   }
@@ -51,20 +50,26 @@ it('msgpackr gets a date, a pattern or an error once, and without the strings ar
 it.each([
   ['arrays', '91'],
   ['objects', '81a161'],
-])('msgpackr takes over beyond 100 levels of %s', (_, level) => {
-  expect(decode(Buffer.from(`${level.repeat(100)}00`, 'hex')).delegated).toEqual([]);
-  expect(decode(Buffer.from(`${level.repeat(101)}00`, 'hex')).delegated).toEqual(['all']);
+])('the deepest %s are decoded without msgpackr', (_, level) => {
+  expect(decode(Buffer.from(`${level.repeat(1000)}00`, 'hex')).delegated).toEqual([]);
+});
+
+it("msgpackr does not get an error's cause, in which it would enlarge objects", () => {
+  const value = new TypeError('outer', { cause: [new Error('inner'), { 1000: 'the cause' }] });
+  expect(decode(codec.encode(value)).value).toEqual(value);
+  const given = vi.mocked(Unpackr.prototype.unpack).mock.calls.map(([bytes]) => String(bytes));
+  expect([given.length, given.join().includes('the cause')]).toEqual([2, false]);
 });
 
 it.each([
-  ['a 32-bit float', 'ca00000000'],
   ['a number as a key', '810102'],
   ['nil as a key', '81c002'],
   ['the key __proto__', `81a9${Buffer.from('__proto__').toString('hex')}80`],
   ['a long string with a byte order mark', `d967efbbbf${'61'.repeat(100)}`],
   ['a set without an array', 'd47300a161'],
-])('msgpackr takes over at %s', (_, hex) => {
+])('msgpackr takes over at %s, unless the bytes are untrusted', (_, hex) => {
   expect(decode(Buffer.from(hex, 'hex')).delegated).toEqual(['all']);
+  expect(() => unpackValue(Buffer.from(hex, 'hex'), true)).toThrow('not one that the default codec writes');
 });
 
 it.each([

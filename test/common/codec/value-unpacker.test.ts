@@ -39,10 +39,21 @@ function outcomeOf(decode: () => unknown): unknown {
   }
 }
 
+function isOwnEncoding(bytes: Uint8Array): boolean {
+  try {
+    return Buffer.from(bytes).equals(msgpackCodec().encode(reference.unpack(Buffer.from(bytes))));
+  } catch {
+    return false;
+  }
+}
+
 function expectSameAsMsgpackr(bytes: Uint8Array): void {
   const usual = () => reference.unpack(Buffer.from(bytes));
   expect(outcomeOf(() => unpackValue(bytes, false))).toEqual(outcomeOf(usual));
-  expect(outcomeOf(() => unpackValue(bytes, true))).toEqual(outcomeOf(() => checkPacked(bytes) ?? usual()));
+  const untrusted = outcomeOf(() => unpackValue(bytes, true));
+  if (/not one that the default codec writes/.test(Object(untrusted).threw))
+    expect(isOwnEncoding(bytes)).toBe(false);
+  else expect(untrusted).toEqual(outcomeOf(() => checkPacked(bytes) ?? usual()));
 }
 
 const text = fc.oneof(

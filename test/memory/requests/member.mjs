@@ -6,7 +6,7 @@ process.on('disconnect', () => process.exit());
 const service = await createRequire(`${project}/package.json`)('kontiki/service').start(options);
 
 process.on('message', async ({ id, count }) => {
-  // The items are one object here, and each takes 12 KiB once it is decoded.
+  // Each item weighs 472 bytes.
   const call = [1, 'count', Array(count).fill({ 1023: 1 })];
   const outcome = await service
     .machine()

@@ -24,16 +24,19 @@ export interface MemberSpec {
 }
 
 const definitionOf = (project: string, replicate: string) => `
-  const { cell, defineStateMachine, table } = require('node:module').createRequire(${JSON.stringify(join(project, 'package.json'))})('kontiki');
+  const { cell, defineStateMachine, stream, table } = require('node:module').createRequire(${JSON.stringify(join(project, 'package.json'))})('kontiki');
   const sizeOf = (input) => input.length ?? input.size ?? 0;
   exports.machine = defineStateMachine({
     replicate: '${replicate}',
     tables: { calls: cell(0), rows: table((row) => row.id, { byId: (row) => row.id }) },
+    events: { seen: stream() },
     commands: {
+      ballast: (db, id) => void db.rows.put({ id: 2 + id, text: 'x'.repeat(1e6) }),
+      relay: (db, input, { emit }) => emit('seen', input),
       count: (db, input) => (db.calls.set(db.calls.get() + 1), sizeOf(input)),
       store: (db, input) => void db.rows.put({ id: 1, input }),
     },
-    queries: { size: (db, input) => sizeOf(input), calls: (db) => db.calls.get() },
+    queries: { echo: (db, input) => input, size: (db, input) => sizeOf(input), calls: (db) => db.calls.get() },
   });`;
 
 /** Starts services in processes with these heaps. The first leads every group. */

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
+import { weightOfEncoded } from '../../../src/common/codec/weight.ts';
 import { previousRelease } from '../../../tools/releases.ts';
 import { extreme, ordinary } from '../../common/codec/shapes.mjs';
 import { releaseFolder } from '../../promises/libraries.ts';
@@ -10,6 +11,9 @@ import { temporaryFolder } from '../../support/folders.ts';
 import { realCluster } from './real-cluster.ts';
 
 const TIMEOUT = { timeout: 300_000 };
+const LIMIT = 64 * 2 ** 20;
+/** So many pairs weigh nearly as much as the limit. */
+const PAIRS = 390_000;
 const encode = msgpackCodec().encode;
 /** Puts an encoded input into a definition's call. */
 const call = (name: string, input: Uint8Array) =>
@@ -30,9 +34,8 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
     const inputs = [
       ordinary.pairs(4e6),
       ordinary['empty buffers'](2e6),
-      extreme['objects with two high indexes'](10_000),
-      extreme['objects with numbers as keys'](10_000),
-      extreme['errors without parts'](500_000),
+      extreme['objects with two high indexes'](200_000),
+      extreme.errors(500_000),
       extreme['deep arrays'](3e6),
     ];
     for (const input of inputs.map((one) => call('count', one))) {
@@ -52,19 +55,18 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
     cluster.expectAllToRun();
   });
 
-  it('takes a large text, large bytes, a full batch of an import, and calls that leave most of the heap as garbage', async () => {
+  it('takes a large text, large bytes, a full batch of an import, and calls near the limit', async () => {
     const cluster = await realCluster([{ heapMiB: 256 }]);
     const machine = cluster.rawClient('machine');
     for (const input of ['x'.repeat(16e6), '語'.repeat(5e6), Buffer.alloc(16e6)]) {
       expect(await machine.propose(call('count', encode(input)))).toBe(input.length);
       expect(await machine.read(call('size', encode(input)))).toEqual([1, input.length]);
     }
-    expect(await machine.propose(call('count', ordinary['small numbers'](15e6)))).toBe(15e6);
     for (let round = 0; round < 2; round += 1) {
-      expect(await machine.propose(call('count', ordinary.pairs(2.8e6)))).toBe(2.8e6);
-      expect(await machine.read(call('size', ordinary.pairs(2.8e6)))).toEqual([1, 2.8e6]);
+      expect(await machine.propose(call('count', ordinary.pairs(PAIRS)))).toBe(PAIRS);
+      expect(await machine.read(call('size', ordinary.pairs(PAIRS)))).toEqual([1, PAIRS]);
     }
-    expect(await failureOf(machine.watch(call('size', ordinary.pairs(2.8e6))))).toBe('succeeds');
+    expect(await failureOf(machine.watch(call('size', ordinary.pairs(PAIRS))))).toBe('succeeds');
 
     const file = join(temporaryFolder(), 'rows.jsonl');
     const points = Array(100).fill([1, 2]);
@@ -74,35 +76,41 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
     cluster.expectAllToRun();
   });
 
-  it('refuses a row of a large input without copying it', async () => {
-    const cluster = await realCluster([{ heapMiB: 256 }]);
-    const stored = cluster.rawClient('machine').propose(call('store', ordinary.pairs(1.8e6)));
-    await expect(stored).rejects.toThrow('cannot store more than 1048576 bytes in one row');
-    cluster.expectAllToRun();
-  });
+  const nearLimit = (shape) => shape(Math.floor((0.98 * 1000 * LIMIT) / weightOfEncoded(shape(1000))));
+  // These shapes have the smallest margins in test/common/codec/weight.long.test.ts.
+  const worst = [
+    ordinary.pairs,
+    ordinary['empty arrays'],
+    ordinary['empty buffers'],
+    ordinary.bigints,
+    extreme['objects whose last name differs'],
+    extreme['deep arrays of data'],
+  ];
 
   it.for(['writes', 'commands'])(
-    "survives an input that fits once, but not as a stored row, with '%s'",
+    "survives the worst shapes at the limit beside a full state, with '%s'",
     async (replicate) => {
-      const cluster = await realCluster([{ heapMiB: 256 }], replicate);
+      const cluster = await realCluster([{ heapMiB: 256 }, { heapMiB: 256 }, { heapMiB: 256 }], replicate);
       const machine = cluster.rawClient('machine');
-      const store = (count: number) =>
-        failureOf(machine.propose(call('store', ordinary['counts by status code'](count))));
-      expect([await store(10_000), await store(10_001)]).toEqual(['succeeds', 'succeeds']);
-      expect(await store(30_000)).toBe(
-        replicate === 'writes' ? 'CommandRefused handler-failed' : 'ProposalDropped too-large',
-      );
+      // The capacity is 40% of the heap beyond 24 MiB, less the other groups.
+      for (let id = 0; id < 92; id += 1) await machine.propose(call('ballast', encode(id)));
+      for (const input of worst.map(nearLimit)) {
+        const outcomes = await Promise.all([
+          failureOf(machine.propose(call('relay', input))),
+          failureOf(machine.read(call('echo', input))),
+          failureOf(machine.propose(call('store', input))),
+        ]);
+        expect(outcomes.filter((one) => /Unknown|timed-out|Dropped/.test(one))).toEqual([]);
+        expect(outcomes[0]).toBe('succeeds');
+      }
       cluster.expectAllToRun();
     },
   );
 
-  it('refuses a short line of an import that decodes to more than its heap', async () => {
+  it('refuses a short line of an import that exceeds the limit', async () => {
     const cluster = await realCluster([{ heapMiB: 256 }]);
     const file = join(temporaryFolder(), 'rows.jsonl');
-    writeFileSync(
-      file,
-      `{"id":0}\n${JSON.stringify({ id: 1, input: Array(10_000).fill({ 1023: 1, 2500: 1 }) })}\n`,
-    );
+    writeFileSync(file, `{"id":0}\n${JSON.stringify({ id: 1, input: Array(330_000).fill({}) })}\n`);
     for (const options of [[], ['--dry-run']]) {
       const { code, err } = await runCli([
         'rows',
@@ -113,7 +121,7 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
         cluster.endpoints.join(),
         ...options,
       ]);
-      expect([code, err]).toEqual([1, expect.stringContaining("of a member's heap")]);
+      expect([code, err]).toEqual([1, expect.stringContaining('more than requestWeightMax')]);
     }
     cluster.expectAllToRun();
   });
@@ -137,7 +145,7 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
   it('takes concurrent calls that fit only one at a time', async () => {
     const cluster = await realCluster([{ heapMiB: 256 }]);
     const machine = cluster.rawClient('machine');
-    const [query, command] = ['size', 'count'].map((name) => call(name, ordinary.pairs(1.8e6)));
+    const [query, command] = ['size', 'count'].map((name) => call(name, ordinary.pairs(PAIRS)));
     const calls = [
       machine.read(query),
       machine.propose(command),
@@ -148,8 +156,8 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
     cluster.expectAllToRun();
   });
 
-  // Each of these has under 4 KiB, and decodes to 4 MiB.
-  const values = extreme['objects with two high indexes'](140);
+  // Each of these has 30 kB, and decodes to 2 MB.
+  const values = extreme['empty objects of one byte'](30_000);
   const statement = (kind: string) =>
     Buffer.concat([encode([kind, null, [['SELECT 1', 0]]]).subarray(0, -1), values]);
   it.for([
@@ -164,59 +172,19 @@ describe('a member with a heap of 256 MiB', TIMEOUT, () => {
     expect(outcomes.filter((one) => /Unknown|timed-out|too-large/.test(one))).toEqual([]);
     cluster.expectAllToRun();
   });
-
-  it('reports a shortage while its state leaves no room, and takes the call once that is deleted', async () => {
-    const cluster = await realCluster([{ heapMiB: 256 }]);
-    const [machine, keys] = ['machine', 'default'].map(cluster.rawClient);
-    const text = 'x'.repeat(1e6);
-    for (let id = 0; id < 70; id += 1) await keys.propose(encode(['put', `k${id}`, text, 0]));
-    const query = call('size', ordinary.pairs(2.4e6));
-    expect(await failureOf(machine.read(query))).toBe('Overloaded short-of-memory');
-    expect(await failureOf(machine.propose(call('count', ordinary.pairs(2.4e6))))).toBe(
-      'Overloaded short-of-memory',
-    );
-    for (let id = 0; id < 70; id += 1) await keys.propose(encode(['put', `k${id}`, '', 0]));
-    await expect
-      .poll(() => failureOf(machine.read(query)), { timeout: 60_000, interval: 500 })
-      .toBe('succeeds');
-    cluster.expectAllToRun();
-  });
 });
 
-it(
-  'a member with a heap of 2 GiB takes what ends a smaller one, and refuses what would end itself',
-  TIMEOUT,
-  async () => {
-    const cluster = await realCluster([{ heapMiB: 2048 }]);
-    const machine = cluster.rawClient('machine');
-    expect(await machine.propose(call('count', ordinary.pairs(4e6)))).toBe(4e6);
-    expect(await machine.read(call('size', extreme['objects with one high index'](120_000)))).toEqual([
-      1, 120_000,
-    ]);
-    for (const input of [
-      extreme['objects with two high indexes'](80_000),
-      extreme['errors without parts'](4e6),
-    ]) {
-      expect(await failureOf(machine.propose(call('count', input)))).toBe('ProposalDropped too-large');
-      expect(await failureOf(machine.read(call('size', input)))).toBe('ReadFailed too-large');
-    }
-    cluster.expectAllToRun();
-  },
-);
-
 describe('with unequal heaps', TIMEOUT, () => {
-  // This shape is quick to decode, so that no member misses a heartbeat.
-  const large = call('count', extreme['objects with one high index'](25_000));
+  const large = call('count', extreme['objects with one high index'](200_000));
 
   it('a large leader refuses a command that its small followers would have to decode', async () => {
     const cluster = await realCluster([{ heapMiB: 2048 }, { heapMiB: 256 }, { heapMiB: 256 }], 'commands');
     for (const group of ['machine', 'default'])
       await expect(cluster.rawClient(group).propose(large)).rejects.toMatchObject({
         reason: 'too-large',
-        message: expect.stringMatching(/heap of n[23], which has 256 MiB/),
+        message: expect.stringMatching(/a quarter of the heap of n[23]/),
       });
-    // Every member may store and copy these objects, so their empty room of 12 kB each counts four times.
-    expect(await cluster.callFrom(1, 4000)).toBe(4000);
+    expect(await cluster.callFrom(1, 100_000)).toBe(100_000);
     cluster.expectAllToRun();
   });
 
@@ -226,16 +194,16 @@ describe('with unequal heaps', TIMEOUT, () => {
       const project = release === 'this release' ? undefined : await releaseFolder(previousRelease, context);
       const cluster = await realCluster([
         { heapMiB: 256 },
-        { heapMiB: 2048, project },
+        { heapMiB: 4096, project },
         { heapMiB: 256, project },
       ]);
-      const outcomes = await Promise.all([1, 25_000, 2].map((count) => cluster.callFrom(1, count)));
+      const outcomes = await Promise.all([1, 150_000, 2].map((count) => cluster.callFrom(1, count)));
       expect(outcomes).toMatchObject([
         1,
         {
           name: 'ProposalDropped',
           reason: 'too-large',
-          message: expect.stringContaining('heap of the leader, which has 256 MiB'),
+          message: expect.stringContaining(`more than requestWeightMax (${LIMIT})`),
         },
         2,
       ]);

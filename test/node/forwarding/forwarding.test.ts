@@ -365,7 +365,7 @@ it.each([
 ])('a leader appends a request from %s (%s, term %i) %i times', (_name, from, leaderTerm, times) => {
   const n1 = new Single().lead();
   const forwarded = new ForwardedProposals(n1.state, {
-    heapCheck: null,
+    weights: null,
     propose: (proposals, by) => n1.core.propose(n1.now, proposals, by),
     send: () => {},
     gate: { admit: (_source, count) => count },
@@ -388,7 +388,7 @@ it('a request that is repeated while it waits in the admission stage keeps its p
   let release = (): void => {};
   let isHeld = true;
   const forwarded = new ForwardedProposals(n1.state, {
-    heapCheck: null,
+    weights: null,
     propose: (proposals, by) => n1.core.propose(n1.now, proposals, by),
     send: (_to, answer) => answers.push(answer),
     takesPartialAnswers: () => true,

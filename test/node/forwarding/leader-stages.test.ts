@@ -20,7 +20,7 @@ function setUp(room: number) {
   const gate = { admit: vi.fn(() => room) };
   const answers: unknown[] = [];
   const forwarded = new ForwardedProposals(state, {
-    heapCheck: null,
+    weights: null,
     gate,
     stages,
     propose: (proposals, from, isHighPriority) => stages.append(now, core, proposals, isHighPriority, from),

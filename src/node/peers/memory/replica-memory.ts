@@ -42,7 +42,7 @@ export class ReplicaMemory {
   /** Like `MemoryHooks.capacity`, from a reading that all groups share. It is infinite in a simulation that has no heap. */
   get recentCapacity(): number {
     if (this.#heap === null) return Number.POSITIVE_INFINITY;
-    return this.hooks.capacity({ limit: this.#heap.recentLimit(), used: 0 });
+    return this.hooks.capacity({ limit: this.#heap.limit(), used: 0 });
   }
 
   /** The size to which the other groups of this thread let the state grow, as of the latest `measure` of each. */

@@ -3,14 +3,14 @@ import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { RequestId } from '../../../raft/identity.ts';
 
 /**
- * The topic of an extension message that refuses the first proposal of a request, because it does not fit into a heap. The leader
+ * The topic of an extension message that refuses the first proposal of a request, because it exceeds the weight limit. The leader
  * has appended none of the request, and the follower sends the other proposals again.
  */
 export const FIRST_REFUSED_TOPIC = 'first-refused';
 
 export interface FirstRefused {
   readonly requestId: RequestId;
-  /** Either `ProposalDropped` or `Overloaded`. */
+  /** Either `ProposalDropped` or, from a leader of 0.11.0, `Overloaded`. */
   readonly refusal: Error;
 }
 
@@ -21,7 +21,6 @@ export function encodeFirstRefused({ requestId, refusal }: FirstRefused): Uint8A
   const head = Buffer.alloc(KIND_AT + 1);
   head.writeDoubleLE(requestId.boot, 0);
   head.writeDoubleLE(requestId.sequence, 8);
-  head[KIND_AT] = Number(refusal instanceof Overloaded);
   return Buffer.concat([head, Buffer.from(refusal.message)]);
 }
 

@@ -1,3 +1,4 @@
+import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import type { ReplicaId, RequestId } from '../../../raft/identity.ts';
 import type { Term } from '../../../raft/log/entry.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
@@ -7,9 +8,9 @@ import type { ProposalsRefused, ProposeAnswer, ProposeRequest } from '../../../r
 import type { RaftState } from '../../../raft/state.ts';
 import { keyOf, type MemberKey } from '../../peers/consistency/disputes.ts';
 import { type Appended, OFFER_AGAIN } from '../proposals/appender.ts';
-import type { HeapCheck } from '../proposals/heap-check.ts';
 import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
+import { refusalOfWeight } from '../proposals/proposal-weight.ts';
 import type { FirstRefused } from './first-refused.ts';
 import type { PartialAnswer } from './partial-answer.ts';
 
@@ -31,7 +32,7 @@ export interface ForwardedProposalsActions {
   send(to: ReplicaId, answer: Answer): void;
   /** A member of 0.11.0 with the option `codec` does not. */
   takesFirstRefused(sender: ReplicaId): boolean | 'unknown';
-  readonly heapCheck: Pick<HeapCheck, 'verdictOnForwarded'> | null;
+  readonly weights: WeightLimit | null;
   readonly gate: Pick<ProposalGate, 'admit'>;
   readonly stages: Pick<LeaderStages, 'offer' | 'extend'>;
 }
@@ -130,23 +131,22 @@ export class ForwardedProposals {
   }
 
   /**
-   * Returns the admitted proposals that fit into the heaps, or the answer to a request that cannot proceed.
+   * Returns the admitted proposals within the weight limit, or the answer to a request that cannot proceed.
    *
-   * A proposal that does not fit fails alone. The batch ends before that proposal, which is refused once it is the first of a
+   * A proposal above the limit fails alone. The batch ends before that proposal, which is refused once it is the first of a
    * request. If the follower knows no such refusal, the leader refuses the whole request as an overload.
    */
   #fitting(from: ReplicaId, request: Request, admitted: number): readonly CommandProposal[] | Answer {
-    const { heapCheck } = this.#actions;
     const { requestId } = request;
     const proposals = request.proposals.slice(0, admitted);
-    if (heapCheck === null || request.isReleased) return proposals;
+    if (request.isReleased) return proposals;
     const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     for (const [position, proposal] of proposals.entries()) {
-      const refusal = heapCheck.verdictOnForwarded(proposal);
+      const refusal = refusalOfWeight(proposal, this.#actions.weights);
       if (refusal === null) continue;
       if (position > 0) return proposals.slice(0, position);
       const takesRefusal = this.#actions.takesFirstRefused(from);
-      if (refusal === 'unknown' || takesRefusal === 'unknown') return { ...refused, ...OFFER_AGAIN };
+      if (takesRefusal === 'unknown') return { ...refused, ...OFFER_AGAIN };
       return takesRefusal ? { requestId, refusal } : { ...refused, reason: 'uncommitted-bytes' };
     }
     return proposals;

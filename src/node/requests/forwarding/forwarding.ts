@@ -1,3 +1,4 @@
+import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { envelopeOf } from '../../../raft/context.ts';
 import type { ReplicaId } from '../../../raft/identity.ts';
@@ -7,7 +8,6 @@ import type { RaftState } from '../../../raft/state.ts';
 import type { Boot, BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
-import type { HeapCheck } from '../proposals/heap-check.ts';
 import type { LeaderStages } from '../proposals/leader-stages.ts';
 import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
 import type { ProposalGate } from '../proposals/proposal-gate.ts';
@@ -22,7 +22,7 @@ interface ForwardingParts {
   readonly negotiation: Negotiation;
   readonly gate: ProposalGate;
   readonly stages: LeaderStages;
-  readonly heapCheck: HeapCheck | null;
+  readonly weights: WeightLimit | null;
 }
 
 /**
@@ -44,7 +44,7 @@ export class Forwarding implements BootService {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { negotiation, gate, stages, heapCheck }: ForwardingParts,
+    { negotiation, gate, stages, weights }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -61,7 +61,7 @@ export class Forwarding implements BootService {
       },
       takesFirstRefused: (sender) =>
         negotiation.reportOf(sender)?.features.has(FIRST_REFUSED_TOPIC) ?? 'unknown',
-      heapCheck,
+      weights,
       gate,
       stages,
       propose: (proposals, forwardedBy, isHighPriority) => {

@@ -6,10 +6,12 @@ import {
   Overloaded,
   ProposalDropped,
 } from '../../../common/errors.ts';
+import type { MemoryHooks } from '../../../common/memory-hooks.ts';
 import { AwaitingCaller, type Caller, settleFromPromise } from '../../../common/requests/caller.ts';
 import { PRIORITY_RESERVE, validatePriority } from '../../../common/requests/priority.ts';
 import { giveUpProposal, type ProposeOptions, Request, refusalOf } from '../../../common/requests/request.ts';
 import { SharedTimer } from '../../../common/requests/shared-timer.ts';
+import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Index, Term } from '../../../raft/log/entry.ts';
@@ -22,6 +24,7 @@ import { OutgoingProposals } from './outgoing-proposals.ts';
 import { ProposalList } from './proposal-list.ts';
 import { overloadedAt } from './proposal-refusal.ts';
 import { CountedProposal, type ProposalTally, type TallyParts } from './proposal-tally.ts';
+import { refusalOfWeight } from './proposal-weight.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 import { SignalDeadlines } from './signal-deadlines.ts';
 
@@ -51,6 +54,8 @@ type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 interface ProposalQueueParts extends TallyParts {
   readonly clock: Clock;
   readonly pending: PendingRequests;
+  readonly commandWeights: WeightLimit | null;
+  readonly memory: { readonly hooks: MemoryHooks } | null;
 }
 
 /**
@@ -146,17 +151,38 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
    * @param isRetry - An earlier attempt may have been applied, so a shortage of memory must not report the opposite.
    * @throws ProposalDropped if it is too large or a member is short of memory, ValueRefused, or any error from a custom codec.
    */
-  encode(command: Command, isRetry = false, codec: CommandCodec<Command> = this.#codec): Uint8Array {
+  encode(command: Command, isRetry = false): Uint8Array {
     let payload: Uint8Array;
     try {
       const shortage = isRetry ? null : this.parts.replica.running?.memory?.refusalOf(command);
       if (shortage) throw shortage;
-      payload = codec.encode(command);
+      payload = this.#codec.encode(command);
+      if (!isRetry) this.#checkValues(command, payload);
     } catch (error) {
       this.parts.instruments.requestRefused('proposal', error);
       throw error;
     }
     return this.checkSize(payload);
+  }
+
+  #checkValues(command: Command, payload: Uint8Array): void {
+    const { commandWeights: limit, memory } = this.parts;
+    if (!limit?.mayExceed('command', payload.length)) return;
+    for (const value of memory?.hooks.valuesIn?.(command) ?? [])
+      limit.check('command', value, 'the value weighs');
+  }
+
+  /** Fails the queued proposals that exceed the weight limit. That falls when this replica is elected, so it is checked this late. */
+  refuseTooHeavy(): void {
+    const { commandWeights: limit } = this.parts;
+    if (!limit?.mayExceed('command', this.queued.bytes)) return;
+    let hasRefused = false;
+    for (const proposal of this.queued.all) {
+      const refusal = refusalOfWeight(proposal, limit);
+      if (refusal !== null) proposal.request.fail(refusal);
+      hasRefused ||= refusal !== null;
+    }
+    if (hasRefused) this.queued.forgetAllSettled();
   }
 
   /**
@@ -258,13 +284,10 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     if (left.length > 0) this.queued.addFirst(left);
   }
 
-  /**
-   * Sets the first batch aside for the admission stage, unless one is aside already, and returns it.
-   *
-   * @param mayProceed - Checks the proposals that have arrived since the stage was offered the queue.
-   */
-  takeBatch(mayProceed: () => boolean = () => true): readonly QueuedProposal[] {
-    if (this.#taken.length > 0 || !mayProceed()) return this.#taken;
+  /** Sets the first batch aside for the admission stage, unless one is aside already, and returns it. */
+  takeBatch(): readonly QueuedProposal[] {
+    if (this.#taken.length > 0) return this.#taken;
+    this.refuseTooHeavy();
     this.batcher.dropLate(this.queued.all);
     const queued = this.queued.takeAll();
     this.#taken = this.batcher.take(queued);

@@ -120,9 +120,9 @@ export class ClientSession<Command, Result> {
    * relative order is not guaranteed.
    *
    * If the call rejects, the sequence number stays unanswered until you retry it or give it up. There are two
-   * exceptions, which use no sequence number: a command that is too large (`ProposalDropped`) and a full
+   * exceptions, which leave no sequence number unanswered: a command that is too large (`ProposalDropped`) and a full
    * window (`Overloaded`, `session-window`). Call `propose` again for these, not `retry`, because
-   * `lastSequence` still belongs to the previous command and a retry would confuse the two.
+   * `lastSequence` may still belong to the previous command and a retry would confuse the two.
    *
    * @throws NotLeader or Closed: resume the session on the leader with `token` and retry there, or have the
    *   command forwarded (`forward`).
@@ -214,7 +214,11 @@ export class ClientSession<Command, Result> {
         (outcome) => this.#answer(sequence, outcome),
         (error) => {
           if (error instanceof KontikiError && error.outcomeKnown) this.#adjustAttempts(sequence, -1);
-          throw (this.#unanswered.get(sequence) ?? 0) > 0 ? refusalOfRetry(error) : error;
+          if (!(error instanceof ProposalDropped) || error.reason !== 'too-large') throw error;
+          if ((this.#unanswered.get(sequence) ?? 0) > 0) throw refusalOfRetry(error);
+          // The number is not used again, so that a late answer to this attempt cannot settle a later command.
+          this.#unanswered.delete(sequence);
+          throw error;
         },
       );
   }
@@ -259,9 +263,8 @@ export class ClientSession<Command, Result> {
   }
 }
 
-/** A leader refuses a retry that no longer fits into a heap, but that says nothing about the earlier attempts. */
-function refusalOfRetry(error: unknown): unknown {
-  if (!(error instanceof ProposalDropped) || error.reason !== 'too-large') return error;
+/** A leader refuses a retry above its weight limit, but that says nothing about the earlier attempts. */
+function refusalOfRetry(error: ProposalDropped): OutcomeUnknown {
   const why = `an earlier attempt may have been applied; the retry was not: ${error.message}`;
   return new OutcomeUnknown(why, { reason: 'retry-failed', cause: error });
 }

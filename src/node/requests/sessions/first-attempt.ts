@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { CommandCodec } from '../../../common/codec/command-codec.ts';
+import { weightOfEncoded } from '../../../common/codec/weight.ts';
+import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import { parseSessionRecord } from '../../../common/sessions/session-record.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { cachedEntry } from '../../../raft/log/log.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
-import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 
 /**
  * The timeout for reading a session command's first attempt from the log, to compare it with a retry. The
@@ -23,26 +24,26 @@ export class FirstAttempts {
   readonly #clock: Clock;
   readonly #codec: CommandCodec<unknown>;
   readonly #replica: ReplicaHandle;
-  readonly #heap: RequestHeap | null;
+  readonly #weights: WeightLimit | null;
   readonly #isSubstitute: (logged: unknown, command: unknown) => boolean;
 
   /** @param isSubstitute - Whether a leader has appended `logged` in the place of `command`. */
   constructor(
     clock: Clock,
     codec: CommandCodec<unknown>,
-    { replica, heap }: { readonly replica: ReplicaHandle; readonly heap: RequestHeap | null },
+    { replica, weights }: { readonly replica: ReplicaHandle; readonly weights: WeightLimit | null },
     isSubstitute = (_logged: unknown, _command: unknown) => false,
   ) {
     this.#isSubstitute = isSubstitute;
     this.#clock = clock;
     this.#codec = codec;
     this.#replica = replica;
-    this.#heap = heap;
+    this.#weights = weights;
   }
 
   /**
    * Whether the entry at `index` executed a command other than `command`. False if the entry cannot be read, or
-   * the heap has no room for both.
+   * both together exceed the weight limit.
    */
   async isDifferentCommand(index: Index, command: Uint8Array): Promise<boolean> {
     const entry = await this.#entry(index);
@@ -61,9 +62,8 @@ export class FirstAttempts {
   }
 
   #fitTogether(first: Uint8Array, retry: Uint8Array): boolean {
-    const heap = this.#heap;
-    if (heap === null || heap.surelyFits(first.length + retry.length)) return true;
-    return heap.refusalOf('command', heap.measure(first).bytes + heap.measure(retry).bytes) === null;
+    const max = this.#weights?.maxOf('command');
+    return max === undefined || weightOfEncoded(first) + weightOfEncoded(retry) <= max;
   }
 
   async #entry(index: Index): Promise<Entry | undefined> {

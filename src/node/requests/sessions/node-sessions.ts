@@ -7,6 +7,7 @@ import {
 import { logMemory } from '../../../common/codec/log-memory.ts';
 import { AwaitingCaller, type Caller } from '../../../common/requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../../../common/requests/request.ts';
+import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import {
   encodeSessionRecord,
@@ -21,7 +22,6 @@ import type { Allocate } from '../../../transport/wire/byte-writer.ts';
 import type { DefinedHooks } from '../../base/defined-hooks.ts';
 import type { Emit } from '../../base/events.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
-import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 import { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { resolveSessionLimits, type SessionSettings } from '../../sessions/session-limits.ts';
 import { SessionStamps } from '../../sessions/session-stamps.ts';
@@ -53,7 +53,7 @@ interface NodeSessionsParts<Command, Result> {
       readonly plugin: { readonly admission?: AdmissionStage | null } | undefined;
     } | null;
   };
-  readonly commandHeap?: RequestHeap | null | undefined;
+  readonly commandWeights?: WeightLimit | null | undefined;
   readonly plugin?: { readonly isSubstitute?: (command: unknown) => boolean } | undefined;
   readonly versions?: { readonly defined: DefinedHooks | undefined };
   readonly emit: Emit;
@@ -85,7 +85,7 @@ export class NodeSessions<Command, Result> {
       emit,
       plugin,
       versions,
-      commandHeap,
+      commandWeights,
     }: NodeSessionsParts<Command, Result>,
     options: NodeSessionsOptions<Result>,
     codec: CommandCodec<Command>,
@@ -104,7 +104,7 @@ export class NodeSessions<Command, Result> {
     this.#firstAttempts = new FirstAttempts(
       clock,
       codec,
-      { replica, heap: commandHeap ?? null },
+      { replica, weights: commandWeights ?? null },
       plugin?.isSubstitute ?? versions?.defined?.evaluation?.isEntryOf,
     );
     this.applied = new AppliedSessions(

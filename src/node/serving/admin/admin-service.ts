@@ -10,6 +10,7 @@ import {
 import { describeError } from '../../../common/admin/remote-error.ts';
 import { stillStarting } from '../../../common/admin/starting.ts';
 import { Closed, InvalidOptions, Overloaded } from '../../../common/errors.ts';
+import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { GroupId } from '../../../raft/identity.ts';
@@ -24,7 +25,6 @@ import type { Transport } from '../../../transport/contract.ts';
 import { MalformedFrame } from '../../../transport/errors.ts';
 import type { AdminCallEvent, AdminCaller } from '../../base/admin-events.ts';
 import type { Emit } from '../../base/events.ts';
-import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 import { AdminCall, type AdminOperation, type AdminOperations } from './admin-call.ts';
 import type { ServeAdmin } from './admin-option.ts';
 import type { AdminTarget } from './admin-target.ts';
@@ -193,8 +193,8 @@ export class AdminService {
     const operation = this.#admit(request.operation);
     // All groups of a server share one heap.
     const [target] = this.#targets.values();
-    const heap = target?.parts.requestHeap ?? null;
-    const call = new AdminCall(request, argumentsOf(request, operation, heap), channel, this.#clock);
+    const weights = target?.parts.weights;
+    const call = new AdminCall(request, argumentsOf(request, operation, weights), channel, this.#clock);
     const event = { call: this.counts.calls, operation: request.operation, group: request.group, caller };
     // The application's data does not belong in a log.
     const { data: _, ...logged } = call.arguments;
@@ -240,6 +240,7 @@ export class AdminService {
   }
 }
 
+const UNWEIGHED_BYTES_MAX = 4096;
 /** The identity of a client whose transport reports none. */
 const UNIDENTIFIED: ClientIdentity = { address: 'unknown', certificate: null };
 const ENDED = new AdminFailed('the call has ended', { reason: 'aborted' });
@@ -248,7 +249,7 @@ const ENDED = new AdminFailed('the call has ended', { reason: 'aborted' });
 function argumentsOf(
   { payload }: CallRequest,
   { parameters }: AdminOperation,
-  heap: RequestHeap | null,
+  weights: WeightLimit | undefined,
 ): Record<string, unknown> {
   if (payload.length > ARGUMENT_BYTES_MAX)
     throw new InvalidOptions([
@@ -256,7 +257,8 @@ function argumentsOf(
     ]);
   let values: unknown;
   try {
-    heap?.check('query', payload);
+    // A small `requestWeightMax` must not lock the operator out.
+    if (payload.length > UNWEIGHED_BYTES_MAX) weights?.check('query', payload);
     values = adminValues.decode(payload);
   } catch (error) {
     throw new InvalidOptions([`the arguments cannot be decoded: ${messageOf(error)}`]);

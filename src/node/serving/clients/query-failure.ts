@@ -1,7 +1,7 @@
 import { failed, type RequestOutcome } from '../../../common/client-protocol/client-answer.ts';
 import { InvalidOptions, Overloaded, ReadFailed, TooStale } from '../../../common/errors.ts';
+import { isRefusalOfWeight } from '../../../common/requests/weight-limit.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
-import { isRefusalOfSize } from '../../peers/memory/request-heap.ts';
 
 /**
  * Converts what `query` or a codec threw. That can be the error of another node or client, which the client
@@ -12,7 +12,7 @@ export const queryFailure = (error: unknown): RequestOutcome =>
     isInstance(error, Overloaded) ||
       isInstance(error, TooStale) ||
       isInstance(error, InvalidOptions) ||
-      isRefusalOfSize(error)
+      isRefusalOfWeight(error)
       ? error
       : new ReadFailed(`the query failed: ${messageOf(error)}`, { reason: 'query-failed' }),
   );

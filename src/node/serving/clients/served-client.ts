@@ -9,12 +9,12 @@ import { Overloaded, ProposalDropped, ReadFailed } from '../../../common/errors.
 import { AwaitingCaller } from '../../../common/requests/caller.ts';
 import { PRIORITY_RESERVE } from '../../../common/requests/priority.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
+import { isRefusalOfWeight } from '../../../common/requests/weight-limit.ts';
 import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { SessionId } from '../../../common/sessions/session-record.ts';
 import { onAbort } from '../../../platform/on-abort.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import type { ChannelOwner, ClientChannel } from '../../../transport/client-channel.ts';
-import { isRefusalOfSize } from '../../peers/memory/request-heap.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
 import { parseSessionToken } from '../../requests/sessions/session-token.ts';
 import { AnswerQueue } from './answer-queue.ts';
@@ -282,7 +282,7 @@ export class ServedClient implements ChannelOwner {
       if (request.kind === 'short-read' && recipient.isLong(opened)) recipient.finish({ kind: 'long' });
       else this.#node.api.read(opened, options).catch((error: unknown) => recipient.onFailed(error));
     } catch (error) {
-      if (isRefusalOfSize(error) || isInstance(error, Overloaded)) this.#node.countRefusal('read', error);
+      if (isRefusalOfWeight(error) || isInstance(error, Overloaded)) this.#node.countRefusal('read', error);
       recipient.finish(queryFailure(error));
     }
   }
@@ -316,8 +316,6 @@ const tooLarge = ({ kind }: RequestOutcome, why: string): RequestOutcome =>
 /** Converts an error of `ServingNode.admit`. A custom codec can throw anything, and a client must not retry after that. */
 function notProposed(error: unknown): Error {
   const why = `the command was not proposed: ${messageOf(error)}`;
-  if (isInstance(error, Overloaded) && error.reason === 'short-of-memory')
-    return new Overloaded(error.reason, why);
   return new ProposalDropped(why, {
     reason: isInstance(error, ProposalDropped) ? error.reason : 'undecodable',
   });

@@ -1,5 +1,6 @@
 import { failed, type RequestOutcome } from '../../../common/client-protocol/client-answer.ts';
 import { isSerializableError } from '../../../common/client-protocol/client-failure.ts';
+import { weightOfEncoded } from '../../../common/codec/weight.ts';
 import { NotLeader } from '../../../common/errors.ts';
 import type { SignalWatcher } from '../../../common/requests/abort-signal.ts';
 import { ownCopy } from '../../../platform/bytes/own-copy.ts';
@@ -18,6 +19,9 @@ interface ReadingClient {
   finish(accepted: AcceptedRequest, outcome: RequestOutcome): void;
 }
 
+/** Queries are decoded on arrival, which saves a copy, only while all that a thread holds decoded are within this share of the limit. */
+const EARLY_SHARE = 1 / 64;
+
 /** One read of a client. It sends the answer at once, so that its size is known before the client's next query runs. */
 export class ServedRead implements ReadRecipient {
   readonly mayWithdraw: boolean;
@@ -26,8 +30,8 @@ export class ServedRead implements ReadRecipient {
   readonly #accepted: AcceptedRequest;
   #request: SignalWatcher | null = null;
   #state: 'waiting' | 'withdrawn' | 'running' | 'thrown' = 'waiting';
-  /** See `RequestHeap.hold`. */
-  #heldBytes = 0;
+  /** See `WeightLimit.hold`. */
+  #heldWeight = 0;
 
   constructor(client: ReadingClient, node: ServingNode, accepted: AcceptedRequest) {
     this.#client = client;
@@ -41,18 +45,20 @@ export class ServedRead implements ReadRecipient {
   }
 
   /**
-   * Returns the query to pass to the node. A major one waits in its encoded form, because the entries that are applied meanwhile
-   * may need the same room in the heap, and cannot be refused.
+   * Returns the query to pass to the node. It waits in its encoded form, because the entries that are applied meanwhile may need the
+   * same room in the heap, and cannot be refused.
    *
-   * @throws if the query is malformed, or does not fit into the heap.
+   * @throws if the query is malformed, or exceeds the weight limit.
    */
   open(query: Uint8Array): unknown {
-    const heap = this.#node.queryHeap;
-    const size = heap?.measureKept(query);
-    const bytes = size ? size.bytes + (this.#node.requestHooks?.answeredBytes?.(size) ?? 0) : 0;
-    if (heap === null || bytes <= heap.minorBytes) return this.#decode(query, bytes);
+    const limit = this.#node.queryWeights;
+    if (limit === null) return this.#node.queries.decode(query);
+    const weight = weightOfEncoded(query);
+    if (limit.heldWeight + weight <= EARLY_SHARE * limit.maxOf('query')) return this.#decode(query, weight);
+    const refusal = limit.refusalOf('query', weight);
+    if (refusal !== null) throw refusal;
     const kept = ownCopy(query);
-    return new EncodedQuery(() => this.#decode(kept, bytes));
+    return new EncodedQuery(() => this.#decode(kept, weight));
   }
 
   /** @throws The same errors as `open`. */
@@ -103,14 +109,14 @@ export class ServedRead implements ReadRecipient {
     this.finish(this.#client.answered(answer));
   }
 
-  #decode(query: Uint8Array, bytes: number): unknown {
-    if (bytes > 0) this.#node.queryHeap?.hold(bytes);
-    this.#heldBytes = bytes;
+  #decode(query: Uint8Array, weight: number): unknown {
+    this.#node.queryWeights?.hold(weight);
+    this.#heldWeight = weight;
     return this.#node.queries.decode(query);
   }
 
   #release(): void {
-    this.#node.queryHeap?.release(this.#heldBytes);
-    this.#heldBytes = 0;
+    this.#node.queryWeights?.release(this.#heldWeight);
+    this.#heldWeight = 0;
   }
 }

@@ -1,12 +1,10 @@
 import type { LongQueries } from '../../../common/client-protocol/notice.ts';
-import { type CommandCodec, reencodingCodec, remoteCodec } from '../../../common/codec/command-codec.ts';
+import { type CommandCodec, remoteCodec } from '../../../common/codec/command-codec.ts';
 import { isPackedBytes } from '../../../common/codec/value-packer.ts';
-import { SMALL_REQUEST_BYTES } from '../../../common/memory-factors.ts';
-import type { RequestHooks } from '../../../common/memory-hooks.ts';
+import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
 import { hooks, type StateMachineHooks } from '../../base/state-machine.ts';
-import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
 import type { AnyNodeParts } from '../served-parts.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
@@ -24,8 +22,6 @@ interface ServingOptions {
   readonly answerCodec?: CommandCodec<unknown> | undefined;
 }
 
-const LARGE_COMMANDS = reencodingCodec<unknown>();
-
 /** The components, codecs and counters that all client connections of one node share. */
 export class ServingNode {
   readonly api: NodeApi;
@@ -35,9 +31,8 @@ export class ServingNode {
   readonly subscriptions: AnyNodeParts['subscriptions'];
   readonly queries: CommandCodec<unknown>;
   readonly answers: CommandCodec<unknown>;
-  /** Null if the queries cannot be measured, or there is no heap. */
-  readonly queryHeap: RequestHeap | null;
-  readonly requestHooks: RequestHooks | undefined;
+  /** Null with a custom codec, whose queries cannot be weighed. */
+  readonly queryWeights: WeightLimit | null;
   readonly longQueries: LongQueries;
   readonly takesBarriers: boolean;
   readonly isLong: (query: unknown) => boolean;
@@ -56,8 +51,7 @@ export class ServingNode {
     this.subscriptions = parts.subscriptions;
     this.queries = remoteCodec('queryCodec', options.queryCodec);
     this.answers = remoteCodec('answerCodec', options.answerCodec);
-    this.queryHeap = options.queryCodec === undefined ? parts.requestHeap : null;
-    this.requestHooks = parts.requestHooks;
+    this.queryWeights = options.queryCodec === undefined ? parts.weights : null;
     const given = options.stateMachine[hooks];
     const declared = given?.longQueries ?? false;
     this.longQueries = typeof declared === 'function' ? 'some' : declared ? 'all' : 'none';
@@ -91,23 +85,22 @@ export class ServingNode {
    * Validates a client's encoded command, and returns the bytes to append to the log. Every replica must be
    * able to decode every log entry, so only bytes that this node's codec would produce are appended.
    *
-   * @throws if the codec cannot decode or re-encode the command, or the command is too large for the log or for the heap.
+   * @throws if the codec cannot decode or re-encode the command, or the command is too large or too heavy.
    */
   admit(command: Uint8Array): Uint8Array {
-    const { queue, commandHeap } = this.#parts;
+    const { queue, commandWeights } = this.#parts;
     // A custom codec may shorten a command, so only the default one knows the size in advance.
     if (this.#usesDefaultCodec) {
       queue.checkSize(command);
       if (isPackedBytes(command)) return command;
     }
     try {
-      commandHeap?.check('command', command);
+      commandWeights?.check('command', command);
     } catch (error) {
       this.countRefusal('proposal', error);
       throw error;
     }
-    const isLarge = this.#usesDefaultCodec && command.length > SMALL_REQUEST_BYTES;
-    return queue.encode(this.#commands.decode(command), false, isLarge ? LARGE_COMMANDS : undefined);
+    return queue.encode(this.#commands.decode(command));
   }
 
   /** Counts a request that has failed before it reached the node's queues. */

@@ -1,6 +1,7 @@
 import { msgpackCodec, untrustedMsgpackCodec } from '../../../common/codec/command-codec.ts';
 import { WorkSet } from '../../../common/collections/work-set.ts';
 import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../../../common/errors.ts';
+import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import {
   ACCEPTED,
   encodeResult,
@@ -11,7 +12,6 @@ import {
 import { Pacer, Slices } from '../../../platform/slices.ts';
 import type { DefinedHooks } from '../../base/defined-hooks.ts';
 import type { ReplicaMemory } from '../../peers/memory/replica-memory.ts';
-import type { RequestHeap } from '../../peers/memory/request-heap.ts';
 import type { ReadQueue } from '../../requests/read-queue.ts';
 import { type HubParts, SUBSCRIPTIONS_MAX, type SubscriptionHub } from '../subscriptions/subscription-hub.ts';
 import { RerunSchedule } from './rerun-schedule.ts';
@@ -23,7 +23,7 @@ export interface WatchHubParts extends Pick<HubParts, 'clock' | 'replica' | 'why
   readonly versions: { readonly defined: DefinedHooks | undefined };
   readonly subscriptions: Pick<SubscriptionHub, 'listen' | 'isServing'>;
   readonly memory: ReplicaMemory | null;
-  readonly requestHeap: RequestHeap | null;
+  readonly weights: WeightLimit;
 }
 
 /** The most that the watches of one replica keep. A small heap lowers it (`ReplicaMemory.holdForWatches`). */
@@ -282,7 +282,7 @@ export class WatchHub {
 
   #decode({ key }: WatchedQuery): unknown {
     const encoded = Buffer.from(key, 'latin1');
-    this.#parts.requestHeap?.check('query', encoded);
+    this.#parts.weights.check('query', encoded);
     return calls.decode(encoded);
   }
 

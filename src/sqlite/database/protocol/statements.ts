@@ -1,6 +1,7 @@
 // Converts between the statements and results of libSQL's interface and those that are sent.
 
 import { types } from 'node:util';
+import { prepareForKey } from '../../../common/codec/index-keys.ts';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
 import { keepNames, recognizeAcrossCopies } from '../../../platform/copies.ts';
 import { formatValue } from '../../../raft/option-validation.ts';
@@ -172,8 +173,10 @@ export function decodeResult(
   intMode: IntMode,
 ): ResultSet {
   const columns = names.map(fromWire) as string[];
+  const numbered = columns.find((name) => prepareForKey({}, name));
   const rows = values.map((cells) => {
     const row = Object.defineProperty({}, 'length', { value: cells.length }) as Row;
+    if (numbered !== undefined) prepareForKey(row, numbered);
     for (const [at, cell] of cells.entries()) {
       const [name, value] = [columns[at] as string, decodeValue(fromWire(cell), intMode)];
       // The attributes are spelled out, because an earlier column may have this position as its name.

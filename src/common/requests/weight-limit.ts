@@ -1,0 +1,116 @@
+import { sharedByCopies } from '../../platform/copies.ts';
+import type { Heap } from '../../platform/heap.ts';
+import { WEIGHT_PER_BYTE_MAX, weightOfEncoded } from '../codec/weight.ts';
+import { Overloaded, ProposalDropped, ReadFailed } from '../errors.ts';
+import { REQUEST_SHARE } from '../memory-factors.ts';
+
+export type RequestKind = 'command' | 'query';
+
+export interface MemberHeap {
+  readonly id: string;
+  readonly bytes: number;
+}
+
+/** The limit of each node, for the parts of Kontiki that copy a call before the node sees it. */
+export const weightLimits = sharedByCopies('weightLimits', new WeakMap<object, WeightLimit>());
+
+/** The summed weight of the queries that the groups of each thread hold decoded. */
+const threads = new WeakMap<object, { weight: number }>();
+
+/**
+ * Limits the weight of a request to a fixed share of the heap. V8 ends the whole process when a heap is full, and a committed command
+ * would end it again at every start.
+ *
+ * Heaps differ between replicas, so the limit may decide what is proposed, but never what is applied or restored.
+ */
+export class WeightLimit {
+  /** Returns the smallest known heap of the other members while this replica leads, and otherwise null. */
+  smallestPeer: () => MemberHeap | null = () => null;
+  readonly heap: Heap | null;
+  readonly #option: number | undefined;
+  readonly #held: { weight: number };
+
+  /** @param heap - Null in a simulation that has no heap. */
+  constructor(heap: Heap | null, option: number | undefined) {
+    this.heap = heap;
+    this.#option = option;
+    this.#held = threads.get(heap ?? this) ?? { weight: 0 };
+    threads.set(heap ?? this, this.#held);
+  }
+
+  /** Every member decodes a command, but only this one decodes a query. */
+  maxOf(kind: RequestKind): number {
+    return this.#option ?? Math.floor(REQUEST_SHARE * Math.min(this.#ownBytes, this.#peerBytes(kind)));
+  }
+
+  /** Whether a request of this encoded length must be weighed. */
+  mayExceed(kind: RequestKind, length: number): boolean {
+    return WEIGHT_PER_BYTE_MAX * length > this.maxOf(kind);
+  }
+
+  /** @throws The error of `refusalOf`. */
+  check(kind: RequestKind, encoded: Uint8Array, subject?: string): void {
+    const refusal =
+      this.mayExceed(kind, encoded.length) && this.refusalOf(kind, weightOfEncoded(encoded), subject);
+    if (refusal) throw refusal;
+  }
+
+  /** Returns null if the weight is within the limit. A client does not try a refused request on another member. */
+  refusalOf(kind: RequestKind, weight: number, subject = `the ${kind} weighs`): Error | null {
+    if (weight <= this.maxOf(kind)) return null;
+    const why = this.explain(kind, weight, subject);
+    const options = { reason: 'too-large' } as const;
+    const error = kind === 'command' ? new ProposalDropped(why, options) : new ReadFailed(why, options);
+    refusalsOfWeight.add(error);
+    return error;
+  }
+
+  /** @param subject - Ends with its verb, such as "the row weighs". */
+  explain(kind: RequestKind, weight: number, subject: string): string {
+    const owner = this.#peerBytes(kind) < this.#ownBytes ? this.smallestPeer()?.id : 'this member';
+    const limit = `${subject} ${weight} bytes in memory, more than requestWeightMax (${this.maxOf(kind)})`;
+    const remedy = 'Split it up, or send its many small values as one text or typed array';
+    return this.#option === undefined
+      ? `${limit}, which is a quarter of the heap of ${owner}. ${remedy}, or give the members larger heaps`
+      : `${limit}. ${remedy}`;
+  }
+
+  get heldWeight(): number {
+    return this.#held.weight;
+  }
+
+  /**
+   * Counts a decoded query, until `release`.
+   *
+   * @throws Overloaded if the queries of this thread would together exceed the limit.
+   */
+  hold(weight: number): void {
+    const max = this.maxOf('query');
+    if (this.#held.weight + weight > max)
+      throw new Overloaded(
+        'short-of-memory',
+        `the query weighs ${weight} bytes in memory, and the running queries weigh ${this.#held.weight}, which together exceeds ` +
+          `requestWeightMax (${max}). Retry later, or send fewer large queries at once`,
+      );
+    this.#held.weight += weight;
+  }
+
+  release(weight: number): void {
+    this.#held.weight -= weight;
+  }
+
+  get #ownBytes(): number {
+    return this.heap?.limit() ?? Number.POSITIVE_INFINITY;
+  }
+
+  #peerBytes(kind: RequestKind): number {
+    return (kind === 'command' ? this.smallestPeer()?.bytes : undefined) ?? Number.POSITIVE_INFINITY;
+  }
+}
+
+const refusalsOfWeight = new WeakSet<object>();
+
+/** Distinguishes a result of `refusalOf` from an error of another node that a query has thrown. */
+export function isRefusalOfWeight(error: unknown): boolean {
+  return refusalsOfWeight.has(Object(error));
+}
