@@ -3,119 +3,185 @@ import type { Action } from './action.ts';
 import { Run } from './run.ts';
 import type { World } from './world.ts';
 
-/** One fault on the timeline of a scenario file that is exported from the playground. */
-interface Fault {
+/** One step on the timeline of an exported scenario. */
+interface Step {
   readonly atMs: number;
   readonly yaml: string;
-  /**
-   * The cut links or the crashed replica of this fault. The fault ends once the playground user has restored
-   * or restarted all of them. Empty if the fault has no duration.
-   */
-  readonly until: Set<string>;
-  endMs: number | null;
+  /** When the fault ends, or infinity if the user has not repaired it. A step without a duration has none. */
+  endMs?: number;
 }
 
-/** How long a scenario exported from the playground keeps running after its last fault. */
-const TRAILING_MS = 10_000;
+/** A link that the user has cut, as seen from the replica on which they acted. */
+interface Cut {
+  readonly atMs: number;
+  readonly on: NodeId;
+  readonly from: NodeId;
+  endMs: number;
+  /** The members that have run while the link was cut. */
+  readonly running: Set<NodeId>;
+}
+
+const NEVER = Number.POSITIVE_INFINITY;
+/** How long the unrepaired faults last after the last action, and how long the scenario then runs without faults. */
+const TRAILING_MS = 5000;
+/** The time that a scenario gets for an election of its own, before its leadership moves to the playground's leader. */
+const ELECTION_MS = 2000;
+const TRANSFER_MS = 500;
 
 /**
- * Exports the user's playground actions so far as a scenario file for `kontiki run`. A scenario run may elect
- * different leaders, so the file targets replicas by role (`leader`, `one follower`) where it can. Proposals
- * are left to the scenario's simulated clients. Actions on individual messages are omitted, as are actions
- * before the first election, at which a scenario's time starts.
+ * Exports the user's playground actions so far as a scenario file for `kontiki run`. The file names replicas by their ids.
+ * A scenario's run elects leaders of its own, so the file also transfers the leadership to each of the playground's
+ * leaders. Proposals are left to the scenario's clients, and actions on individual messages are omitted.
  */
 export function asScenario(run: Run): string {
   const replay = new Run(run.setup, run.actions);
-  const faults: Fault[] = [];
-  const omitted = new Set<string>();
-  let beganAt: number | null = null;
+  const timeline = new ExportedTimeline(replay.world);
   while (replay.moment.steps < run.moment.steps) {
-    const { leader, network } = replay.world;
-    const cutBefore = network.cuts;
-    const leaderId = leader?.id ?? null;
+    const { leader } = replay.world;
+    const leadership = leader && { id: leader.id, term: leader.hardState.term };
     const step = replay.step();
     if (step === null) break;
-    if (beganAt === null && replay.world.leader !== null) beganAt = step.atMs;
-    if (step.cause.kind !== 'action' || step.cause.refused !== null) continue;
-    const { action } = step.cause;
-    if (action.kind === 'propose') continue;
-    const changed = replay.world.network.cuts.filter((link) => !cutBefore.includes(link));
-    endFaults(faults, step.atMs, action, replay.world);
-    const started = faultOf(action, leaderId, changed);
-    if (started === 'none') continue;
-    if (started === 'inexpressible') omitted.add('actions on individual messages');
-    else if (beganAt === null) omitted.add('actions before the first leader was elected');
-    else faults.push({ atMs: step.atMs - beganAt, endMs: null, ...started });
+    if (step.cause.kind === 'action' && step.cause.refused === null)
+      timeline.add(step.cause.action, leadership);
   }
-  for (const fault of faults) if (fault.endMs !== null) fault.endMs -= beganAt ?? 0;
-  return fileOf(run, faults, [...omitted]);
-}
-
-function endFaults(faults: readonly Fault[], now: number, action: Action, { network }: World): void {
-  for (const fault of faults) {
-    if (fault.endMs !== null || fault.until.size === 0) continue;
-    for (const one of fault.until) {
-      const isLink = one.includes('-');
-      const isOver = isLink ? !network.cuts.includes(one) : action.kind === 'restart' && action.id === one;
-      if (isOver) fault.until.delete(one);
-    }
-    if (fault.until.size === 0) fault.endMs = now;
-  }
-}
-
-function faultOf(
-  action: Action,
-  leader: NodeId | null,
-  cut: readonly string[],
-): Pick<Fault, 'yaml' | 'until'> | 'none' | 'inexpressible' {
-  const nameOf = (id: NodeId): string => (id === leader ? 'leader' : 'one follower');
-  switch (action.kind) {
-    case 'crash':
-      return { yaml: `crash: ${nameOf(action.id)}`, until: new Set([action.id]) };
-    case 'cut-off':
-      return { yaml: `partition: ${nameOf(action.id)}`, until: new Set(cut) };
-    case 'cut': {
-      const [a, b] = action.between;
-      const involvesLeader = a === leader || b === leader;
-      const yaml = involvesLeader ? '{on: leader, from: one follower}' : `{on: ${a}, from: ${b}}`;
-      return { yaml: `partition: ${yaml}`, until: new Set(cut) };
-    }
-    case 'add':
-      return { yaml: `membership: {add: ${action.id}}`, until: new Set() };
-    case 'remove':
-      return { yaml: `membership: {remove: ${action.id}}`, until: new Set() };
-    case 'hand-over':
-      return { yaml: 'transfer-leadership: one follower', until: new Set() };
-    case 'drop':
-    case 'hold':
-    case 'release':
-      return 'inexpressible';
-    default:
-      return 'none';
-  }
-}
-
-function fileOf({ setup }: Run, faults: readonly Fault[], omitted: readonly string[]): string {
-  const added = faults.flatMap(({ yaml }) => /add: n(\d)/.exec(yaml)?.[1] ?? []).map(Number);
-  const spares = Math.max(0, ...added.map((id) => id - setup.replicas));
-  const hasSeveralFollowerFaults = faults.filter(({ yaml }) => yaml.includes('one follower')).length > 1;
-  const lastMs = Math.max(0, ...faults.map(({ atMs, endMs }) => endMs ?? atMs));
+  const { replicas } = run.setup;
+  const machines = Math.max(...replay.world.replicas.map(({ id }) => Number(id.slice(1))));
+  const steps = timeline.steps(machines);
+  const lastMs = Math.max(0, ...steps.map(({ atMs, endMs = atMs }) => (endMs === NEVER ? atMs : endMs)));
+  const duration = `${Math.ceil((lastMs + 2 * TRAILING_MS) / 1000)}s`;
   return [
-    ...(omitted.length === 0 ? [] : [`# Left out: ${omitted.join(', and ')}.`]),
-    ...(hasSeveralFollowerFaults
-      ? ['# Each "one follower" is chosen independently, and may differ from the one in the playground.']
+    ...[...timeline.omitted].map((what) => `# Left out: ${what}.`),
+    ...(timeline.movesLeadership
+      ? [
+          "# A run elects its own leaders, so `transfer-leadership` moves the leadership to the playground's leader.",
+        ]
       : []),
     'name: from-the-playground',
-    `cluster: {replicas: ${setup.replicas}${spares === 0 ? '' : `, spares: ${spares}`}}`,
+    `cluster: {replicas: ${replicas}${machines === replicas ? '' : `, spares: ${machines - replicas}`}}`,
     'workload: {clients: 5, operations-per-second: 20}',
-    `duration: ${Math.ceil((lastMs + TRAILING_MS) / 1000)}s`,
-    ...(faults.length === 0 ? [] : ['timeline:']),
-    ...faults.map(({ atMs, endMs, yaml }) => {
-      // A scenario does not allow a duration of 0, so a fault that started and ended in the same millisecond
-      // gets 1 ms.
-      const duration = endMs === null ? '' : `, for: ${Math.max(1, endMs - atMs)}ms`;
-      return `  - {at: ${atMs}ms${duration}, ${yaml}}`;
+    `duration: ${duration}`,
+    // A fault can hold up a membership change for as long as it lasts.
+    ...(steps.some(({ yaml }) => yaml.startsWith('membership'))
+      ? [`expect: {membership-within: ${duration}}`]
+      : []),
+    ...(steps.length === 0 ? [] : ['timeline:']),
+    ...steps.map(({ atMs, endMs, yaml }) => {
+      const lasting = endMs === undefined ? '' : `, for: ${Math.min(endMs, lastMs + TRAILING_MS) - atMs}ms`;
+      return `  - {at: ${atMs}ms${lasting}, ${yaml}}`;
     }),
     '',
   ].join('\n');
+}
+
+interface Leadership {
+  readonly id: NodeId;
+  readonly term: number;
+}
+
+/** Turns the actions of a playground run into the steps of a scenario. */
+class ExportedTimeline {
+  readonly omitted = new Set<string>();
+  movesLeadership = false;
+  readonly #world: World;
+  readonly #steps: Step[] = [];
+  readonly #cuts: Cut[] = [];
+  readonly #crashes = new Map<NodeId, Step>();
+  readonly #members: Set<NodeId>;
+  /** How far the scenario's time is ahead of the playground's. */
+  #aheadMs = 0;
+  /** The playground's latest leadership that the scenario has been given. */
+  #term = 0;
+  /** The replica that the user has asked to lead next. The scenario makes that transfer itself. */
+  #successor: NodeId | null = null;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#members = new Set(world.replicas.map(({ id }) => id));
+  }
+
+  get #nowMs(): number {
+    return this.#world.now + this.#aheadMs;
+  }
+
+  /** Adds the action that the world has just performed. `leader` is the leader before it. */
+  add(action: Action, leader: Leadership | null): void {
+    if (action.kind === 'propose') return;
+    if ('message' in action) {
+      this.omitted.add('actions on individual messages');
+      return;
+    }
+    const isRepair = action.kind === 'restart' || action.kind === 'mend' || action.kind === 'reconnect';
+    if (leader !== null && !isRepair) this.#follow(leader);
+    const atMs = this.#nowMs;
+    // Actions in a paused playground have the same time. A millisecond between them keeps their order.
+    this.#aheadMs += 1;
+    switch (action.kind) {
+      case 'crash': {
+        const step = { atMs, endMs: NEVER, yaml: `crash: ${action.id}` };
+        this.#crashes.set(action.id, step);
+        if (this.#members.has(action.id)) this.#steps.push(step);
+        else this.omitted.add('crashes of removed replicas, which a scenario stops by itself');
+        break;
+      }
+      case 'restart':
+        (this.#crashes.get(action.id) as Step).endMs = atMs;
+        break;
+      case 'add':
+      case 'remove':
+        // The playground can lose a change with its leader, and the user can then repeat it. A scenario retries by itself.
+        if (this.#members.has(action.id) === (action.kind === 'add')) break;
+        this.#members[action.kind === 'add' ? 'add' : 'delete'](action.id);
+        this.#steps.push({ atMs, yaml: `membership: {${action.kind}: ${action.id}}` });
+        break;
+      case 'hand-over':
+        this.#successor = action.to;
+        this.#steps.push({ atMs, yaml: `transfer-leadership: ${action.to}` });
+        break;
+      default:
+        this.#updateCuts('between' in action ? action.between[0] : action.id, atMs);
+    }
+    const running = [...this.#members].filter((id) => this.#world.replica(id)?.core);
+    for (const cut of this.#cuts) if (cut.endMs === NEVER) for (const id of running) cut.running.add(id);
+  }
+
+  #follow({ id, term }: Leadership): void {
+    if (term <= this.#term) return;
+    const isHandedOver = id === this.#successor && term === this.#term + 1;
+    this.#term = term;
+    this.#successor = null;
+    if (isHandedOver) return;
+    this.movesLeadership = true;
+    this.#steps.push({ atMs: this.#nowMs + ELECTION_MS, yaml: `transfer-leadership: ${id}` });
+    this.#aheadMs += ELECTION_MS + TRANSFER_MS;
+  }
+
+  /** Begins and ends the cuts of one replica's links, so that they equal those of the playground. */
+  #updateCuts(on: NodeId, atMs: number): void {
+    for (const { id: from } of this.#world.replicas.filter(({ id }) => id !== on)) {
+      const open = this.#cuts.find(
+        (cut) => cut.endMs === NEVER && [on, from].every((id) => id === cut.on || id === cut.from),
+      );
+      const isCut = this.#world.network.isCut(on, from);
+      if (isCut && open === undefined) this.#cuts.push({ atMs, on, from, endMs: NEVER, running: new Set() });
+      else if (!isCut && open !== undefined) open.endMs = atMs;
+    }
+  }
+
+  /** Returns the steps in their order. The links that were cut together and restored together form one partition. */
+  steps(machines: number): Step[] {
+    const partitions = this.#cuts.flatMap((cut): Step[] => {
+      const together = this.#cuts.filter(({ atMs, endMs }) => atMs === cut.atMs && endMs === cut.endMs);
+      if (together[0] !== cut) return [];
+      const { on, running } = cut;
+      const others = together.map(({ from }) => from);
+      const step = (target: string): Step[] => [{ ...cut, yaml: `partition: ${target}` }];
+      // A run is undecided if no replica of a partition's `on` has a process while it lasts.
+      if (running.has(on))
+        return step(others.length === machines - 1 ? on : `{on: ${on}, from: [${others.join(', ')}]}`);
+      if (others.some((id) => running.has(id))) return step(`{on: [${others.join(', ')}], from: ${on}}`);
+      this.omitted.add('cuts between replicas that were down or removed');
+      return [];
+    });
+    return [...this.#steps, ...partitions].sort((a, b) => a.atMs - b.atMs);
+  }
 }

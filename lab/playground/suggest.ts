@@ -6,13 +6,15 @@ import type { Run } from './run.ts';
 export interface Suggestion {
   readonly text: string;
   readonly button: { readonly label: string; readonly action: Action } | null;
+  /** Set if the hint holds only briefly, so that playback must pause until the user has followed it. */
+  readonly waits?: true;
 }
 
 /** Returns the next hint of the guided tour: an election, a commit, a crash, a partition, and rewinding. */
 export function suggest({ world, actions }: Run): Suggestion {
   const { leader, replicas, network } = world;
-  const did = (kind: Action['kind']): boolean =>
-    actions.some(({ after, action }) => after < world.steps.length && action.kind === kind);
+  const done = actions.filter(({ after }) => after < world.steps.length).map(({ action }) => action.kind);
+  const did = (kind: Action['kind']): boolean => done.includes(kind);
   const down = replicas.find(({ core }) => core === null)?.id;
   const isIsolated = (id: NodeId): boolean =>
     replicas.every((one) => one.id === id || network.isCut(one.id, id));
@@ -20,7 +22,7 @@ export function suggest({ world, actions }: Run): Suggestion {
 
   if (leader === null) {
     const text =
-      'There is no leader yet. The ring around each replica is its election timer; the first to run out asks the others for votes.';
+      'There is no leader. The ring around each replica is its election timer; the first to run out asks the others for votes.';
     return { text, button: null };
   }
   const { id } = leader;
@@ -37,11 +39,23 @@ export function suggest({ world, actions }: Run): Suggestion {
     return { text, button: { label: `Restart ${down}`, action: { kind: 'restart', id: down } } };
   }
   if (!did('cut-off')) {
-    const text = `Isolate ${id} and propose a value to it. It stores the value, but cannot commit it.`;
+    const text = `Isolate ${id}, the leader, to see what it can do without a majority.`;
     return { text, button: { label: `Isolate ${id}`, action: { kind: 'cut-off', id } } };
   }
+  if (isolated === id) {
+    // An isolated leader steps down within an election timeout, which passes faster than the user can read.
+    const cutAt = done.lastIndexOf('cut-off');
+    if (done.includes('propose', cutAt))
+      return {
+        text: `${id} has stored the value, but cannot commit it. The others will elect a new leader.`,
+        button: null,
+      };
+    const text = `${id} is isolated, but still leads. Propose a value to it: it stores the value, but cannot commit it.`;
+    const button = { label: `Propose a value to ${id}`, action: { kind: 'propose', to: id } } as const;
+    return { text, button, ...(cutAt === done.indexOf('cut-off') && { waits: true }) };
+  }
   if (isolated !== undefined) {
-    const text = `${isolated} is isolated. Propose values to it and to the others, then reconnect it: its conflicting entries are overwritten.`;
+    const text = `${isolated} is isolated, and ${id} leads the others. Reconnect ${isolated}: any entries that conflict with the leader's are overwritten.`;
     return { text, button: { label: `Reconnect ${isolated}`, action: { kind: 'reconnect', id: isolated } } };
   }
   return {

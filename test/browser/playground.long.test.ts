@@ -3,6 +3,9 @@ import type { Page } from 'playwright-core';
 import { expect, it } from 'vitest';
 import { playgroundCommand } from '../../cli/lab/starting/playground.ts';
 import { parseScenario } from '../../lab/parser/parse.ts';
+import { encodeLink } from '../../lab/playground/permalink.ts';
+import { Run } from '../../lab/playground/run.ts';
+import { runScenario } from '../../lab/runner/run-scenario.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { itInBrowser } from './browser.ts';
 
@@ -93,7 +96,10 @@ itInBrowser('the playground can be operated by keyboard, and describes events in
   expect(await page.getByRole('list', { name: 'What happened' }).textContent()).toContain('n3 crashes');
   await click(page, 'Open as scenario');
   const text = await page.getByRole('textbox').inputValue();
-  expect(parseScenario({ text, file: 'playground' }).timeline).toHaveLength(1);
+  expect(parseScenario({ text, file: 'playground' }).timeline.at(-1)?.fault).toMatchObject({
+    kind: 'crash',
+    on: { ids: ['n3'] },
+  });
 });
 
 /**
@@ -131,3 +137,82 @@ itInBrowser('the playground fits the width of a phone screen', async (open) => {
   await leader(page).waitFor();
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(390);
 });
+
+/** Returns a link to the end of a run, after `act` has acted on a cluster that has elected its leader. */
+function linkAfter(act: (run: Run) => void, replicas = 3): string {
+  const run = new Run({ replicas, seed: 1 });
+  run.advanceTo(2000);
+  act(run);
+  return `${pageFile()}#${encodeLink(run.setup, run.actions, run.moment)}`;
+}
+
+itInBrowser(
+  'the scenario of a crashed and removed follower crashes that follower, and passes',
+  async (open) => {
+    const page = await open(linkAfter(() => {}));
+    const follower = page.getByRole('button', { name: /^n\d follower/ }).last();
+    const id = (await follower.getAttribute('aria-label')).slice(0, 2);
+    await follower.click();
+    for (const name of ['Crash', 'Remove from the cluster', 'Open as scenario']) await click(page, name);
+    const { verdict, injections } = await runScenario(
+      parseScenario(await page.getByRole('textbox').inputValue()),
+      { seed: 1 },
+    );
+    expect(injections.map(({ what }) => what).slice(-2)).toEqual([
+      `crash: ${id}`,
+      `membership: remove ${id}`,
+    ]);
+    expect(verdict).toBe('passed');
+  },
+);
+
+itInBrowser('the tour waits while its reader reads about the isolated leader', async (open) => {
+  const page = await open(pageFile());
+  await setMaxSpeed(page);
+  for (const name of ['Propose a value', /^Crash n\d$/, /^Restart n\d$/, /^Isolate n\d$/])
+    await click(page, name);
+  // At this speed, a second is three times as long as an isolated leader lasts.
+  await page.waitForTimeout(1000);
+  await click(page, /^Propose a value to n\d$/);
+  await page.getByRole('button', { name: /^Reconnect n\d$/ }).waitFor();
+  expect(await page.locator('.logs .cell').filter({ hasText: /^b/ }).allTextContents()).toEqual([
+    expect.stringMatching(/^b\d$/),
+  ]);
+});
+
+itInBrowser('an idle playground does not say that it has no leader', async (open) => {
+  const page = await open(linkAfter((run) => run.goTo(2500)));
+  await click(page, 'Run');
+  await page.getByRole('button', { name: 'Pause' }).waitFor();
+  expect(await page.locator('.now').textContent()).not.toContain('no leader');
+});
+
+itInBrowser('a new cluster in the playground has no link to the former one', async (open) => {
+  const page = await open(linkAfter((run) => run.goTo(100)));
+  await click(page, 'Link to this moment');
+  await page.getByText('This link leads to step 100,').waitFor();
+  await click(page, '7 replicas');
+  await page.getByRole('textbox').waitFor({ state: 'hidden' });
+  expect(new URL(page.url()).hash).toBe('');
+});
+
+itInBrowser(
+  'the playground shows the log of a replica that is ten values behind, also on a phone',
+  async (open) => {
+    const link = linkAfter((run) => {
+      const { leader, replicas } = run.world;
+      run.act({ kind: 'cut-off', id: replicas.find((one) => one !== leader).id });
+      for (let value = 0; value < 10; value += 1) run.act({ kind: 'propose', to: leader.id });
+      run.advanceTo(2300);
+    });
+    const page = await open(link, { viewport: { width: 390, height: 800 } });
+    await page.locator('.logs th.after-gap').waitFor();
+    const rows = await page.locator('.logs tbody tr').allTextContents();
+    expect(rows.map((row) => row.replaceAll(' committed', '').slice(2)).sort()).toEqual([
+      'M1•2',
+      'M1•2d2e2f2g2h2i2j2',
+      'M1•2d2e2f2g2h2i2j2',
+    ]);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(390);
+  },
+);

@@ -82,7 +82,8 @@ function describeSpeed(speed: number): string {
   return speed < 1 ? `${Math.round(1 / speed)} times slower` : `${speed} times faster`;
 }
 
-function positionHint({ run }: Player): string {
+function positionHint({ run, isPausedByTour }: Player): string {
+  if (isPausedByTour) return 'The tour has paused the clock until your next action.';
   if (run.isFull)
     return 'This history has reached its step limit. Go back to an earlier step, or start a new cluster.';
   if (run.nextAt === null) return 'No more events are scheduled.';

@@ -11,9 +11,9 @@ const SHOWN = 9;
 
 /** A table of the latest entries in each replica's log. */
 export function Logs({ world }: { readonly world: World }) {
-  const longest = Math.max(...world.replicas.map(({ entries }) => entries.length));
-  const first = Math.max(1, longest - SHOWN + 1);
-  const indexes = Array.from({ length: Math.min(SHOWN, longest) }, (_, at) => first + at);
+  const indexes = shownIndexes(world.replicas.map(({ entries }) => entries.length));
+  const classOf = (index: number): string | undefined =>
+    index === indexes[0] || indexes.includes(index - 1) ? undefined : 'after-gap';
   return (
     <section class="logs">
       <h2 id="logs">Logs</h2>
@@ -22,7 +22,7 @@ export function Logs({ world }: { readonly world: World }) {
           <tr>
             <th scope="col">entry</th>
             {indexes.map((index) => (
-              <th key={index} scope="col">
+              <th key={index} scope="col" class={classOf(index)}>
                 {index}
               </th>
             ))}
@@ -33,11 +33,9 @@ export function Logs({ world }: { readonly world: World }) {
             <tr key={replica.id}>
               <th scope="row">{replica.id}</th>
               {indexes.map((index) => (
-                <Cell
-                  key={index}
-                  entry={replica.entries[index - 1]}
-                  isCommitted={index <= committedAt(replica)}
-                />
+                <td key={index} class={classOf(index)}>
+                  <Cell entry={replica.entries[index - 1]} isCommitted={index <= committedAt(replica)} />
+                </td>
               ))}
             </tr>
           ))}
@@ -45,10 +43,19 @@ export function Logs({ world }: { readonly world: World }) {
       </table>
       <p class="hint">
         Small numbers are terms. <span class="cell committed">a</span> known to be committed,{' '}
-        <span class="cell">a</span> not yet. • is a new leader's no-op, and M is a membership entry.
+        <span class="cell">a</span> not yet. • is a new leader's no-op, and M is a membership entry. A dotted
+        line stands for omitted entries.
       </p>
     </section>
   );
+}
+
+/** Returns the indexes to show, in order: the last of each log, then the one before it, and so on while there is room. */
+function shownIndexes(lengths: readonly number[]): number[] {
+  const latestFirst = Array.from({ length: SHOWN }, (_, back) =>
+    lengths.map((length) => length - back),
+  ).flat();
+  return [...new Set(latestFirst.filter((index) => index >= 1))].slice(0, SHOWN).sort((a, b) => a - b);
 }
 
 /** Returns the replica's commit index, or 0 if it is down, since the commit index is not persisted. */
@@ -57,14 +64,12 @@ function committedAt({ core }: Replica): number {
 }
 
 function Cell({ entry, isCommitted }: { readonly entry: Entry | undefined; readonly isCommitted: boolean }) {
-  if (entry === undefined) return <td />;
+  if (entry === undefined) return null;
   return (
-    <td>
-      <span class={isCommitted ? 'cell committed' : 'cell'}>
-        {letterOf(entry)}
-        <sub>{entry.term}</sub>
-        {isCommitted && <span class="unseen"> committed</span>}
-      </span>
-    </td>
+    <span class={isCommitted ? 'cell committed' : 'cell'}>
+      {letterOf(entry)}
+      <sub>{entry.term}</sub>
+      {isCommitted && <span class="unseen"> committed</span>}
+    </span>
   );
 }

@@ -96,7 +96,7 @@ class Playground extends Component {
             How <a href="https://raft.github.io">Raft</a> keeps replicas in agreement. This page runs the real
             Raft core of Kontiki; only the clock, disks and network are simulated.
           </p>
-          {this.#isLinkInvalid && <p role="alert">The link is invalid, so a new cluster was started.</p>}
+          {this.#isLinkInvalid && <p role="alert">The link is invalid, so it was ignored.</p>}
         </header>
         <main>
           <div class="seen">
@@ -114,7 +114,7 @@ class Playground extends Component {
             <Controls player={player} change={this.#change} />
             <Memo
               cacheKey={moment}
-              content={() => <CurrentStep step={isPlaying ? latestEvent : (steps.at(-1) ?? null)} />}
+              content={() => <CurrentStep step={(isPlaying ? latestEvent : null) ?? steps.at(-1) ?? null} />}
             />
           </div>
           <div class="told">
@@ -131,7 +131,7 @@ class Playground extends Component {
           </div>
         </main>
         <footer>
-          <Sharing player={player} />
+          <Sharing key={generation} player={player} />
           <div class="row">
             Start a new cluster with
             {[3, 5, 7].map((replicas) => (
@@ -139,6 +139,9 @@ class Playground extends Component {
                 key={replicas}
                 type="button"
                 onClick={() => {
+                  // The URL would otherwise still lead to the former cluster.
+                  history.replaceState(null, '', '#');
+                  this.#isLinkInvalid = false;
                   this.#seed += 1;
                   this.#change((it) => it.begin(replicas, this.#seed));
                 }}

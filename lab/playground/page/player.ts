@@ -2,6 +2,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Action } from '../action.ts';
 import { decodeLink, encodeLink } from '../permalink.ts';
 import { type RecordedAction, Run } from '../run.ts';
+import { suggest } from '../suggest.ts';
 
 /** The playback speeds, in simulated milliseconds per real millisecond. */
 export const speeds = [1 / 300, 1 / 100, 1 / 30, 1 / 10, 1 / 3, 1, 3] as const;
@@ -46,6 +47,8 @@ export class Player {
    * animate messages smoothly.
    */
   #fractionMs = 0;
+  /** Whether the guided tour has paused playback. The user's next action resumes it. */
+  #isPausedByTour = false;
 
   constructor(run: Run) {
     this.run = run;
@@ -58,6 +61,7 @@ export class Player {
   /** Advances playback by `elapsedMs` of real time. */
   advance(elapsedMs: number): void {
     if (!this.isPlaying || this.run.nextAt === null) return;
+    this.#isPausedByTour = false;
     const target = this.shownAt + elapsedMs * this.#pace();
     this.run.advanceTo(Math.floor(target));
     this.#fractionMs = this.run.isFull ? 0 : target - Math.floor(target);
@@ -72,6 +76,9 @@ export class Player {
   act(action: Action): void {
     const { furthest } = this.run;
     const actions = this.run.act(action);
+    const shouldPlay = this.isPlaying || this.#isPausedByTour;
+    this.#isPausedByTour = shouldPlay && suggest(this.run).waits === true;
+    this.isPlaying = shouldPlay && !this.#isPausedByTour;
     if (actions === null) return;
     this.savedHistories.push({ name: this.name, actions, steps: furthest });
     this.name = Math.max(...this.savedHistories.map(({ name }) => name)) + 1;
@@ -132,7 +139,12 @@ export class Player {
     return encodeLink(this.run.setup, this.run.actions, this.run.moment);
   }
 
+  get isPausedByTour(): boolean {
+    return this.#isPausedByTour;
+  }
+
   #pause(): void {
+    this.#isPausedByTour = false;
     this.isPlaying = false;
     this.#fractionMs = 0;
   }

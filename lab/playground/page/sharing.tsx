@@ -22,7 +22,8 @@ export function Sharing({ player }: { readonly player: Player }) {
           type="button"
           onClick={() => {
             history.replaceState(null, '', `#${player.link}`);
-            show({ title: 'The URL of this page now links to this moment.', text: location.href });
+            const { steps, atMs } = player.run.moment;
+            show({ title: `This link leads to step ${steps}, at ${atMs} ms.`, text: location.href });
           }}
         >
           Link to this moment

@@ -1,14 +1,13 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/parser/parse.ts';
-import type { Action } from '../../../lab/playground/action.ts';
 import { asScenario } from '../../../lab/playground/as-scenario.ts';
 import { explain, traceOf } from '../../../lab/playground/explain.ts';
 import { decodeLink, encodeLink } from '../../../lab/playground/permalink.ts';
 import { Run } from '../../../lab/playground/run.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
 import { runs } from '../../runs.ts';
+import { action } from './actions.ts';
 
 /** Serializes the complete state of a run's world. */
 function stateOf({ world }: Run): string {
@@ -95,58 +94,6 @@ it.each([
 ])('an invalid playground URL fragment decodes to null: %j', (link) => {
   expect(decodeLink(link)).toBeNull();
 });
-
-it('a playground run exports as a valid scenario for `kontiki run`', () => {
-  const text = asScenario(runWithFaults());
-  expect(text).toMatchInlineSnapshot(`
-    "name: from-the-playground
-    cluster: {replicas: 5, spares: 1}
-    workload: {clients: 5, operations-per-second: 20}
-    duration: 15s
-    timeline:
-      - {at: 656ms, for: 1667ms, crash: leader}
-      - {at: 2323ms, for: 2000ms, partition: leader}
-      - {at: 4323ms, membership: {add: n6}}
-    "
-  `);
-  expect(parseScenario({ text, file: 'playground' }).timeline).toHaveLength(3);
-});
-
-it('a scenario exported from the playground gives zero-length faults 1 ms, and warns that each "one follower" may be a different replica', () => {
-  const run = new Run({ seed: 1, replicas: 5 });
-  run.advanceTo(2_000);
-  const followers = run.world.replicas.filter(({ id }) => id !== run.world.leader?.id);
-  for (const { id } of followers.slice(0, 2)) {
-    run.act({ kind: 'crash', id });
-    run.act({ kind: 'restart', id });
-  }
-  run.act({ kind: 'remove', id: 'n3' });
-  const text = asScenario(run);
-  expect(text).toContain(
-    '# Each "one follower" is chosen independently, and may differ from the one in the playground.',
-  );
-  expect(text.match(/for: 1ms, crash: one follower/g)).toHaveLength(2);
-  expect(text).toContain('membership: {remove: n3}');
-  expect(parseScenario({ text, file: 'playground' }).timeline).toHaveLength(3);
-});
-
-it('a scenario exported from the playground runs and passes', async () => {
-  const run = new Run({ seed: 1, replicas: 3 });
-  run.advanceTo(1_000);
-  run.act({ kind: 'crash', id: run.world.leader?.id ?? '' });
-  const text = asScenario(run).replace(/duration: \d+s/, 'duration: 3s');
-  const result = await runScenario(parseScenario({ text, file: 'playground' }), { seed: 1 });
-  expect(result.injections.map(({ what }) => what)).toEqual(['crash: n1']);
-  expect(result.verdict).toBe('passed');
-});
-
-const id = fc.integer({ min: 1, max: 7 }).map((number) => `n${number}`);
-const action: fc.Arbitrary<Action> = fc.oneof(
-  fc.record({ kind: fc.constantFrom('propose', 'hand-over'), to: id }),
-  fc.record({ kind: fc.constantFrom('crash', 'restart', 'cut-off', 'reconnect', 'add', 'remove'), id }),
-  fc.record({ kind: fc.constantFrom('cut', 'mend'), between: fc.tuple(id, id) }),
-  fc.record({ kind: fc.constantFrom('drop', 'hold', 'release'), message: fc.integer({ min: 1, max: 300 }) }),
-);
 
 it('any sequence of playground actions can be explained, encoded as a URL, rewound and exported as a scenario', () => {
   const timedActions = fc.array(fc.tuple(action, fc.integer({ min: 0, max: 900 })), { maxLength: 25 });
