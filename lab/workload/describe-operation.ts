@@ -21,6 +21,17 @@ export function describeCall({ call, outcome }: Operation): string {
   return `tried to ${attempt(call)}, ${ending}`;
 }
 
+/** Returns the error of an operation and the replica of its last attempt, as a suffix such as ` (NotLeader, at n2)`. */
+export function describeEnding({ outcome, replica, errorMessage }: Operation): string {
+  const parts = [
+    ...(outcome === null || outcome.kind === 'ok'
+      ? []
+      : [errorMessage ? `${outcome.error}: ${errorMessage}` : outcome.error]),
+    ...(replica === undefined ? [] : [`at ${replica}`]),
+  ];
+  return parts.length === 0 ? '' : ` (${parts.join(', ')})`;
+}
+
 function attempt(call: KvCall): string {
   switch (call.kind) {
     case 'read':

@@ -17,6 +17,8 @@ export interface ExternalClient {
   ): Promise<KvResult>;
   waitForLeader(options: RequestOptions): Promise<{ readonly id: NodeId }>;
   close(): Promise<void>;
+  /** Returns the replica that got the latest attempt of a call, if one was sent since this was last called. */
+  takeRecipient?(): NodeId | undefined;
 }
 
 /**

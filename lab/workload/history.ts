@@ -1,3 +1,4 @@
+import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 
 /**
@@ -13,6 +14,10 @@ export interface Operation {
   readonly calledSequence: number;
   /** Marks a call of `workload.patient`, which waits on one member even while the others could serve it. */
   readonly isPatient?: true;
+  /** The replica that got the latest attempt, if the call has reached one and the workload knows which. */
+  replica?: NodeId | undefined;
+  /** The message of the error, if a client with its own retries has returned one. It says why those failed. */
+  errorMessage?: string;
   /**
    * How the client operation ended, or null while it is running. An operation with an unknown outcome may
    * take effect at any time after its call.

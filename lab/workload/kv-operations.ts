@@ -109,6 +109,10 @@ export class KvOperations {
       call.kind === 'read'
         ? external.read(call, { timeoutMs, consistency: call.isLocal ? 'local' : undefined })
         : external.propose(call, { timeoutMs });
+    const noteRecipient = (): void => {
+      running.operation.replica = external.takeRecipient?.();
+    };
+    answer.then(noteRecipient, noteRecipient);
     answer.then(
       (result) => this.#ok(client, running, result),
       (error: unknown) => {
@@ -125,6 +129,7 @@ export class KvOperations {
     const replica = replicas[client.replica % replicas.length];
     if (replica === undefined) throw new Error('the cluster that the clients call has no replicas');
     const timeoutMs = running.inSession ? spec.timeoutMs : running.deadline - clock.now();
+    running.operation.replica = replica;
     running.attempt += 1;
     running.attemptInFlight = true;
     const { attempt } = running;
@@ -287,6 +292,7 @@ export class KvOperations {
 
   #recordError(operation: Operation, error: unknown): void {
     const how = hadNoEffect(operation, error) ? 'failed' : 'unknown';
+    if (error instanceof Error) operation.errorMessage = error.message;
     this.#history[how](operation, nameOf(error), this.#options.clock.now());
   }
 }

@@ -1,5 +1,7 @@
 import { type ClientOptions, connect } from '../../src/client/index.ts';
+import { type ClientRequest, decodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
+import type { ClientWelcome, Dial } from '../../src/transport/client-channel.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import type { ClusterSpec, Scenario } from '../scenario/scenario.ts';
 import type { ExternalClient } from '../workload/external-clients.ts';
@@ -18,15 +20,48 @@ export function externalClient(
   platform: ExternalClientOptions['platform'],
   { knowsIds = true, ...overrides }: Partial<ExternalClientOptions> & { readonly knowsIds?: boolean } = {},
 ): ExternalClient {
-  return connect<KvCommand, KvResult, KvQuery, KvResult>({
+  let recipient: NodeId | undefined;
+  const dial =
+    platform?.dial &&
+    reportingCalls(platform.dial, (id) => {
+      recipient = id;
+    });
+  const client = connect<KvCommand, KvResult, KvQuery, KvResult>({
     members: idsUpTo(cluster.replicas).map((id) =>
       knowsIds ? { id, address: addressOf(id) } : addressOf(id),
     ),
     ...clientLimits(cluster),
     readConsistency: workload.reads,
-    platform,
+    platform: { ...platform, dial },
     ...overrides,
   });
+  const takeRecipient = (): NodeId | undefined => {
+    const taken = recipient;
+    recipient = undefined;
+    return taken;
+  };
+  return Object.assign(client, { takeRecipient });
+}
+
+const CALL_KINDS: readonly ClientRequest['kind'][] = ['open-session', 'command', 'read', 'short-read'];
+
+/** Wraps `dial`, so that `onCall` gets the id of the replica to which each attempt of a call is sent. */
+function reportingCalls(dial: Dial, onCall: (replica: NodeId) => void): Dial {
+  return (to, hello, owner) => {
+    // A client that knows only an address learns the id in the handshake.
+    let { id } = to;
+    const opened = (welcome: ClientWelcome): void => {
+      id = welcome.id;
+      owner.opened(welcome);
+    };
+    const channel = dial(to, hello, { ...owner, opened });
+    const send = channel.send.bind(channel);
+    channel.send = (message) => {
+      if (CALL_KINDS.includes(decodeClientRequest(message).request.kind)) onCall(id);
+      send(message);
+    };
+    return channel;
+  };
 }
 
 /** Converts a scenario's cluster settings to the limits and timeouts of a client. */

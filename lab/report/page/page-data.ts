@@ -1,4 +1,5 @@
 import { longestOutage } from '../../workload/availability.ts';
+import { describeEnding } from '../../workload/describe-operation.ts';
 import type { Operation } from '../../workload/history.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import { replayCommand } from '../replay.ts';
@@ -119,8 +120,8 @@ function selectBlocks(
   return kept;
 }
 
-function describeProbe({ call }: Operation): string {
-  return `a probe of group ${call.key}`;
+function describeProbe(operation: Operation): string {
+  return `a probe of group ${operation.call.key}${describeEnding(operation)}`;
 }
 
 function pausesOf({ replica }: Lane, faults: readonly TimelineFault[]): Impairment[] {

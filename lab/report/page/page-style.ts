@@ -17,6 +17,10 @@ button { font: inherit; color: inherit; background: var(--field); border: 1px so
 button:hover { border-color: var(--faint); } :focus-visible { outline: 3px solid var(--fault); outline-offset: 2px; }
 nav ol { display: flex; flex-wrap: wrap; gap: .3rem; list-style: none; padding: 0; margin: .5rem 0; max-height: 9rem; overflow-y: auto; }
 canvas { display: block; width: 100%; touch-action: pan-y; cursor: crosshair; }
+#tooltip { position: fixed; z-index: 2; width: max-content; max-width: min(40rem, 100vw); padding: .25rem .6rem; border: 1px solid var(--faint); border-radius: .3rem;
+  background: var(--back); white-space: pre-line; overflow-wrap: anywhere; pointer-events: none; }
+#moment:not(:empty) { position: sticky; bottom: 0; z-index: 1; max-height: 35vh; overflow: auto; background: var(--back); border-top: 2px solid var(--faint); }
+#moment h2 { margin: .5rem 0; } #moment .close { float: right; position: sticky; top: .4rem; margin: .4rem; }
 .tools { margin: .8rem 0 .4rem; } #seen { color: var(--faint); }
 .key span { padding: 0 .5rem; border: 1px solid var(--line); margin-right: .2rem; white-space: nowrap; }
 .key .leader { background: var(--leader); color: var(--on-leader); } .key .follower { background: var(--follower); }
@@ -30,6 +34,7 @@ caption { text-align: left; color: var(--faint); } mark { background: var(--faul
 .runs td:first-child, .runs td:last-child { white-space: normal; } code { overflow-wrap: anywhere; } summary { cursor: pointer; margin: .5rem 0; }
 .setup { display: grid; grid-template-columns: max-content 1fr; gap: 0 1.2rem; } .setup dt { grid-column: 1; color: var(--faint); } .setup dd { grid-column: 2; margin: 0; }
 .comparison { overflow-x: auto; } .comparison th, .comparison td { white-space: nowrap; } .figure { text-align: right; font-variant-numeric: tabular-nums; }
+.figure small { display: block; color: var(--faint); }
 .distributions { width: 100%; } .distributions th[scope=row] { width: 1%; font-weight: 400; vertical-align: middle; } .distributions td { padding: .15rem 2.4rem; }
 .distributions svg { display: block; width: 100%; min-width: 13rem; overflow: visible; } .distributions .axes td { border: 0; }
 .distributions text { fill: var(--faint); font-size: 11px; text-anchor: middle; } .distributions .tick { stroke: var(--line); } .distributions .median { stroke: var(--text); stroke-width: 2; }

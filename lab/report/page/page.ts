@@ -83,8 +83,10 @@ ${renderOmissions(result)}${renderTestOutput(result)}${renderApplication(recordi
 <canvas role="img" aria-describedby="seen"></canvas>
 <p class="key">${legend}</p>
 <p id="seen" role="status"></p>
+<p>Point at the timeline for details. Click on it, or press <kbd>.</kbd>, to see each replica's state at that moment and what changed. Zoom in to see messages.</p>
+<div id="tooltip" role="tooltip" hidden></div>
 </section>
-<section id="moment" aria-live="polite"><p>Click on the timeline, or press <kbd>.</kbd>, to see each replica's state at that moment and what changed. Zoom in to see messages.</p></section>
+<section id="moment" aria-live="polite"></section>
 ${recording.calls === null ? '' : callsMarkup(recording.calls, timeline)}${renderTrace(result)}
 </main>
 ${embedData('timeline', deflateSync(JSON.stringify(timeline)))}

@@ -4,7 +4,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
-import { describeCall } from '../../workload/describe-operation.ts';
+import { describeCall, describeEnding } from '../../workload/describe-operation.ts';
 import type { Operation } from '../../workload/history.ts';
 import { describeShownCall, operationOf, type ShownCall } from '../../world/results/shown-call.ts';
 import { RecordedSteps } from './recorded-steps.ts';
@@ -41,7 +41,7 @@ export class RunRecording {
   /** For a user's application: the HTML that precedes the timeline, and the group that the timeline shows. */
   application: { markup(): string; readonly group: string } | null = null;
   describeOperation = (operation: Operation): string =>
-    `client ${operation.client} ${describeCall(operation)}`;
+    `client ${operation.client} ${describeCall(operation)}${describeEnding(operation)}`;
 
   /**
    * @param hasFullState - Whether replicas report their complete Raft state, as they do in the simulator.

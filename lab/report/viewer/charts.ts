@@ -75,6 +75,12 @@ function drawTriangle(painter: Painter, x: number, y: number): void {
 /** The minimum bin width of the throughput chart. A rate over a shorter time is mostly noise. */
 const BIN_MIN_MS = 100;
 
+/** Returns the width of the throughput chart's bins. Each begins at a multiple of it. */
+export function binMsOf(span: Span): number {
+  const [first, second] = ticksOf(span, 150);
+  return Math.max(BIN_MIN_MS, (second?.atMs ?? 0) - (first?.atMs ?? 0));
+}
+
 export function drawThroughput(
   painter: Painter,
   { acknowledgedMs }: Operations,
@@ -83,8 +89,7 @@ export function drawThroughput(
 ): void {
   painter.box(0, band.top, painter.width, band.height, 'field');
   const { fromMs, toMs } = painter.span;
-  const [first, second] = ticksOf(painter.span, 150);
-  const binMs = Math.max(BIN_MIN_MS, (second?.atMs ?? 0) - (first?.atMs ?? 0));
+  const binMs = binMsOf(painter.span);
   const rates: { atMs: number; rate: number }[] = [];
   for (let atMs = Math.floor(fromMs / binMs) * binMs; atMs < toMs; atMs += binMs) {
     const count = lowerBound(acknowledgedMs, atMs + binMs) - lowerBound(acknowledgedMs, atMs);

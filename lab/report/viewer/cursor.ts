@@ -18,16 +18,22 @@ export interface Moment {
   readonly operationsName: string;
 }
 
+interface Panel {
+  readonly panel: HTMLElement;
+  readonly replay: string | null;
+  goTo(atMs: number): void;
+  close(): void;
+}
+
 /**
  * Shows the details of the moment that the reader selected on the timeline: each replica's state with the
  * latest changes highlighted, the pending client operations, and the events just before and after.
  */
-export function showMoment(
-  moment: Moment,
-  { panel, replay, goTo }: { panel: HTMLElement; replay: string | null; goTo: (atMs: number) => void },
-): void {
+export function showMoment(moment: Moment, { panel, replay, goTo, close }: Panel): void {
   const { atMs, steps, states } = moment;
   const heading = createElement('h2', {}, `At ${(atMs / 1000).toFixed(6)} s`);
+  const closer = createElement('button', { type: 'button', class: 'close', title: 'Escape' }, 'Close');
+  closer.addEventListener('click', close);
   if (steps === null || states === null) {
     const from = Math.max(0, Math.floor(atMs / 1000) - 1);
     const replayHint =
@@ -37,10 +43,11 @@ export function showMoment(
       {},
       `The steps around this time were omitted from this page.${replayHint}`,
     );
-    panel.replaceChildren(heading, content, renderOperations(moment));
+    panel.replaceChildren(closer, heading, content, renderOperations(moment));
     return;
   }
   panel.replaceChildren(
+    closer,
     heading,
     renderStates(states, changesAt(atMs, steps)),
     renderOperations(moment),

@@ -1,3 +1,5 @@
+import type { Pointer } from './tooltip.ts';
+
 /**
  * The actions that a user can perform on the timeline. Positions and distances are fractions of its width.
  */
@@ -12,7 +14,12 @@ export interface Actions {
   zoom(factor: number, fraction: number | null): void;
   all(): void;
   pick(fraction: number, y: number): void;
+  /** Shows the details of a point of the timeline beside the pointer, until the next call or `leave`. */
+  point(fraction: number, y: number, pointer: Pointer): void;
+  leave(): void;
   step(direction: 1 | -1): void;
+  /** Closes the details of the selected moment. */
+  close(): void;
 }
 
 const CLICK_PX = 4;
@@ -30,6 +37,7 @@ export function listen(container: HTMLElement, canvas: HTMLCanvasElement, action
     all: () => actions.all(),
     'step back': () => actions.step(-1),
     step: () => actions.step(1),
+    close: () => actions.close(),
   };
   const keys: Readonly<Record<string, string>> = {
     ArrowLeft: 'earlier',
@@ -40,10 +48,12 @@ export function listen(container: HTMLElement, canvas: HTMLCanvasElement, action
     '0': 'all',
     ',': 'step back',
     '.': 'step',
+    Escape: 'close',
   };
-  container.addEventListener('keydown', (event) => {
+  document.addEventListener('keydown', (event) => {
     const handler = handlers[keys[event.key] ?? ''];
     if (handler === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.key.startsWith('Arrow') && scrollsSideways(event.target)) return;
     event.preventDefault();
     handler();
   });
@@ -53,14 +63,25 @@ export function listen(container: HTMLElement, canvas: HTMLCanvasElement, action
   listenToPointer(canvas, actions);
 }
 
+/** Whether the focused element is a wide table, which needs the arrow keys for itself. */
+function scrollsSideways(target: EventTarget | null): boolean {
+  return target instanceof HTMLElement && target !== document.body && target.scrollWidth > target.clientWidth;
+}
+
 function listenToPointer(canvas: HTMLCanvasElement, actions: Actions): void {
   let from: { readonly x: number; last: number; moved: boolean } | null = null;
   canvas.addEventListener('pointerdown', ({ offsetX, pointerId }) => {
     from = { x: offsetX, last: offsetX, moved: false };
     canvas.setPointerCapture(pointerId);
   });
-  canvas.addEventListener('pointermove', ({ offsetX }) => {
-    if (from === null) return;
+  canvas.addEventListener('pointerleave', () => actions.leave());
+  addEventListener('scroll', () => actions.leave());
+  canvas.addEventListener('pointermove', (event) => {
+    const { offsetX, offsetY } = event;
+    if (from === null) {
+      actions.point(offsetX / canvas.clientWidth, offsetY, event);
+      return;
+    }
     from.moved ||= Math.abs(offsetX - from.x) > CLICK_PX;
     if (!from.moved) return;
     actions.move((from.last - offsetX) / canvas.clientWidth);

@@ -41,16 +41,24 @@ export class Operations {
 
   /** Returns the operations that were pending at a time, in call order. */
   async pendingAt(atMs: number): Promise<readonly ClientOperation[]> {
-    this.#descriptions ??= unpack<PackedLines>('operations').then(unpackLines);
-    const descriptions = await this.#descriptions;
-    const found: ClientOperation[] = [];
+    const found: Promise<ClientOperation>[] = [];
     for (let at = lowerBound(this.calledMs, atMs - this.#longestMs); at < this.count; at += 1) {
       const [calledMs = 0, tookMs = 0] = [this.calledMs[at], this.tookMs[at]];
       if (calledMs > atMs) break;
-      if (calledMs + tookMs < atMs) continue;
-      found.push({ what: descriptions[at] ?? '', calledMs, tookMs, outcome: this.outcomes[at] ?? '' });
+      if (calledMs + tookMs >= atMs) found.push(this.at(at));
     }
-    return found;
+    return Promise.all(found);
+  }
+
+  /** Returns the operation at a position in call order. */
+  async at(at: number): Promise<ClientOperation> {
+    this.#descriptions ??= unpack<PackedLines>('operations').then(unpackLines);
+    const [what = '', calledMs = 0, tookMs = 0] = [
+      (await this.#descriptions)[at],
+      this.calledMs[at],
+      this.tookMs[at],
+    ];
+    return { what, calledMs, tookMs, outcome: this.outcomes[at] ?? '' };
   }
 
   /**

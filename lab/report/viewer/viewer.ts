@@ -1,6 +1,7 @@
 import type { TimelineData } from '../page/timeline.ts';
-import { drawAxis, drawIndexes, drawLatencies, drawOutage, drawThroughput, latencyAt } from './charts.ts';
+import { drawAxis, drawIndexes, drawLatencies, drawOutage, drawThroughput } from './charts.ts';
 import { showMoment } from './cursor.ts';
+import { calledNear, detailsAt, type View } from './details.ts';
 import { listen } from './gestures.ts';
 import { drawFaults, drawLanes } from './lanes.ts';
 import { type Layout, layoutOf } from './layout.ts';
@@ -10,6 +11,7 @@ import { Painter } from './painter.ts';
 import { around, moved, type Span, zoomed } from './span.ts';
 import { type Step, Steps } from './steps.ts';
 import { summarize } from './summary.ts';
+import { Tooltip } from './tooltip.ts';
 
 /**
  * The zoom threshold for drawing individual messages on the timeline. Events are stored in blocks of a fixed
@@ -17,7 +19,6 @@ import { summarize } from './summary.ts';
  */
 const ZOOMED_IN_BLOCKS = 0.12;
 const SUMMARY_DELAY_MS = 300;
-const NEAR_PX = 8;
 
 /**
  * The interactive timeline of one run. It tracks the visible time range and the cursor, and renders them on a
@@ -29,6 +30,7 @@ export class Viewer {
   readonly #operations: Operations;
   readonly #steps: Steps;
   readonly #canvas: HTMLCanvasElement;
+  readonly #tooltip = new Tooltip(find('#tooltip'));
   #span: Span;
   #cursorMs: number | null = null;
   /**
@@ -60,7 +62,14 @@ export class Viewer {
       },
       all: () => this.#show({ fromMs: 0, toMs: this.#timeline.endMs }),
       pick: (fraction, y) => void this.#pick(this.#span.fromMs + fraction * this.#width, y),
+      point: (fraction, y, pointer) =>
+        void this.#tooltip.show(
+          detailsAt(this.#view, this.#span.fromMs + fraction * this.#width, y),
+          pointer,
+        ),
+      leave: () => this.#tooltip.hide(),
       step: (direction) => void this.#step(direction),
+      close: () => this.#close(),
     });
     for (const button of document.querySelectorAll<HTMLElement>('[data-from]')) {
       const [fromMs, toMs] = [Number(button.dataset.from), Number(button.dataset.to)];
@@ -77,6 +86,17 @@ export class Viewer {
     return this.#span.toMs - this.#span.fromMs;
   }
 
+  get #view(): View {
+    const msPerPx = this.#width / this.#canvas.clientWidth;
+    return {
+      timeline: this.#timeline,
+      layout: this.#layout,
+      operations: this.#operations,
+      span: this.#span,
+      msPerPx,
+    };
+  }
+
   /** The time to zoom around: the cursor if it is visible, otherwise the centre of the view. */
   get #zoomCentre(): number {
     const { fromMs, toMs } = this.#span;
@@ -90,6 +110,14 @@ export class Viewer {
 
   #show(span: Span): void {
     this.#span = span;
+    this.#tooltip.hide();
+    this.#scheduleRender();
+  }
+
+  /** Closes the details of the selected moment, which cover the lower part of the window. */
+  #close(): void {
+    this.#cursorMs = null;
+    find('#moment').replaceChildren();
     this.#scheduleRender();
   }
 
@@ -98,9 +126,9 @@ export class Viewer {
    * in, only events of the replica whose row was clicked are considered.
    */
   async #pick(atMs: number, y: number | null): Promise<void> {
-    const called = y === null ? null : this.#calledNear(atMs, y);
+    const called = y === null ? null : calledNear(this.#view, atMs, y);
     if (called !== null) {
-      await this.#goTo(called);
+      await this.#goTo(this.#operations.calledMs[called] ?? atMs);
       return;
     }
     const steps = (await this.#steps.around(atMs)) ?? [];
@@ -114,25 +142,6 @@ export class Viewer {
       null,
     );
     await this.#goTo(nearest?.atMs ?? atMs);
-  }
-
-  /**
-   * Returns the call time of the operation plotted near this point of the latency chart, or null if there is
-   * none.
-   */
-  #calledNear(atMs: number, y: number): number | null {
-    const operations = this.#operations;
-    const msPerPx = this.#width / this.#canvas.clientWidth;
-    const reachMs = NEAR_PX * msPerPx;
-    const { from, to } = operations.calledIn({ fromMs: atMs - reachMs, toMs: atMs + reachMs });
-    let nearest = { px: NEAR_PX, calledMs: Number.NaN };
-    for (let at = from; at < to; at += 1) {
-      const calledMs = operations.calledMs[at] ?? 0;
-      const height = latencyAt(this.#layout, operations.tookMs[at] ?? 0);
-      const px = Math.hypot((calledMs - atMs) / msPerPx, height - y);
-      if (px < nearest.px) nearest = { px, calledMs };
-    }
-    return Number.isNaN(nearest.calledMs) ? null : nearest.calledMs;
   }
 
   async #step(direction: 1 | -1): Promise<void> {
@@ -156,7 +165,12 @@ export class Viewer {
     if (this.#cursorMs !== atMs) return;
     showMoment(
       { atMs, steps, states, operations, operationsName: this.#timeline.operationsName },
-      { panel: find('#moment'), replay: this.#timeline.replay, goTo: (then) => void this.#goTo(then) },
+      {
+        panel: find('#moment'),
+        replay: this.#timeline.replay,
+        goTo: (then) => void this.#goTo(then),
+        close: () => this.#close(),
+      },
     );
   }
 

@@ -44,6 +44,7 @@ export class Probe {
     for (const [client, [group, view]] of [...this.#cluster.groups].entries()) {
       const operation = history.call(client, { kind: 'write', key: group, value: 0 }, this.#nowMs());
       const leader = view.leader();
+      if (leader !== null) operation.replica = leader;
       if (leader === null) history.failed(operation, 'there is no leader', this.#nowMs());
       else
         this.#cluster.ask(leader, group, 'commit').then(

@@ -1,9 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { expect } from 'vitest';
+import { expect, it } from 'vitest';
 import { formatPage, type RecordedRun } from '../../../../lab/report/page/page.ts';
 import { buildPageData } from '../../../../lab/report/page/page-data.ts';
+import { latencyAt } from '../../../../lab/report/viewer/charts.ts';
 import { barOf, layoutOf } from '../../../../lab/report/viewer/layout.ts';
 import { itInBrowser } from '../../../browser/browser.ts';
 import { temporaryFolderForFile } from '../../../support/folders.ts';
@@ -138,3 +139,76 @@ timeline:
     }
   },
 );
+
+/** Opens the report of a partition in a laptop's window, with a function that points at a time and a height of the timeline. */
+async function onLaptop(open) {
+  partitioned ??= recordedRun(partition);
+  const recorded = await partitioned;
+  const { timeline } = buildPageData(recorded.result, recorded.recording);
+  const page: Page = await open(fileOf(recorded), { viewport: { width: 1280, height: 800 } });
+  await page.getByText('0.000 s to').waitFor();
+  const pointAt = async (atMs: number, y: number) => {
+    const box = await page.locator('canvas').boundingBox();
+    const pointer = { x: box.x + (atMs / timeline.endMs) * box.width, y: box.y + y };
+    await page.mouse.move(pointer.x, pointer.y);
+    return pointer;
+  };
+  return { ...recorded, timeline, layout: layoutOf(timeline), page, pointAt };
+}
+
+itInBrowser('the details of a fault, a replica, a call and a chart appear at the pointer', async (open) => {
+  const { result, recording, timeline, layout, page, pointAt } = await onLaptop(open);
+  const [{ what, atMs, on }] = result.injections;
+  const lost = recording.operations.find(({ outcome }) => outcome.kind !== 'ok');
+  const lane = layout.lanes[timeline.lanes.findIndex(({ replica }) => replica === on[0])];
+  const tooltip = page.getByRole('tooltip');
+  for (const [pointedMs, y, text] of [
+    [atMs + 1000, 8, `${what}, ${(atMs / 1000).toFixed(3)} s to`],
+    [atMs - 1000, lane.top + 20, `${on[0]}: leader in term ${result.leaders[0].term}`],
+    [
+      lost.calledAtMs,
+      latencyAt(layout, lost.outcome.atMs - lost.calledAtMs),
+      `(${lost.outcome.error}, at ${on[0]})`,
+    ],
+    [atMs + 300, layout.throughput.top + 30, 'acknowledged operations: 0, or 0 per second'],
+    [timeline.endMs - 20, layout.indexes.top + 10, 'n3: commit index '],
+  ]) {
+    const pointer = await pointAt(pointedMs, y);
+    await tooltip.filter({ hasText: text }).waitFor({ timeout: 5000 });
+    const box = await tooltip.boundingBox();
+    expect(Math.min(Math.abs(box.x - pointer.x), Math.abs(box.x + box.width - pointer.x))).toBeLessThan(20);
+    expect(Math.min(Math.abs(box.y - pointer.y), Math.abs(box.y + box.height - pointer.y))).toBeLessThan(20);
+    expect(box.x + box.width).toBeLessThanOrEqual(1280);
+    expect(box.y + box.height).toBeLessThanOrEqual(800);
+  }
+  await page.mouse.move(5, 5);
+  await tooltip.waitFor({ state: 'hidden' });
+});
+
+itInBrowser('the keys of a report need no click, and a click answers inside the window', async (open) => {
+  const { page, pointAt } = await onLaptop(open);
+  await page.keyboard.press('+');
+  await page.getByText('0.000 s to').waitFor({ state: 'hidden' });
+  await page.keyboard.press('0');
+  const { x, y } = await pointAt(1000, 60);
+  await page.mouse.click(x, y);
+  const states = page.locator('#moment .states');
+  const box = await states.boundingBox();
+  expect(box.y + box.height).toBeLessThanOrEqual(800);
+  await page.keyboard.press('Escape');
+  await states.waitFor({ state: 'hidden' });
+});
+
+it('the report gives the error message and the replica of an outside client, also if it knew only addresses', async () => {
+  const { result, recording } = await recordedRun(`${partition}workload: {outside: all, timeout: 500ms}`);
+  const [{ atMs, on }] = result.injections;
+  const before = recording.operations.filter(
+    ({ calledAtMs }) => calledAtMs > atMs - 1000 && calledAtMs < atMs,
+  );
+  expect(before.map(({ client }) => client)).toContain(2);
+  expect(new Set(before.map(({ replica }) => replica))).toEqual(new Set(on));
+  const lost = recording.operations.find(({ outcome }) => outcome.kind === 'unknown');
+  expect(recording.describeOperation(lost)).toMatch(
+    new RegExp(`\\(OutcomeUnknown: the command may or may not be applied: .*, at ${on[0]}\\)$`),
+  );
+});
