@@ -1,6 +1,7 @@
 import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/tooling/quantities.ts';
 import { padded } from '../../src/tooling/table.ts';
 import type { RunResult } from '../world/results/run-result.ts';
+import { medianOf } from './comparison/figures.ts';
 import { remarksOf } from './omissions.ts';
 import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
@@ -131,7 +132,7 @@ function spreadOf(durationsMs: readonly number[]): string[] {
   if (durationsMs.length === 0) return [];
   const sorted = durationsMs.toSorted((a, b) => a - b);
   const at = (index: number): string => formatMoment(sorted[index] ?? 0);
-  return [`${at(0)} to ${at(sorted.length - 1)}, median ${at(Math.floor((sorted.length - 1) / 2))}`];
+  return [`${at(0)} to ${at(sorted.length - 1)}, median ${formatMoment(medianOf(sorted) ?? sorted[0] ?? 0)}`];
 }
 
 function longestUnavailable(results: readonly RunResult[], first: RunResult): RunResult {

@@ -17,6 +17,7 @@ export interface ResultFile extends Pick<PreparedFile, 'abandon'> {
     results: readonly RunResult[],
     recorded: RecordedRun | null,
     compared: readonly ComparedRuns[],
+    command: string,
   ): string | null;
 }
 
@@ -37,9 +38,9 @@ export function prepareResultFile(
     return messageFor(error);
   }
   return {
-    write(results, recorded, compared) {
+    write(results, recorded, compared, command) {
       try {
-        file.commit(formats[option](results, recorded, compared));
+        file.commit(formats[option](results, recorded, compared, command));
         return null;
       } catch (error) {
         return messageFor(error);

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { quote } from '../../../lab/report/replay.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import type { ArgumentsOf } from '../../command.ts';
@@ -22,6 +23,8 @@ export type RunArguments = ArgumentsOf<typeof run>;
 export type ReportMode = 'one' | 'violations';
 
 export interface RunRequest {
+  /** The command line that repeats all runs. */
+  readonly command: string;
   /** With `--set`, each variant of each file. */
   readonly scenarios: readonly Scenario[];
   readonly hasVariants: boolean;
@@ -54,10 +57,11 @@ const OPTIONS = [...Object.keys(run.parameters).flatMap((syntax) => /^--\S+/.exe
  * is invalid, appends all errors to `problems` and returns null.
  */
 export function readRunRequest(
-  { scenarios: positionals, seed, runs, jobs, json, junit, report, world, set, ...subject }: RunArguments,
+  args: RunArguments,
   env: CliEnvironment,
   problems: string[],
 ): RunRequest | null {
+  const { scenarios: positionals, seed, runs, jobs, json, junit, report, world, set, ...subject } = args;
   const first = integerOption('--seed', seed ?? '1', 0, SEED_MAX, problems);
   const count = integerOption('--runs', runs ?? '1', 1, RUNS_MAX, problems);
   // Allow only one run at a time on real processes. Parallel runs would compete for the CPU, and could miss a
@@ -139,6 +143,7 @@ export function readRunRequest(
   }
   const seeds = Array.from({ length: count }, (_, i) => first + i);
   return {
+    command: commandOf(args),
     scenarios,
     hasVariants: variants !== null,
     seeds,
@@ -147,6 +152,35 @@ export function readRunRequest(
     reportMode: report === false ? null : report === undefined ? 'violations' : 'one',
     printsResults: printed !== undefined,
   };
+}
+
+/** Writes the arguments as a command line, without the options that change no result. */
+function commandOf({
+  scenarios,
+  app,
+  machine,
+  command,
+  test,
+  seed,
+  runs,
+  set,
+  world,
+  toxiproxy,
+  replica,
+}: RunArguments): string {
+  const options = Object.entries({
+    app,
+    machine,
+    command,
+    test,
+    seed,
+    runs,
+    set,
+    world,
+    toxiproxy,
+    replica,
+  }).flatMap(([name, values]) => [values ?? []].flat().flatMap((value) => [`--${name}`, value]));
+  return ['kontiki run', ...[...scenarios, ...options].map(quote)].join(' ');
 }
 
 /**

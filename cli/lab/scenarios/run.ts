@@ -147,7 +147,9 @@ function writeResults(
   recorded: RecordedRun | null = null,
 ): boolean {
   const [results, compared] = [tally.results, comparedRows(request, tally)];
-  const problems = request.files.flatMap((file) => file.write(results, recorded, compared) ?? []);
+  const problems = request.files.flatMap(
+    (file) => file.write(results, recorded, compared, request.command) ?? [],
+  );
   for (const problem of problems) env.printError(`${problem}\n`);
   return problems.length === 0;
 }

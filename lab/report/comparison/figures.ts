@@ -23,6 +23,8 @@ export interface Column {
   /** Text is aligned to the left, and figures to the right. */
   readonly isText?: true;
   readonly cells: readonly string[];
+  /** How each figure differs from the first row's, such as `+120 ms`. It is empty in that row, and where a figure is missing. */
+  readonly differences?: readonly string[];
 }
 
 /** Stands for a percentile for which there are too few values, and for a figure that was not measured. */
@@ -53,41 +55,60 @@ export function labelColumns(rows: readonly ComparedRuns[]): Column[] {
 export function columnsOf(rows: readonly ComparedRuns[]): Column[] {
   const all = rows.flatMap(({ results }) => results);
   const areProbes = all.some(({ probes }) => probes !== undefined);
-  const column = (group: string, heading: string, cellOf: (row: ComparedRuns) => string): Column => ({
-    group,
-    heading,
-    cells: rows.map(cellOf),
-  });
+  const column = (
+    group: string,
+    heading: string,
+    figureOf: (row: ComparedRuns) => number | null,
+    format: (figure: number | null) => string = formatMs,
+  ): Column => {
+    const figures = rows.map(figureOf);
+    const [first = null] = figures;
+    const differences = figures.map((figure, at) =>
+      at === 0 || figure === null || first === null
+        ? ''
+        : `${signOf(figure - first)}${format(Math.abs(figure - first))}`,
+    );
+    return { group, heading, cells: figures.map(format), differences };
+  };
   const stalls = ({ results }: ComparedRuns): number[] => results.flatMap((run) => stallOf(run) ?? []);
-  const perRun = (heading: string, measure: (run: RunResult) => number | undefined): Column =>
-    column('mean of a run', heading, ({ results }) =>
-      formatMean(results.flatMap((run) => measure(run) ?? [])),
+  const perRun = (
+    heading: string,
+    measure: (run: RunResult) => number | undefined,
+    format = formatMean,
+  ): Column =>
+    column(
+      'mean of a run',
+      heading,
+      ({ results }) => meanOf(results.flatMap((run) => measure(run) ?? [])),
+      format,
     );
   const stall = areProbes ? 'time without commits of probes' : 'time without commits';
   const latency = areProbes ? 'probe latency' : 'latency';
   return [
     ...labelColumns(rows),
-    { ...column('', 'verdicts', ({ results }) => describeVerdicts(results)), isText: true },
-    column(stall, 'median', (row) => formatMs(percentileOfValues(stalls(row), 50))),
-    column(stall, 'p99', (row) => formatMs(percentileOfValues(stalls(row), 99))),
-    column(stall, 'longest', (row) => formatMs(largestOf(stalls(row)))),
-    column(latency, 'p50', ({ latencies }) => formatMs(percentileOf(latencies, 50))),
-    column(latency, 'p99', ({ latencies }) => formatMs(percentileOf(latencies, 99))),
+    {
+      group: '',
+      heading: 'verdicts',
+      isText: true,
+      cells: rows.map(({ results }) => describeVerdicts(results)),
+    },
+    column(stall, 'median', (row) => medianOf(stalls(row))),
+    column(stall, 'p99', (row) => percentileOfValues(stalls(row), 99)),
+    column(stall, 'longest', (row) => largestOf(stalls(row))),
+    column(latency, 'p50', ({ latencies }) => percentileOf(latencies, 50)),
+    column(latency, 'p99', ({ latencies }) => percentileOf(latencies, 99)),
     ...(areProbes ? [] : [perRun('calls/s', ({ rate }) => rate?.achieved)]),
-    perRun(areProbes ? 'failed probes' : 'failed', (run) =>
-      ifCalled(run, run.operations.failed + run.operations.unknown),
-    ),
+    perRun(areProbes ? 'failed probes' : 'failed', (run) => ifCalled(run, run.operations.failed)),
+    perRun('unknown', (run) => ifCalled(run, run.operations.unknown)),
     // Every run begins with an election, which says nothing about its settings.
     perRun('elections', ({ leaders }) => Math.max(0, leaders.length - 1)),
     ...(all.some(({ resources }) => resources !== undefined)
-      ? [
-          column('mean of a run', 'on disk', ({ results }) =>
-            formatBytes(meanOf(results.flatMap((run) => bytesOnDisk(run) ?? []))),
-          ),
-        ]
+      ? [perRun('on disk', (run) => bytesOnDisk(run) ?? undefined, formatBytes)]
       : []),
   ];
 }
+
+const signOf = (difference: number): string => (difference === 0 ? '±' : difference > 0 ? '+' : '−');
 
 /** Returns the sentences that a reader needs beside the table. */
 export function footnotesOf(rows: readonly ComparedRuns[]): string[] {
@@ -129,6 +150,13 @@ export function percentileOfValues(values: readonly number[], percent: number): 
   );
 }
 
+/** Returns the middle value, or the mean of the two middle ones. Returns null if there are fewer than two values. */
+export function medianOf(values: readonly number[]): number | null {
+  const sorted = values.toSorted((a, b) => a - b);
+  const { length } = sorted;
+  return length < 2 ? null : meanOf(sorted.slice(Math.floor((length - 1) / 2), Math.floor(length / 2) + 1));
+}
+
 export function largestOf(values: readonly number[]): number | null {
   return values.length === 0 ? null : values.reduce((a, b) => Math.max(a, b));
 }
@@ -164,8 +192,7 @@ function meanOf(values: readonly number[]): number | null {
   return values.length === 0 ? null : values.reduce((a, b) => a + b) / values.length;
 }
 
-function formatMean(values: readonly number[]): string {
-  const mean = meanOf(values);
+function formatMean(mean: number | null): string {
   if (mean === null) return NO_FIGURE;
   // A rare event must not be rounded to none.
   if (mean > 0 && mean < 0.1) return mean.toPrecision(1);

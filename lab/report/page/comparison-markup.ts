@@ -10,6 +10,7 @@ import {
   ifCalled,
   labelColumns,
   largestOf,
+  medianOf,
   percentileOfValues,
   stallOf,
 } from '../comparison/figures.ts';
@@ -76,14 +77,20 @@ function figuresMarkup(rows: readonly ComparedRuns[]): string {
     element(
       'tr',
       {},
-      ...columns.map(({ cells, isText }) =>
-        element('td', { class: classOf(isText) }, escapeHtml(cells[at] ?? '')),
+      ...columns.map(({ cells, differences, isText }) =>
+        element(
+          'td',
+          { class: classOf(isText) },
+          escapeHtml(cells[at] ?? ''),
+          differences?.[at] ? element('small', {}, differences[at]) : '',
+        ),
       ),
     ),
   );
   return element(
     'table',
     { class: 'figures' },
+    rows.length > 1 ? element('caption', {}, 'Below a figure is its difference from the first row.') : '',
     element('tr', {}, ...groups),
     element('tr', {}, ...headings),
     ...body,
@@ -141,10 +148,7 @@ function stripMarkup(results: readonly RunResult[], measure: Measure, axis: Axis
     const attributes = { class: run.verdict, cx: percentOf(axis, ms), cy, r: 2.5 };
     return element('circle', attributes, element('title', {}, `seed ${run.seed}: ${formatMs(ms)}`));
   });
-  const median = percentileOfValues(
-    results.flatMap((run) => measure.of(run) ?? []),
-    50,
-  );
+  const median = medianOf(results.flatMap((run) => measure.of(run) ?? []));
   return element(
     'svg',
     { height: STRIP_HEIGHT, role: 'img', 'aria-label': `${measure.title}: median ${formatMs(median)}` },

@@ -33,11 +33,13 @@ export interface RecordedRun {
  * @param recorded - The run to show on the timeline, or null if the command was interrupted before one was
  *   recorded.
  * @param compared - The rows of the comparison that the page begins with, if it has one.
+ * @param command - The command that repeats the whole comparison.
  */
 export function formatPage(
   results: readonly RunResult[],
   recorded: RecordedRun | null,
   compared: readonly ComparedRuns[] = [],
+  command: string | null = null,
 ): string {
   const isComparison = compared.length > 0;
   const ofRuns =
@@ -51,7 +53,7 @@ export function formatPage(
 <meta name="viewport" content="width=device-width">
 <title>${escapeHtml(title)}</title>
 <style>${pageStyle}</style>
-${isComparison ? element('h1', {}, escapeHtml(title)) + setupMarkup(compared) + comparisonMarkup(compared) : ''}${results.length > 1 || recorded === null ? renderRunTable(results, recorded?.result ?? null, isComparison) : ''}
+${isComparison ? element('h1', {}, escapeHtml(title)) + setupMarkup(compared, command) + comparisonMarkup(compared) : ''}${results.length > 1 || recorded === null ? renderRunTable(results, recorded?.result ?? null, isComparison) : ''}
 ${recorded === null ? '' : renderRun(recorded, isComparison)}
 </html>
 `;

@@ -1,15 +1,19 @@
 import { printable } from '../../../src/platform/printable.ts';
 import { formatDuration } from '../../../src/tooling/durations.ts';
+import { packageVersion } from '../../../src/tooling/package.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import { linkConditionsOf } from '../../scenario/link-conditions.ts';
 import type { LinkSpec, Scenario } from '../../scenario/scenario.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
+import { differencesOf } from '../comparison/differences.ts';
 import type { ComparedRuns } from '../comparison/figures.ts';
 import { nameOf, settingsOf } from '../replay.ts';
 import { element, escapeHtml } from './markup.ts';
 
 /** A scenario with more steps than this has the rest counted. */
 const FAULTS_SHOWN = 12;
+/** Two unrelated files can differ in hundreds of settings, of which the rest are counted. */
+const DIFFERENCES_SHOWN = 20;
 
 /** Returns the title of a comparison: its scenarios, and the settings that differ between its rows. */
 export function comparisonTitle(rows: readonly ComparedRuns[]): string {
@@ -25,7 +29,7 @@ export function comparisonTitle(rows: readonly ComparedRuns[]): string {
 }
 
 /** Describes what was run, for a reader who has only this page. A line that differs between the rows names its rows. */
-export function setupMarkup(rows: readonly ComparedRuns[]): string {
+export function setupMarkup(rows: readonly ComparedRuns[], command: string | null): string {
   const described = rows.flatMap(({ scenario, results: [first] }) =>
     scenario && first ? [{ first, setup: setupOf(scenario, first) }] : [],
   );
@@ -40,11 +44,33 @@ export function setupMarkup(rows: readonly ComparedRuns[]): string {
             all,
           )})`;
     });
-    return lines.length === 0
-      ? []
-      : [element('dt', {}, term), ...lines.map((line) => element('dd', {}, escapeHtml(line)))];
+    return termMarkup(term, lines.map(escapeHtml));
   });
-  return element('dl', { class: 'setup' }, ...terms);
+  return element(
+    'dl',
+    { class: 'setup' },
+    ...termMarkup('Command', command === null ? [] : [element('code', {}, escapeHtml(command))]),
+    ...termMarkup('Version', [escapeHtml(`Kontiki ${packageVersion()}`)]),
+    ...terms,
+    ...termMarkup('Differences from the first row', differenceLines(rows).map(escapeHtml)),
+  );
+}
+
+function termMarkup(term: string, definitions: readonly string[]): string[] {
+  return definitions.length === 0
+    ? []
+    : [element('dt', {}, term), ...definitions.map((one) => element('dd', {}, one))];
+}
+
+function differenceLines(rows: readonly ComparedRuns[]): string[] {
+  const first = rows[0]?.scenario;
+  return rows.flatMap(({ scenario }, at) => {
+    if (at === 0 || first === undefined || scenario === undefined) return [];
+    const differences = differencesOf(scenario, first);
+    const more = differences.length - DIFFERENCES_SHOWN;
+    const shown = [...differences.slice(0, DIFFERENCES_SHOWN), ...(more > 0 ? [`and ${more} more`] : [])];
+    return [`row ${at + 1}: ${shown.join('; ') || 'none'}`];
+  });
 }
 
 /** Names some of the rows by a setting that only they have, or else one by one. */

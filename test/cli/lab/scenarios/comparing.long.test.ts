@@ -6,8 +6,12 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../../cli/lab/scenarios/run.ts';
 import { parseScenario, runScenario } from '../../../../lab/index.ts';
+import { differencesOf } from '../../../../lab/report/comparison/differences.ts';
+import { formatMs } from '../../../../lab/report/comparison/figures.ts';
 import { percentileOf } from '../../../../lab/report/comparison/latency-histogram.ts';
+import { quote } from '../../../../lab/report/replay.ts';
 import { originOf } from '../../../../lab/world/results/run-result.ts';
+import { packageVersion } from '../../../../src/tooling/package.ts';
 import { itInBrowser } from '../../../browser/browser.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { passedRun } from '../../../lab/report/run-results.ts';
@@ -190,14 +194,28 @@ describe('the table', () => {
       'small|99 passed|150 ms|-|297 ms|50.0 ms|-',
     ]);
     expect(figuresOf((await withFakeRuns({ runs: '200', set: ['cluster.replicas=3,5'] })).out)).toEqual([
-      '3|200 passed|300 ms|594 ms|600 ms|100 ms|198 ms',
-      '5|200 passed|500 ms|990 ms|1.00 s|100 ms|198 ms',
+      '3|200 passed|302 ms|594 ms|600 ms|100 ms|198 ms',
+      '5|200 passed|503 ms|990 ms|1.00 s|100 ms|198 ms',
     ]);
     expect([percentileOf([[7, 1]], 50), percentileOf([[7, 2]], 50), percentileOf([], 50)]).toEqual([
       null,
       7,
       null,
     ]);
+  });
+
+  it('has the mean of two runs as their median, as the summary above it has', async () => {
+    const { out } = await withFakeRuns({ runs: '2', seed: '101' });
+    expect(figuresOf(out)[0]).toContain('2 passed|305 ms|-|306 ms');
+    expect(
+      (
+        await withFakeRuns({
+          runs: '2',
+          seed: '100',
+          scenarios: [fileWith(`${SMALL}cluster: {replicas: 4}`)],
+        })
+      ).out,
+    ).toContain('0.400 s to 0.404 s, median 0.402 s');
   });
 
   it('has a row for each file', async () => {
@@ -257,4 +275,45 @@ itInBrowser('the report draws a point for each seed of each variant, above the w
   );
   const topOf = async (selector) => (await page.locator(selector).boundingBox()).y;
   expect(await topOf('.distributions')).toBeLessThan(await topOf('canvas'));
+});
+
+itInBrowser(
+  'the report of two variants names its command, version and differences, and counts unknown outcomes apart',
+  async (open) => {
+    const busy = SMALL.replace('second: 20', 'second: 50, outside: all').replace('crash', 'partition');
+    const [report, file] = [join(temporaryFolder(), 'report.html'), fileWith(busy)];
+    const options = ['--runs', '2', ...sets('cluster.replicas=3', 'workload.timeout=300ms,500ms')];
+    const { out } = await kontiki('run', file, ...options, '--report', report, '--json', '-');
+    const page = await open(report, { viewport: { width: 1280, height: 800 } });
+    expect(await page.locator('.setup dd').allTextContents()).toEqual(
+      expect.arrayContaining([
+        ['kontiki run', quote(file), ...options.map(quote)].join(' '),
+        `Kontiki ${packageVersion()}`,
+        'row 2: workload.timeout is 500ms instead of 300ms',
+      ]),
+    );
+    const cellsOf = (row) => page.locator('.figures tr').nth(row).locator('th, td').allTextContents();
+    const [headings, first, second] = [await cellsOf(1), await cellsOf(2), await cellsOf(3)];
+    const { results } = JSON.parse(out);
+    const meansOf = (figureOf) => [0, 2].map((at) => (figureOf(results[at]) + figureOf(results[at + 1])) / 2);
+    for (const outcome of ['failed', 'unknown']) {
+      const [one, other] = meansOf(({ operations }) => operations[outcome]);
+      const difference = `${'−±+'[Math.sign(other - one) + 1]}${Math.abs(other - one).toFixed(1)}`;
+      expect(one).toBeGreaterThan(0);
+      expect([first, second].map((row) => row[headings.indexOf(outcome)])).toEqual([
+        one.toFixed(1),
+        other.toFixed(1) + difference,
+      ]);
+    }
+    expect(first[headings.indexOf('median')]).toBe(formatMs(meansOf((run) => run.longestCommitStallMs)[0]));
+  },
+);
+
+it('two files differ in their settings, and not in their layout', () => {
+  const parse = (file, text) => parseScenario({ file, text });
+  const other = parse('b.yaml', `cluster: {replicas: 5}\n${SMALL.replace('1200ms', '1s')}`);
+  expect(differencesOf(other, parse('a.yaml', SMALL))).toEqual([
+    'cluster.replicas is 5 instead of 3',
+    'timeline.0.forMs is 1000 instead of 1200',
+  ]);
 });
