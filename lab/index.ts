@@ -54,6 +54,7 @@ export type {
   ScriptedNode,
 } from './simulate/scripted-cluster.ts';
 export { simulate } from './simulate/simulate.ts';
+export { TestUndecided } from './support/undecided.ts';
 export { replicaDirectory } from './under-faults/disk/directories.ts';
 export type { FaultKind } from './under-faults/fault.ts';
 export { StateMachineAtFault } from './under-faults/fault.ts';

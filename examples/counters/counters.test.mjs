@@ -2,7 +2,7 @@ import { test } from 'node:test';
 import { fc, underFaults } from 'kontiki/lab';
 import { Counters } from './counters.mjs';
 
-// Runs random commands for four seconds on simulated clusters whose replicas crash, are partitioned and lose
+// Runs random commands on simulated clusters whose replicas crash, are partitioned and lose
 // their disks.
 test('no counter ever goes below zero, and all replicas agree', () =>
   underFaults({

@@ -24,5 +24,5 @@ test('an order can be read back', async (context) => {
 test('the service keeps flags, runs its job and counts each visit under faults', async () => {
   // Each fault outlasts the leases and timeouts, so short ones make the test faster.
   const short = { durationMs: 8000, coordinator: { ttlMs: 3000 }, node: { requestTimeoutMs: 3000 } };
-  await serviceUnderFaults({ ...faults, ...short, rounds: 1 });
+  await serviceUnderFaults({ ...faults, ...short });
 });

@@ -49,6 +49,5 @@ test('no night is sold twice, and all replicas agree', async () => {
         );
       return new Set(nights).size === nights.length;
     },
-    timeMs: 10_000,
   });
 });

@@ -36,6 +36,5 @@ test('every confirmed booking gets its email', async () => {
       );
       assert.equal(sent.size, confirmed.length);
     },
-    rounds: 1,
   });
 });

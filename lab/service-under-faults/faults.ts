@@ -163,7 +163,8 @@ export class FaultInjector {
         trigger.site !== call.site ||
         (isRequestFault(fault.kind) && isInJobRetry(call)) ||
         trigger.edge !== edge ||
-        trigger.ordinal > call.ordinal
+        trigger.ordinal > call.ordinal ||
+        nowMs < (trigger.fromMs ?? 0)
       )
         continue;
       this.#waiting.delete(fault);

@@ -75,13 +75,16 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Relea
   readonly instances?: number | undefined;
   /** The kinds of fault to inject. Default: all kinds. */
   readonly faults?: readonly ServiceFaultKind[] | undefined;
-  /** The simulated time within which the faults of a run begin. Default: 15,000. */
+  /** The simulated time within which the faults of a run begin, except in a series of faults. Default: 15,000. */
   readonly durationMs?: number | undefined;
-  /** The real time for the search. Shrinking a failure takes a few more runs. Default: 3,000, or no limit with `runs` or `rounds`. */
+  /**
+   * Runs rounds for this many milliseconds of real time, unless `runs` is given. The test fails as undecided if the first
+   * round does not fit. Default: no limit.
+   */
   readonly timeMs?: number | undefined;
-  /** The number of runs with faults. Default: as many as fit in `timeMs`. */
+  /** The number of runs with faults, however long they take. Without `rounds`, each has combined faults. */
   readonly runs?: number | undefined;
-  /** The number of full rounds, each of which injects each kind of fault at each call site. `runs` and `timeMs` can end them early. */
+  /** The number of full rounds, each of which injects each kind of fault at each call site, and then combined faults. Default: 1. */
   readonly rounds?: number | undefined;
   /**
    * A result of `parseScenario`. Each of the `runs` (default: 1) then has its number of instances and its timeline, and must

@@ -32,9 +32,9 @@ export interface PlannedFault {
     | 'in-body'
     | 'no-connection'
     | undefined;
-  /** The fault occurs at the first call of the site that has at least this ordinal, or else at a time. */
+  /** The fault occurs at the first call of the site that has at least this ordinal and time, or else at a time. */
   readonly trigger:
-    | { readonly site: string; readonly ordinal: number; readonly edge: Edge }
+    | { readonly site: string; readonly ordinal: number; readonly edge: Edge; readonly fromMs?: number }
     | { readonly atMs: number };
   readonly forMs: number;
 }
@@ -44,6 +44,8 @@ export interface Window {
   readonly epochMs: number;
   readonly fromMs: number;
   readonly toMs: number;
+  /** The time of a rare job's second occurrence, which a run must not reach. */
+  readonly limitMs?: number;
 }
 
 /** The time between the scheduling of a rare job and its occurrence, in which the instances agree on the job's record. */
@@ -131,8 +133,15 @@ const OTHER_INJECTIONS: readonly Injection[] = [
 ];
 const OTHERS_PER_RUN = 3;
 const EDGES: readonly Edge[] = ['before', 'during', 'after'];
-/** Each run of a quick search has this many injections from the list, and half of the runs also have an arbitrary fault. */
+/** A run with a pair of faults has this many injections from the list, and half of the runs also have an arbitrary fault. */
 const INJECTIONS_PER_RUN = 2;
+/** A series has this many faults, one after another. Three let a lock pass through three instances and return to the first. */
+const SERIES_FAULTS = 4;
+/** These are multiples of `outlastMs`: the time between two faults of a series, and the most that follows the last. */
+const SERIES_SPACING = 2;
+const SERIES_TAIL = 4;
+/** These faults take a lease from an instance, but leave it its memory. */
+const STALLS: readonly ServiceFaultKind[] = ['pause', 'blocked-event-loop', 'partition'];
 
 export class Planner {
   readonly #survey: Survey;
@@ -178,8 +187,8 @@ export class Planner {
     return this.#survey.window;
   }
 
-  /** The number of runs after which a quick search has planned each typical injection once. */
-  get runsPerPass(): number {
+  /** The number of pairs after which each typical injection has been planned once. */
+  get #runsPerPass(): number {
     return Math.max(1, Math.ceil(this.#typical.length / INJECTIONS_PER_RUN));
   }
 
@@ -188,12 +197,40 @@ export class Planner {
     return [...this.#typical, ...this.#others].map(({ site, injection }) => nameOf(site, injection));
   }
 
-  /** Plans a run of a quick search. The result depends only on the survey, the seed and `run`. */
-  faultsOf(run: number): PlannedFault[] {
+  /** Plans a run with combined faults. Pairs and series take turns. The result depends only on the survey, the seed and `run`. */
+  combined(run: number): Pick<RunPlan, 'window' | 'faults'> {
+    const { window, outlastMs } = this.#survey;
+    const spacingMs = SERIES_SPACING * outlastMs;
+    const toMs = Math.max(window.toMs, window.fromMs + SERIES_FAULTS * spacingMs);
+    const hasSeries =
+      this.#typical.length > 0 && toMs + SERIES_TAIL * outlastMs < (window.limitMs ?? Infinity);
+    if (!hasSeries) return { window, faults: this.#pair(run) };
+    if (run % 2 === 0) return { window, faults: this.#pair(run / 2) };
+    return { window: { ...window, toMs }, faults: this.#series((run - 1) / 2, spacingMs) };
+  }
+
+  /** Every other series repeats one stall, each in its turn. The others draw from a random subset of the typical injections. */
+  #series(number: number, spacingMs: number): PlannedFault[] {
+    const random = this.#random.stream(`series ${number}`);
+    const stalls = shuffled(this.#random.stream('stalls'), this.#typical).filter(({ injection: [kind] }) =>
+      STALLS.includes(kind),
+    );
+    const targets =
+      number % 2 === 0 && stalls.length > 0
+        ? [stalls[(number / 2) % stalls.length] as Target]
+        : shuffled(random, this.#typical).slice(0, random.integer(1, SERIES_FAULTS));
+    return Array.from({ length: SERIES_FAULTS }, (_, id) => {
+      const fault = this.#faultFor(random, pick(random, targets));
+      const fromMs = this.window.fromMs + id * spacingMs;
+      return { ...fault, id, trigger: { ...fault.trigger, fromMs } };
+    });
+  }
+
+  #pair(run: number): PlannedFault[] {
     if (this.#kinds.length === 0) return [];
     const random = this.#random.stream(`run ${run}`);
-    const pass = this.#random.stream(`round ${Math.floor(run / this.runsPerPass)}`);
-    const from = (run % this.runsPerPass) * INJECTIONS_PER_RUN;
+    const pass = this.#random.stream(`round ${Math.floor(run / this.#runsPerPass)}`);
+    const from = (run % this.#runsPerPass) * INJECTIONS_PER_RUN;
     const faults = shuffled(pass, this.#typical)
       .slice(from, from + INJECTIONS_PER_RUN)
       .map((target) => this.#faultFor(random, target));

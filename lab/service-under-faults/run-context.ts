@@ -4,6 +4,8 @@ import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../src/service/options.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
+import { SimulatedFailover } from '../features/failover/simulated-failover.ts';
+import { parseScenario } from '../parser/parse.ts';
 import { type FetchArguments, fetchRoutes, providerThreads } from '../sandbox/application/fetch.ts';
 import { type Exports, importAfresh } from '../sandbox/application/fresh-modules.ts';
 import { callbackContext, enterThread } from '../sandbox/application/thread-environment.ts';
@@ -14,6 +16,7 @@ import { SimulatedProcess } from '../world/simulated/engine/process.ts';
 import { Simulation } from '../world/simulated/engine/simulation.ts';
 import { SimulatedNetwork } from '../world/simulated/network/network.ts';
 import { SimulatedThread } from '../world/simulated/service/thread.ts';
+import { messageWiring, type Wiring } from '../world/simulated/wiring.ts';
 import type { Call, Invocation } from './calls.ts';
 import { KeySightings } from './explanation/key-sightings.ts';
 import { WorkNotDone } from './explanation/work-not-done.ts';
@@ -96,6 +99,8 @@ export class RunContext {
   isEnding = false;
   /** See `Survey.outlastMs`. */
   outlastMs = 0;
+  /** Null if the members notice a crash only at their election timeout. */
+  readonly #failover: SimulatedFailover | null;
   readonly #fetch: AnyOptions['fetch'];
   readonly #ordinals = new Map<string, number>();
 
@@ -106,6 +111,8 @@ export class RunContext {
     this.plan = plan;
     this.simulation = simulation;
     this.network = new SimulatedNetwork({ simulation, quality, random: simulation.random.stream('network') });
+    const hasEvidence = plan.scenario === undefined && plan.seed % 2 === 1;
+    this.#failover = hasEvidence ? new SimulatedFailover(this.network, parseScenario('duration: 1s')) : null;
     this.ids = idsUpTo(options.instances ?? 3);
     this.observe = observe;
     this.setDate(clock);
@@ -124,6 +131,17 @@ export class RunContext {
     });
     this.outlast(options.coordinator?.ttlMs ?? DEFAULT_TIMEOUT_MS);
     this.outlast(options.node?.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS);
+  }
+
+  /** Returns the wiring of a new process. In half of the runs, its peers get evidence of its crash. */
+  wiring(): Wiring {
+    const wiring = messageWiring(this.network);
+    const transport: Wiring['transport'] = (process, clock, machine, address) => {
+      const created = wiring.transport(process, clock, machine, address);
+      this.#failover?.watch(created, machine, process);
+      return created;
+    };
+    return { ...wiring, transport };
   }
 
   get nowMs(): number {

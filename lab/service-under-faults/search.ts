@@ -13,8 +13,10 @@ const FEW_FAULTS = 2;
 const OTHER_PLANS_MAX = 5;
 /** The plans of full rounds count from here, so that a `replay` string works with or without the option `rounds`. */
 const FIRST_OF_ROUNDS = 1_000_000;
+/** A full round ends with this many runs of combined faults for each window. */
+const COMBINED_PER_ROUND = 8;
 
-/** The runs of one seed. Those of the survey have the number 0, and those of a quick search count from 1. */
+/** The runs of one seed. Those of the survey have the number 0, and those with combined faults count from 1. */
 export class Search {
   readonly #options: AnyOptions;
   readonly #random: SimulatedRandom;
@@ -22,6 +24,8 @@ export class Search {
   /** The last round in which each target was covered. */
   readonly #covered = new Map<string, number>();
   #round = 0;
+  /** The number of runs with combined faults that have passed. */
+  #combined = 0;
   readonly #surveyed: RunContext[] = [];
 
   constructor(options: AnyOptions, seed: number) {
@@ -34,39 +38,54 @@ export class Search {
     return this.#planners.map(({ window }) => window);
   }
 
-  /** The number of runs that it takes to plan each typical fault at each of the application's calls. */
-  get runsPerPass(): number {
-    return this.#planners.length * Math.max(...this.#planners.map(({ runsPerPass }) => runsPerPass));
-  }
-
   /** The share of a full round that the runs so far have covered, or null if a round has no faults. */
   get coverage(): number | null {
     const targets = [...new Set(this.#planners.flatMap(({ targets }) => targets))];
-    return targets.length === 0
-      ? null
-      : targets.filter((name) => this.#covered.has(name)).length / targets.length;
+    if (targets.length === 0) return null;
+    const covered = targets.filter((name) => this.#covered.has(name)).length;
+    const combined = this.#combinedPerRound;
+    return (covered + Math.min(this.#combined, combined)) / (targets.length + combined);
+  }
+
+  /** Whether all plans of the first round have run. */
+  get hasEndedRound(): boolean {
+    return this.#round > 0;
+  }
+
+  get #combinedPerRound(): number {
+    return this.#planners.some(({ targets }) => targets.length > 0)
+      ? COMBINED_PER_ROUND * this.#planners.length
+      : 1;
   }
 
   /** Call it with each run that has passed, before taking the next plan. */
-  cover({ faults }: RunContext): void {
+  cover({ faults, plan }: RunContext): void {
+    if (plan.number > 0 && plan.number < FIRST_OF_ROUNDS) this.#combined += 1;
     for (const { planned } of faults) if (planned !== null) this.#covered.set(targetOf(planned), this.#round);
   }
 
-  /** Yields the plans of the full rounds, or else those of a quick search, which has no end. */
+  /** Yields the plans of full rounds. With only `runs`, it yields combined faults, because they find more in a few runs. */
   *plans(): Generator<RunPlan> {
-    const { rounds } = this.#options;
-    if (rounds === undefined || this.coverage === null) {
-      for (let number = 1; number <= (rounds ?? number); number += 1) yield this.planOf(number);
+    const { runs, timeMs, rounds = timeMs === undefined ? 1 : Infinity } = this.#options;
+    if (runs !== undefined && this.#options.rounds === undefined) {
+      for (let number = 1; number <= runs; number += 1) yield this.planOf(number);
       return;
     }
     for (; this.#round < rounds; this.#round += 1) {
-      for (const [position, { targets }] of this.#planners.entries()) {
-        // Each target has two plans. The second makes up for a run that did not reach the call.
-        const count = 2 * targets.length;
-        for (let index = this.#round * count; index < (this.#round + 1) * count; index += 1) {
-          const plan = this.planOf(FIRST_OF_ROUNDS + index * this.#planners.length + position);
-          if (this.#covered.get(targetOf(plan.faults[0] as PlannedFault)) !== this.#round) yield plan;
-        }
+      yield* this.#singlePlans();
+      const count = this.#combinedPerRound;
+      for (let run = 1; run <= count; run += 1) yield this.planOf(this.#round * count + run);
+    }
+  }
+
+  /** Yields a plan for each target that the current round has yet to cover. */
+  *#singlePlans(): Generator<RunPlan> {
+    for (const [position, { targets }] of this.#planners.entries()) {
+      // Each target has two plans. The second makes up for a run that did not reach the call.
+      const count = 2 * targets.length;
+      for (let index = this.#round * count; index < (this.#round + 1) * count; index += 1) {
+        const plan = this.planOf(FIRST_OF_ROUNDS + index * this.#planners.length + position);
+        if (this.#covered.get(targetOf(plan.faults[0] as PlannedFault)) !== this.#round) yield plan;
       }
     }
   }
@@ -114,7 +133,10 @@ export class Search {
     const { length } = this.#planners;
     const offset = number - (number < FIRST_OF_ROUNDS ? 1 : FIRST_OF_ROUNDS);
     const [planner, index] = [this.#planners[offset % length] as Planner, Math.floor(offset / length)];
-    if (number < FIRST_OF_ROUNDS) return this.#planWith(number, planner.window, planner.faultsOf(index));
+    if (number < FIRST_OF_ROUNDS) {
+      const { window, faults } = planner.combined(index);
+      return this.#planWith(number, window, faults);
+    }
     const isMakeUp = index % 2 === 1;
     const faults = planner.faultsOfStep(Math.floor(index / 2), isMakeUp);
     return { ...this.#planWith(isMakeUp ? 0 : number, planner.window, faults), number };
@@ -191,7 +213,9 @@ function windowsOfRareJobs({ jobs }: RunContext, durationMs: number): Window[] {
     const leadMs = Math.ceil(atMs / 1000) * 1000 + JOB_LEAD_MS;
     const due = schedule.after(EPOCH_MS + leadMs);
     if (due < EPOCH_MS + durationMs) continue;
-    windows.set(due, { epochMs: due - leadMs, fromMs: leadMs - 1000, toMs: leadMs + durationMs });
+    const epochMs = due - leadMs;
+    const limitMs = Math.min(schedule.after(due) - epochMs, windows.get(due)?.limitMs ?? Infinity);
+    windows.set(due, { epochMs, fromMs: leadMs - 1000, toMs: leadMs + durationMs, limitMs });
   }
   return [...windows.values()];
 }

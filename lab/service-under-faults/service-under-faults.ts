@@ -1,11 +1,12 @@
-import { uptime } from 'node:process';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
 import { NotSimulated } from '../sandbox/application/refusal.ts';
 import { withApplicationSandbox } from '../sandbox/application/thread-environment.ts';
+import { realNow } from '../sandbox/real-clock.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { defaultSeed } from '../support/default-seed.ts';
 import { warnOfOtherRelease } from '../support/replay-release.ts';
+import { outOfTime } from '../support/undecided.ts';
 import { ApplicationAtFault } from './errors.ts';
 import { describeFailure } from './explanation/describe-failure.ts';
 import { FailurePage } from './explanation/failure-page.ts';
@@ -21,15 +22,13 @@ import type { RunContext } from './run-context.ts';
 import { timelinePlans, withScenario } from './scenario/scenario-options.ts';
 import { differenceBetween, Search, signatureOf } from './search.ts';
 
-/** Test runners time out after 5 s, and a failure must still be shrunk. */
-const TIME_MS = 3000;
-
 /**
  * Runs an application of `kontiki/service` on simulated instances, and injects faults around its own calls. See
  * docs/guide/testing-an-application.md.
  *
  * @typeParam Value - The type of the values in the key-value store.
  * @throws ApplicationAtFault with the fewest faults that cause the failure, and the way to repeat it.
+ * @throws TestUndecided if `timeMs` is too short for one full round.
  * @throws InvalidOptions
  */
 export async function serviceUnderFaults<World = undefined, Value = unknown>(
@@ -48,9 +47,6 @@ export async function serviceUnderFaults<World = undefined, Value = unknown>(
   return warnings.length === 0 ? report : { ...report, warnings };
 }
 
-/** A test runner's fake timers do not replace `uptime`. */
-const realNowMs = (): number => uptime() * 1000;
-
 class ApplicationTest {
   readonly #options: AnyOptions;
   readonly #seed: number;
@@ -60,19 +56,14 @@ class ApplicationTest {
   readonly #totals = { runs: 0, faults: 0, calls: 0 };
 
   constructor(options: AnyOptions) {
-    const {
-      replay,
-      runs,
-      rounds,
-      timeMs = (runs ?? rounds) === undefined ? TIME_MS : Number.POSITIVE_INFINITY,
-    } = options;
+    const { replay, runs, timeMs = Infinity } = options;
     const replayed = replay === undefined ? null : parseReplay(replay);
     const seed = replayed?.seed ?? options.seed ?? defaultSeed();
     this.#options = options;
     this.#seed = seed;
     this.#replayed = replayed;
     this.#search = new Search(options, seed);
-    this.#deadlineMs = realNowMs() + timeMs;
+    this.#deadlineMs = runs === undefined ? realNow() + timeMs : Infinity;
   }
 
   async run(): Promise<ServiceUnderFaultsReport> {
@@ -125,17 +116,15 @@ class ApplicationTest {
 
   async #explore(): Promise<string[]> {
     const search = this.#search;
-    const { runs, rounds, timeMs } = this.#options;
-    // The default time is too short to spend any on a second run without faults, until each typical fault has had its turn.
-    const repeatAfter = (runs ?? rounds ?? timeMs) === undefined ? search.runsPerPass : 0;
-    let nondeterminism: string | null = null;
+    const { runs, scenario } = this.#options;
+    const nondeterminism = await search.findNondeterminism();
+    const isCancelled = (): boolean => realNow() > this.#deadlineMs;
     let number = 0;
     for (const plan of search.plans()) {
-      if (number === repeatAfter) nondeterminism = await search.findNondeterminism();
-      if (number++ === runs && this.#options.scenario === undefined) break;
-      const isCancelled = (): boolean => number > 1 && realNowMs() > this.#deadlineMs;
+      if (number++ === runs && scenario === undefined) break;
       const { context, wasCancelled } = await search.execute(plan, { isCancelled });
       if (context.failure !== null) throw await this.#explain(await search.shrink(context));
+      if (wasCancelled && !search.hasEndedRound) throw outOfTime('serviceUnderFaults', 'one full round');
       if (wasCancelled) break;
       this.#count(context);
     }
@@ -158,12 +147,9 @@ class ApplicationTest {
 
   #shortfalls(): string[] {
     const { runs, faults } = this.#totals;
-    const { coverage, runsPerPass } = this.#search;
-    const isQuick = this.#options.rounds === undefined;
-    if (isQuick ? runs < runsPerPass : (coverage ?? 1) < 1) {
-      const advice = isQuick
-        ? 'set `rounds: 1`, or raise `timeMs` or `runs`'
-        : '`timeMs` or `runs` ended it early, or the application is not repeatable';
+    const { coverage } = this.#search;
+    if ((coverage ?? 1) < 1) {
+      const advice = this.#search.hasEndedRound ? 'the application is not repeatable' : 'leave out `runs`';
       return [
         `${formatCounted(runs, 'run')} covered only ${Math.floor(100 * (coverage ?? 0))}% of a full round: ${advice}`,
       ];

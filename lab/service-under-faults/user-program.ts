@@ -47,6 +47,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
       members: run.ids,
       hardware,
       network,
+      wiring: () => run.wiring(),
       sqlFiles: new SqlFiles(),
       enter: enterThread,
       observe:

@@ -23,7 +23,7 @@ export function generateBackground(
   ] as unknown as fc.Arbitrary<unknown>[];
   const random = SimulatedRandom.fromSeed(seed).stream('background');
   const scenario = options.scenario ?? {
-    ...defaultScenario(replicas),
+    ...defaultScenario(replicas, seed),
     durationMs: DURATION_MS,
     timeline: generateFaults(
       random.stream('faults'),

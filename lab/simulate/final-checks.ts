@@ -3,7 +3,8 @@ import { FaultFound, type FaultKind } from '../under-faults/fault.ts';
 import { Instance } from '../under-faults/instance/instance.ts';
 import { PENDING, settledWithoutIo } from '../under-faults/instance/settle.ts';
 import { QueryWaits, type Subject } from '../under-faults/instance/subject.ts';
-import { faultOf } from '../under-faults/standalone/search-standalone.ts';
+import { pausesFor } from '../under-faults/standalone/draw-trials.ts';
+import { faultOf } from '../under-faults/standalone/run-trial.ts';
 
 const STANDALONE_COMMANDS_MAX = 40;
 const STANDALONE_QUERIES_MAX = 5;
@@ -18,7 +19,7 @@ const FAULTS_OF_ANOTHER_RUN: readonly FaultKind[] = ['throws', 'invariant', 'mig
  *
  * @throws FaultFound
  */
-export async function checkCalls(subject: Subject, cluster: WitnessedCluster): Promise<void> {
+export async function checkCalls(subject: Subject, cluster: WitnessedCluster, seed: number): Promise<void> {
   // A script's query may rely on its earlier commands, so its errors count only in the cluster.
   subject.queryErrors = null;
   // The standalone checks would open dozens of databases for each seed.
@@ -26,7 +27,9 @@ export async function checkCalls(subject: Subject, cluster: WitnessedCluster): P
   const commands = cluster.commands.slice(0, STANDALONE_COMMANDS_MAX);
   const queries = cluster.clients.calls.filter(({ kind }) => kind === 'query').map(({ value }) => value);
   const trial = {
+    seed,
     commands,
+    pauses: pausesFor(commands, seed),
     snapshotAfter: Math.ceil(commands.length / 2),
     queries: queries.slice(0, STANDALONE_QUERIES_MAX),
     isScripted: true,

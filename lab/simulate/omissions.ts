@@ -16,7 +16,6 @@ export class Omissions {
   /** The faults of the options that began in some run. The repetitions of a step share one. */
   readonly #begun = new Set<Fault>();
   #queryErrors: QueryErrors | null = null;
-  #runs = 0;
   #lostAnswers = 0;
   #lateAnswers = 0;
   #lateValues = 0;
@@ -25,7 +24,7 @@ export class Omissions {
     this.#options = options;
   }
 
-  /** Makes the replicas of a run report the errors of their queries. A definition's `TypeError` then fails the run if the load meets it. */
+  /** Makes the replicas of a run report the errors of their queries. An error then fails the run if the load meets it. */
   watchQueries(subject: Subject, run: ScriptRun): void {
     this.#queryErrors ??= new QueryErrors(subject);
     this.#queryErrors.isOfScript = (query) => run.hasUnanswered(query);
@@ -34,7 +33,6 @@ export class Omissions {
 
   add(run: ScriptRun): void {
     this.#countAnswers(run);
-    this.#runs += 1;
     this.#lostAnswers += run.lostAnswers.count;
     this.#lateAnswers += run.lateAnswers.count;
     this.#lateValues += run.lateValues.count;
@@ -44,12 +42,14 @@ export class Omissions {
   }
 
   describe(): Set<string> {
-    const { scenario, faults = [], runs = 0 } = this.#options;
+    const { scenario, faults = [], gaps = [] } = this.#options;
     const sentences = new Set([
       ...(scenario === undefined ? [] : [...ignoredExpectations(scenario), ...this.#ignoredSteps(scenario)]),
       ...this.#ofRuns,
-      ...(generatorsOf(this.#options)?.skipWarnings() ?? []),
-      ...(this.#queryErrors?.warnings() ?? []),
+      ...(this.#queryErrors?.leftToScript ?? []),
+      ...[...(generatorsOf(this.#options)?.skipped() ?? []), ...(this.#queryErrors?.gaps() ?? [])]
+        .filter(({ name }) => !gaps.includes(name))
+        .map(({ message }) => message),
     ]);
     const why = this.#whyNoRandomFault();
     if (why !== null) sentences.add(`no random fault began in any seed: ${why}`);
@@ -61,10 +61,6 @@ export class Omissions {
       sentences.add('no answer was late in any seed: make more calls from the script');
     if (faults.includes('late-value') && this.#lateValues === 0)
       sentences.add('no value was late in any seed: let the script watch or subscribe to more changes');
-    if (this.#runs < runs)
-      sentences.add(
-        `only ${this.#runs} of ${runs} runs fitted in the time: raise \`timeMs\`, or leave it out`,
-      );
     return sentences;
   }
 

@@ -14,13 +14,13 @@ import { anArbitrary, integer, validateOptions } from '../under-faults/validate-
 interface ScriptOptions<Commands, CallFault> {
   /** Generates a background load. Default: only the script makes calls. */
   readonly commands?: Commands;
-  /** The kinds of fault to inject at random, beside those of the script. Default: none. */
+  /** The kinds of fault to inject at random, beside those of the script. Default: `['late-value']`. */
   readonly faults?: readonly (FaultFamily | CallFault)[];
-  /** The number of seeds, each with a new cluster. Default: 5, or as many of those as fit in `timeMs`. */
+  /** The number of seeds, each with a new cluster. Default: 10. */
   readonly runs?: number;
   /**
-   * The real time for the test, in milliseconds. A run fails if it alone takes longer and its script seems to
-   * loop forever. Default: 4,000.
+   * Runs seeds for this many milliseconds of real time, unless `runs` is given. The test fails as undecided if fewer than
+   * three fit. It also lets one run of a long script take this long.
    */
   readonly timeMs?: number;
   /** The file for the HTML report of the run that failed, or else of the last one. Default: no report. */
@@ -56,7 +56,8 @@ export interface SimulateReport extends Omit<UnderFaultsReport, 'sequences'> {}
 
 export type AnyOptions = SimulateOptions<AnyStateMachine, 'lost-answer' | 'late-answer' | 'late-value'>;
 
-export const TIME_MS = 4_000;
+/** A watch may skip values, so every script must bear late ones. A late answer can fail a correct script. */
+export const DEFAULT_FAULTS: NonNullable<AnyOptions['faults']> = ['late-value'];
 const FAULTS: readonly string[] = [...faultFamilies, 'lost-answer', 'late-answer', 'late-value'];
 
 /** Returns the kinds of random fault that are drawn for a time, and not for a call. */

@@ -20,7 +20,7 @@ import { LateDeliveries } from './faults/late-deliveries.ts';
 import { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, ScriptFaults } from './faults/script-faults.ts';
 import { checkCalls } from './final-checks.ts';
-import { type AnyOptions, TIME_MS } from './options.ts';
+import { type AnyOptions, DEFAULT_FAULTS } from './options.ts';
 import { ENDED_CLIENT, ScriptCalls, type Untyped } from './script-calls.ts';
 import { ScriptCheckers } from './script-checkers.ts';
 import { ScriptThread } from './script-thread.ts';
@@ -70,7 +70,6 @@ export class ScriptRun {
       scenario,
       seed,
       steps,
-      setsDatesBack: true,
       mayQueriesWait: true,
       observe: (observation) => this.#observe(observation),
       onSimulationFailed: ({ during, cause }) => {
@@ -81,7 +80,7 @@ export class ScriptRun {
     this.cluster.world.extensions.push({ servesClients: true });
     this.#thread = new ScriptThread(this.cluster.simulation, {
       seed,
-      timeMs: options.timeMs ?? TIME_MS,
+      timeMs: options.timeMs,
       ...context,
     });
     this.#checkers = new ScriptCheckers(scenario, this.cluster);
@@ -95,7 +94,7 @@ export class ScriptRun {
       deadlines: this.#deadlines,
       electionMs: scenario.cluster.electionTimeout.toMs,
     });
-    const { faults = [] } = options;
+    const { faults = DEFAULT_FAULTS } = options;
     this.lostAnswers = new LostAnswers(this.cluster, this.#thread, faults.includes('lost-answer'));
     this.lateAnswers = new LateDeliveries(
       this.cluster.simulation,
@@ -195,7 +194,7 @@ export class ScriptRun {
     this.#faults.healAll();
     await cluster.converge();
     this.#report(this.#checkers.finish(cluster.nowMs));
-    if (this.failure === null) await checkCalls(this.#subject, cluster);
+    if (this.failure === null) await checkCalls(this.#subject, cluster, this.seed);
   }
 
   #noteMissingAwait(): void {

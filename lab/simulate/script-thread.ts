@@ -26,8 +26,10 @@ import type { Watchdog } from './watchdog.ts';
 const PATIENCE_MS = 30_000;
 /** Every answer takes this long to reach the script, so that time passes in a loop that retries at once. */
 export const ANSWER_US = 1_000;
-/** A script may be in an endless loop once it has been active for this long. */
-const ACTIVE_MAX_MS = 60_000;
+/** A script counts as an endless loop once it has been active for this long. */
+const ACTIVE_MAX_MS = 180_000;
+/** With `timeMs`, it does so once that real time has passed, and it has been active for this long. */
+const TIMED_ACTIVE_MAX_MS = 60_000;
 /** A long sleep is no sign of a loop, so only this much of it counts as activity. */
 const COUNTED_GAP_MS = 1_000;
 /** A wait counts as at least this much, because a minute of instant retries would outlast the test's timeout. */
@@ -41,7 +43,7 @@ const LONG_SLEEP_MS = 240_000;
 
 interface ThreadOptions {
   readonly seed: number;
-  readonly timeMs: number;
+  readonly timeMs: number | undefined;
   readonly watchdog: Watchdog;
   readonly packageTimers: PackageTimers;
   /** Called once if the script idles in a long sleep or timer, with its description and line. */
@@ -68,7 +70,9 @@ export class ScriptThread {
   /** Set during `skip`, which has a limit of its own, so that the time counts neither as a loop nor as a long sleep. */
   isSkipping = false;
   readonly #simulation: Simulation;
-  readonly #timeMs: number;
+  /** The time at which the last late answer or value arrives. */
+  heldUntilMs = 0;
+  readonly #timeMs: number | undefined;
   readonly #beganAt = realNow();
   readonly #environment = new ScriptEnvironment({
     isAnswered: () => this.#isAnswered,
@@ -265,6 +269,7 @@ export class ScriptThread {
   /** Delays an answer, inside the `work` of its wait. The delay is no sign that the script is stuck, or in a loop. */
   async holdUp(ms: number): Promise<void> {
     this.expectChangeIn(ms);
+    this.heldUntilMs = Math.max(this.heldUntilMs, this.#nowMs + ms);
     await this.#simulation.sleep(ms * 1000);
     this.#wokenAtMs = this.#nowMs;
   }
@@ -387,9 +392,11 @@ export class ScriptThread {
   }
 
   #checkLoop({ what, site }: Wait): void {
-    if (this.#activeMs < ACTIVE_MAX_MS || realNow() - this.#beganAt < this.#timeMs) return;
+    const timeMs = this.#timeMs;
+    if (this.#activeMs < (timeMs === undefined ? ACTIVE_MAX_MS : TIMED_ACTIVE_MAX_MS)) return;
+    if (timeMs !== undefined && realNow() - this.#beganAt < timeMs) return;
     this.fail({
-      message: `the script has not ended after ${Math.round(this.#nowMs / 1000)} s of simulated time, and now waits for ${what()}. If it is not in an endless loop, raise \`timeMs\` (${this.#timeMs})`,
+      message: `the script has not ended after ${Math.round(this.#nowMs / 1000)} s of simulated time, and now waits for ${what()}. If it is not in an endless loop, ${timeMs === undefined ? 'give it more real time with `runs` and `timeMs`' : `raise \`timeMs\` (${timeMs})`}`,
       site,
     });
   }

@@ -10,6 +10,7 @@ import { withSandbox } from '../sandbox/sandbox.ts';
 import { PackageTimers } from '../sandbox/script/package-timers.ts';
 import { observeSources } from '../sandbox/state-machine/observe-sources.ts';
 import { defaultSeed, SEEDS } from '../support/default-seed.ts';
+import { outOfTime } from '../support/undecided.ts';
 import { examineNewInstances } from '../under-faults/instance/new-instances.ts';
 import { Subject } from '../under-faults/instance/subject.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../under-faults/options.ts';
@@ -21,14 +22,15 @@ import {
   type DefinitionSimulateOptions,
   type SimulateOptions,
   type SimulateReport,
-  TIME_MS,
 } from './options.ts';
 import { writePage } from './script-page.ts';
 import { type Script, ScriptRun, type TestContext } from './script-run.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
 import { Watchdog } from './watchdog.ts';
 
-const RUNS = 5;
+const RUNS = 10;
+/** A test that `timeMs` ends before this many runs is undecided. */
+const RUNS_MIN = 3;
 /** A script may compute without a pause for this long, or for `timeMs` if that is longer. */
 const BLOCKED_MAX_MS = 10_000;
 
@@ -48,6 +50,7 @@ const BLOCKED_MAX_MS = 10_000;
  * ```
  *
  * @throws ScriptFailed if the script throws or is stuck, or a check fails.
+ * @throws TestUndecided if `timeMs` is too short.
  * @throws InvalidOptions listing every problem in the options.
  */
 export function simulate<Machine extends AnyStateMachine>(
@@ -77,31 +80,16 @@ export async function simulate(given: object, script: (cluster: never) => unknow
   }
 }
 
-/** The warnings of all runs of a test. */
-interface Findings {
-  readonly uses: Set<string>;
-  readonly slips: Set<string>;
-  readonly untested: Omissions;
-}
-
 async function runSeeds(options: AnyOptions, script: Script, context: TestContext): Promise<SimulateReport> {
   const site = captureStack();
-  const { seed = defaultSeed(), runs = RUNS } = options;
-  const untilMs =
-    realNow() + (options.timeMs ?? (options.runs === undefined ? TIME_MS : Number.POSITIVE_INFINITY));
+  const { seed = defaultSeed(), timeMs } = options;
+  const runs = options.runs ?? (timeMs === undefined ? RUNS : null);
+  const untilMs = realNow() + (timeMs ?? 0);
   const report = { seed, clusters: 0, commands: 0, faults: 0 };
   const untested = new Omissions(options);
-  const uses = new Set<string>();
-  const slips = new Set<string>();
   for (let isLast = false; !isLast; ) {
     const beganAt = realNow();
-    const run = await runSeed(
-      options,
-      script,
-      (seed + report.clusters) % SEEDS,
-      { uses, slips, untested },
-      context,
-    );
+    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, untested, context);
     if (run.failure !== null)
       throw errorOf({ ...run.failure, site: run.failure.site ?? site }, run, reportFailure(run, options));
     report.clusters += 1;
@@ -113,14 +101,16 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
       run.lateAnswers.count +
       run.lateValues.count;
     untested.add(run);
-    isLast = report.clusters === runs || realNow() - beganAt > untilMs - realNow();
+    isLast = runs === null ? realNow() - beganAt > untilMs - realNow() : report.clusters === runs;
     if (isLast) writeReport(run, options);
   }
-  const omissions = untested.describe();
-  warn('KONTIKI_TESTED_LITTLE', 'tested less than it was asked to', omissions);
-  warn('KONTIKI_NONDETERMINISM', 'the state machine uses values that can differ between servers', uses);
-  warn('KONTIKI_HANDLER_MISTAKE', 'a handler has a likely mistake', slips);
-  const warnings = [...omissions, ...uses, ...slips];
+  if (runs === null && report.clusters < RUNS_MIN) throw outOfTime('simulate', `${RUNS_MIN} runs`);
+  const warnings = [...untested.describe()];
+  if (warnings.length > 0)
+    emitWarning('simulate passed, but tested less than it was asked to.', {
+      code: 'KONTIKI_TESTED_LITTLE',
+      detail: warnings.map(printable).join('\n'),
+    });
   return warnings.length === 0 ? report : { ...report, warnings };
 }
 
@@ -129,7 +119,7 @@ async function runSeed(
   options: AnyOptions,
   script: Script,
   seed: number,
-  { uses, slips, untested }: Findings,
+  untested: Omissions,
   context: TestContext,
 ): Promise<ScriptRun> {
   const subject = new Subject(options as UnderFaultsOptions<AnyStateMachine>);
@@ -139,8 +129,6 @@ async function runSeed(
       const run = new ScriptRun(subject, options, seed, context);
       untested.watchQueries(subject, run);
       await run.run(script);
-      for (const use of subject.uses.describe()) uses.add(use);
-      for (const slip of subject.slips) slips.add(slip);
       return run;
     } finally {
       await subject.releaseAll();
@@ -174,9 +162,4 @@ function longSleepAdviser(): (what: string) => void {
       { code: 'KONTIKI_LONG_SLEEP' },
     );
   };
-}
-
-function warn(code: string, what: string, sentences: ReadonlySet<string>): void {
-  if (sentences.size > 0)
-    emitWarning(`simulate passed, but ${what}.`, { code, detail: [...sentences].map(printable).join('\n') });
 }

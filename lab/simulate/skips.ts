@@ -108,6 +108,8 @@ export class Skips {
     const noticedMs = this.#nowMs + (thread.waits.some(({ kind }) => kind !== 'skip') ? this.#recoveryMs : 0);
     const isCalm = (): boolean =>
       this.#nowMs >= noticedMs &&
+      // A jump would make a late value hours late. The margin lets the value behind it begin its own delay.
+      this.#nowMs >= thread.heldUntilMs + POLL_US / 1000 &&
       this.#nowMs >= faults.changedAtMs + this.#recoveryMs &&
       deadlines.isLeaderCurrent &&
       !deadlines.areEntriesInFlight &&

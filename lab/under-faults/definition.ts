@@ -46,7 +46,8 @@ export function withoutDefinition(given: object, { needsCommands = true } = {}):
     queries: queries === undefined ? undefined : generators.callsOf('queries', queries as object),
     invariant:
       typeof invariant === 'function'
-        ? (machine: UntypedStateMachine) => invariant(internalsOf(machine)?.database.tables)
+        ? (machine: UntypedStateMachine, before: object) =>
+            invariant(internalsOf(machine)?.database.tables, before)
         : invariant,
   } as unknown as AnyOptions;
 }

@@ -2,7 +2,7 @@ import type { ClusterOutcome } from './cluster/cluster-trial.ts';
 import { describeStep } from './cluster/rollout.ts';
 import { type Fault, RULE_HEADING, ruleOf } from './fault.ts';
 import { printBriefly } from './instance/print.ts';
-import type { StandaloneFailure } from './standalone/search-standalone.ts';
+import type { StandaloneFailure } from './standalone/shrink.ts';
 import { describeWritten } from './written-rows.ts';
 
 /** The number of command sequences and clusters that were tried before a failure was found. */
@@ -22,7 +22,7 @@ const LINES_OF_SMALL_CASE = 20;
  * @param replay - The value of the `replay` option that reproduces the failure.
  */
 export function describeStandaloneFailure(
-  { fault, trial, shrinks }: StandaloneFailure,
+  { fault, trial }: StandaloneFailure,
   effort: Effort,
   replay: string,
 ): string {
@@ -44,7 +44,6 @@ export function describeStandaloneFailure(
         : 'A single state machine reproduces the failure with these commands:',
     lines: withoutMiddle(lines),
     effort,
-    shrinks,
     replay,
   });
 }
@@ -72,7 +71,6 @@ export function describeClusterFailure(
     where: `Reproducing the failure needs a cluster, ${faults.length === 0 ? 'without any fault' : 'with these faults'}:`,
     lines: [...faults, 'and these commands, in log order:', ...shown],
     effort,
-    shrinks: null,
     replay,
   });
 }
@@ -81,18 +79,12 @@ interface Evidence {
   readonly where: string;
   readonly lines: readonly string[];
   readonly effort: Effort;
-  /**
-   * The number of times that the failing case was reduced to a smaller one that still fails, or null if this
-   * was not counted.
-   */
-  readonly shrinks: number | null;
   readonly replay: string;
 }
 
-function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evidence): string {
+function describe(fault: Fault, { where, lines, effort, replay }: Evidence): string {
   const { sequences, clusters } = effort;
   const tried = [`${sequences} sequences of commands`, ...(clusters === 0 ? [] : [`${clusters} clusters`])];
-  const times = shrinks === null ? '' : `, shrunk ${shrinks} times`;
   const [shrinking] = /\/[^#]*/.exec(replay) ?? [];
   const written = describeWritten(fault);
   return [
@@ -105,10 +97,10 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
     ...(written.length === 0 ? [] : [...written, '']),
     ...(lines.length > LINES_OF_SMALL_CASE
       ? [
-          `A replay with a larger \`timeMs\` may find a smaller case, if you remove ${shrinking} from its string.`,
+          `A replay with \`timeMs\` shrinks for that long, and may find a smaller case, if you remove ${shrinking} from its string.`,
         ]
       : []),
-    `Found after ${tried.join(' and ')}${times}. To reproduce: underFaults({ ..., replay: '${replay}' })`,
+    `Found after ${tried.join(' and ')}. To reproduce: underFaults({ ..., replay: '${replay}' })`,
   ].join('\n');
 }
 

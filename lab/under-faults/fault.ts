@@ -59,6 +59,7 @@ export const rules = {
   'replicas-differ': 'The same commands produce the same results and the same state on every replica.',
   'lost-or-late':
     'Every acknowledged command is in the log exactly once, and clients observe commands in real-time order.',
+  mistake: 'A timer fires when its handler means it to, and a migration awaits its loops.',
   stopped: 'No replica stops unexpectedly.',
 } as const;
 

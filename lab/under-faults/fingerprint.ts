@@ -5,8 +5,8 @@ import { drawnValuesOf } from './calls/drawn-inputs.ts';
 import { type ClusterSearch, generateTrial } from './cluster/search-clusters.ts';
 import { print } from './instance/print.ts';
 import { FINGERPRINT_LENGTH, type Replay, type StandaloneReplay } from './replay.ts';
+import { longTrial, sequenceTrial } from './standalone/draw-trials.ts';
 import { largeTrial } from './standalone/large-state.ts';
-import { firstTrial, longTrial, trialAt } from './standalone/search-standalone.ts';
 import type { Trial } from './standalone/trial.ts';
 
 /**
@@ -33,16 +33,14 @@ function clusterValues(search: ClusterSearch, seed: number): unknown[] {
 
 function standaloneValues(search: ClusterSearch, replay: StandaloneReplay): unknown[] {
   const trial = drawnTrial(search, replay);
-  return trial === null
-    ? []
-    : [trial.snapshotAfter, trial.commands.length, ...trial.commands, ...trial.queries];
+  return [trial.snapshotAfter, trial.commands.length, ...trial.commands, ...trial.queries];
 }
 
-function drawnTrial(search: ClusterSearch, replay: StandaloneReplay): Trial | null {
+function drawnTrial(search: ClusterSearch, replay: StandaloneReplay): Trial {
   const { seed } = replay;
   switch (replay.kind) {
     case 'alone':
-      return trialAt(search, { seed, path: replay.path, examples: [firstTrial(search, seed)] });
+      return sequenceTrial(search, seed, replay.number);
     // A walk draws the commands of the long case.
     case 'walk':
     case 'long':

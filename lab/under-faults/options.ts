@@ -59,19 +59,16 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
    */
   readonly state?: (machine: Machine) => unknown;
   /**
-   * Whether to fail if the state machine uses something that can differ between servers, such as the clock or the
-   * locale, although no result changed. Default: false, which makes each such use a warning.
+   * The findings that are intended, by the names that their failures give. Examples are a command that has no arbitrary or is
+   * always refused, a use such as `'Date.now()'` in replayed code, and the class of a query's error. Default: none.
    */
-  readonly failOnNondeterminism?: boolean;
+  readonly gaps?: readonly string[];
   /**
-   * The real time that the whole test may take, in milliseconds, including shrinking a failure. Default:
-   * 4,000, because test runners time out after 5 s.
+   * Searches for this many milliseconds of real time, unless `runs` is given, so the counts depend on the machine. The test
+   * fails as undecided if the time is too short for 50 sequences and one cluster. Default: a fixed amount of work.
    */
   readonly timeMs?: number;
-  /**
-   * The maximum number of simulated clusters in which to test the state machine, one after another. Default:
-   * as many as fit in `timeMs`.
-   */
+  /** The number of simulated clusters, however long they take. Each beyond the third adds 50 sequences. Default: 3. */
   readonly runs?: number;
   /**
    * The random seed. The same seed generates the same tests. Default: a new seed for each call, which is
@@ -123,8 +120,11 @@ export interface DefinitionUnderFaultsOptions<Of extends Definition>
   readonly commands: Generators<TypesOf<Of>['commands'], TypesOf<Of>['db']>;
   /** Like `commands`, for the queries. */
   readonly queries?: Generators<TypesOf<Of>['queries'], TypesOf<Of>['db']>;
-  /** A condition that must hold after every command, under the latest version. Returning false or throwing fails the test. */
-  readonly invariant?: (db: TypesOf<Of>['db']) => unknown;
+  /**
+   * A condition that must hold after every command and timer, under the latest version. Returning false or throwing fails the
+   * test. `before` has the tables as they were before that step, or equals `db` if there was none, as after a migration.
+   */
+  readonly invariant?: (db: TypesOf<Of>['db'], before: TypesOf<Of>['db']) => unknown;
 }
 
 /** A kind of fault that can be injected into randomly generated clusters. */
@@ -151,9 +151,6 @@ export interface UnderFaultsReport {
   readonly commands: number;
   /** The total number of faults injected into the clusters. */
   readonly faults: number;
-  /**
-   * The reasons why the test has shown little, such as too few commands, and each use of something that can differ
-   * between servers. Absent if there are none. They are also printed.
-   */
+  /** The reasons why the test has shown little, such as too few commands. Absent if there are none. They are also printed. */
   readonly warnings?: readonly string[];
 }

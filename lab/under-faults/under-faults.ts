@@ -1,20 +1,19 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
-import { printable } from '../../src/platform/printable.ts';
-import { realNow } from '../sandbox/real-clock.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { observeSources } from '../sandbox/state-machine/observe-sources.ts';
 import { defaultSeed, SEEDS } from '../support/default-seed.ts';
 import { warnOfOtherRelease } from '../support/replay-release.ts';
+import { outOfTime } from '../support/undecided.ts';
 import type { RunResult } from '../world/results/run-result.ts';
+import { Budget, type Limits, SEARCH_UNTIL } from './budget.ts';
 import { QueryErrors } from './calls/query-errors.ts';
 import {
   type ClusterOutcome,
   type ClusterTrial,
   playClusterTrial,
   runClusterTrial,
-  type TimeBudget,
 } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
 import type { ScenarioPlayOptions } from './cluster/scenario-play.ts';
@@ -23,6 +22,7 @@ import { generatorsOf, withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { type Fault, StateMachineAtFault } from './fault.ts';
 import { fingerprintOf } from './fingerprint.ts';
+import { type Gap, undecidedFor } from './gaps.ts';
 import { examineNewInstances } from './instance/new-instances.ts';
 import { QueryWaits, Subject, type Traits } from './instance/subject.ts';
 import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
@@ -37,35 +37,22 @@ import { blameOutsideState } from './outside-state.ts';
 import { proposable } from './proposable-commands.ts';
 import {
   type ClusterReplay,
-  clusterReplay,
   parseReplay,
   type Replay,
-  type ShrunkCommands,
   withChoices,
   withOrigin,
   withShrunkCommands,
 } from './replay.ts';
 import { repeatCommitted, shrinkCommitted } from './standalone/committed-calls.ts';
-import {
-  faultOf,
-  firstTrial,
-  repeatShrunk,
-  type StandaloneFailure,
-  searchStandalone,
-} from './standalone/search-standalone.ts';
+import { pausesFor, sequenceTrial } from './standalone/draw-trials.ts';
+import { faultOf } from './standalone/run-trial.ts';
+import { repeatShrunk, type StandaloneFailure, shrink } from './standalone/shrink.ts';
 import { StandalonePhase } from './standalone/standalone-phase.ts';
-import { CLUSTERS_UNTIL, FIRST_CLUSTER_UNTIL, SHRINK_UNTIL, TimeShares } from './time-shares.ts';
 import { validateOptions } from './validate-options.ts';
-import {
-  ignoredExpectations,
-  OTHER_VALUES,
-  refusedHandlers,
-  SEQUENCES,
-  sequencesMin,
-  warningsOf,
-} from './warnings.ts';
+import { ignoredExpectations, OTHER_VALUES, refusedCommands, warningsOf } from './warnings.ts';
 
-const TIME_MS = 4_000;
+/** A handler counts as always refused or skipped only after this many times the usual number of sequences. */
+const GAP_SEARCH_FACTOR = 5;
 
 /**
  * Tests a state machine in two phases. It first runs standalone on random command sequences, which exposes
@@ -75,6 +62,7 @@ const TIME_MS = 4_000;
  *
  * @returns Statistics of the test, if it finds no bug.
  * @throws StateMachineAtFault if it finds a bug.
+ * @throws TestUndecided if it could not test a handler, or if `timeMs` was too short.
  */
 export function underFaults<Of extends Definition>(
   options: DefinitionUnderFaultsOptions<Of>,
@@ -84,12 +72,12 @@ export function underFaults<Machine extends AnyStateMachine>(
   options: UnderFaultsOptions<Machine>,
 ): Promise<UnderFaultsReport>;
 export async function underFaults(options: object): Promise<UnderFaultsReport> {
-  return withTrials(options, (trials) => trials.run(SEQUENCES));
+  return underFaultsWithin(options, {});
 }
 
-/** Like `underFaults`, for `kontiki fuzz --machine`. The random sequences use all of their share of the time. */
-export function fuzzMachine(options: UnderFaultsOptions<AnyStateMachine>): Promise<UnderFaultsReport> {
-  return withTrials(options, (trials) => trials.run(Number.MAX_SAFE_INTEGER));
+/** Like `underFaults`, for `kontiki fuzz --machine` and for Kontiki's own tests. */
+export function underFaultsWithin(options: object, limits: Limits): Promise<UnderFaultsReport> {
+  return withTrials(options, (trials) => trials.run(), limits);
 }
 
 /**
@@ -124,16 +112,20 @@ export async function searchWithoutCluster(
 }
 
 function forScenario(options: UnderFaultsOptions<AnyStateMachine>): object {
-  return { ...options, replay: undefined, timeMs: 2 ** 30 };
+  return { ...options, replay: undefined, runs: undefined, timeMs: undefined };
 }
 
-async function withTrials<Result>(given: object, work: (trials: Trials) => Promise<Result>): Promise<Result> {
+async function withTrials<Result>(
+  given: object,
+  work: (trials: Trials) => Promise<Result>,
+  limits: Limits = {},
+): Promise<Result> {
   const options = withoutDefinition(given);
   validateOptions(options);
   const subject = new Subject(options);
   return withSandbox([observeSources], async () => {
     try {
-      return await work(new Trials(subject, options));
+      return await work(new Trials(subject, options, new Budget(options, limits)));
     } finally {
       await subject.releaseAll();
     }
@@ -142,7 +134,7 @@ async function withTrials<Result>(given: object, work: (trials: Trials) => Promi
 
 class Trials {
   readonly #options: UnderFaultsOptions<AnyStateMachine>;
-  readonly #time: TimeShares;
+  readonly #budget: Budget;
   readonly #standalone: StandalonePhase;
   readonly #subject: Subject;
   readonly #search: ClusterSearch;
@@ -150,8 +142,8 @@ class Trials {
   readonly #replay: Replay | null;
   readonly #inClusters = { clusters: 0, commands: 0, faults: 0 };
 
-  constructor(subject: Subject, options: UnderFaultsOptions<AnyStateMachine>) {
-    this.#time = new TimeShares(options.timeMs ?? TIME_MS);
+  constructor(subject: Subject, options: UnderFaultsOptions<AnyStateMachine>, budget: Budget) {
+    this.#budget = budget;
     this.#options = options;
     this.#subject = subject;
     this.#replay = options.replay === undefined ? null : parseReplay(options.replay);
@@ -166,42 +158,26 @@ class Trials {
       replicas,
       families: faults,
       scenario,
-      setsDatesBack: scenario !== null || options.faults !== undefined,
     };
-    this.#standalone = new StandalonePhase(this.#search, this.#time, (replay) => this.#completed(replay));
+    this.#standalone = new StandalonePhase(this.#search, budget, (replay) => this.#completed(replay));
     this.#seed = options.seed ?? defaultSeed();
   }
 
-  async run(sequencesMax: number): Promise<UnderFaultsReport> {
-    await this.#allowingWaits(() => this.#runPhases(sequencesMax));
+  async run(): Promise<UnderFaultsReport> {
+    await this.#allowingWaits(() => this.#runPhases());
     const report = { seed: this.#seed, ...this.#tried };
     const warnings = this.#replay === null ? this.#warnings() : this.#warningsOfReplay(this.#replay);
     if (warnings.length > 0)
       emitWarning(`underFaults passed, but tested little: ${warnings.join('; ')}.`, {
         code: 'KONTIKI_TESTED_LITTLE',
       });
-    const uses = this.#subject.uses.describe();
-    if (uses.length > 0)
-      emitWarning('underFaults passed, but the state machine uses values that can differ between servers.', {
-        code: 'KONTIKI_NONDETERMINISM',
-        detail: [...uses, 'If they can affect the state or a result, put them into the command.'].join('\n'),
-      });
-    const { slips } = this.#subject;
-    if (slips.size > 0)
-      emitWarning('underFaults passed, but a handler has a likely mistake.', {
-        code: 'KONTIKI_HANDLER_MISTAKE',
-        detail: [...slips].map(printable).join('\n'),
-      });
-    const all = [...warnOfOtherRelease('underFaults', this.#options.replay), ...warnings, ...uses, ...slips];
+    const all = [...warnOfOtherRelease('underFaults', this.#options.replay), ...warnings];
     return all.length === 0 ? report : { ...report, warnings: all };
   }
 
   async searchBeforePlay(seed: number): Promise<Traits> {
-    const subject = this.#subject;
-    await this.#allowingWaits(() =>
-      this.#standalone.run(seed, subject.hasFiles ? sequencesMin(true) : SEQUENCES),
-    );
-    return subject.traits;
+    await this.#allowingWaits(() => this.#standalone.run(seed));
+    return this.#subject.traits;
   }
 
   play(options: ScenarioPlayOptions, traits?: Traits): Promise<RunResult> {
@@ -210,15 +186,7 @@ class Trials {
     return this.#allowingWaits(async () => {
       if (traits === undefined) await this.searchBeforePlay(options.seed);
       const result = await playClusterTrial(subject, generateTrial(this.#search, options.seed), options);
-      return {
-        ...result,
-        notes: [
-          ...subject.uses.describe(),
-          ...subject.slips,
-          ...refusedHandlers(subject.coverage),
-          ...this.#untestedHandlers(),
-        ],
-      };
+      return { ...result, notes: this.#gaps().map(({ message }) => message) };
     });
   }
 
@@ -235,16 +203,14 @@ class Trials {
 
   #warnings(): string[] {
     const { families, scenario } = this.#search;
-    const { coverage, isPersistent, hasFiles } = this.#subject;
+    const { coverage, isPersistent } = this.#subject;
     const { runs } = this.#options;
     return warningsOf(this.#tried, coverage, {
       clusters: runs !== 0,
-      runs: runs ?? 0,
       faults: (scenario?.timeline ?? families).length > 0,
       resumes: isPersistent && scenario === null && families.some((family) => RESTARTING.includes(family)),
       isPersistent,
-      hasFiles,
-    }).concat(this.#untestedHandlers(), scenario === null ? [] : ignoredExpectations(scenario));
+    }).concat(scenario === null ? [] : ignoredExpectations(scenario));
   }
 
   #warningsOfReplay(replay: Replay): string[] {
@@ -257,70 +223,75 @@ class Trials {
     return withOrigin(replay, fingerprintOf(this.#search, parseReplay(replay)));
   }
 
-  #untestedHandlers(): string[] {
+  /** Returns the handlers that the test has not exercised, unless the options declare them. */
+  #gaps(): Gap[] {
+    const { coverage, queryErrors, gaps } = this.#subject;
     return [
-      ...(generatorsOf(this.#options)?.warnings() ?? []),
-      ...(this.#subject.queryErrors?.warnings() ?? []),
-    ];
+      ...refusedCommands(coverage),
+      ...(generatorsOf(this.#options)?.gaps() ?? []),
+      // A state machine that has no queries may refuse the call that it gets without an arbitrary.
+      ...(this.#options.queries === undefined ? [] : (queryErrors?.gaps() ?? [])),
+    ].filter(({ name }) => !gaps.includes(name));
   }
 
-  async #runPhases(sequencesMax: number): Promise<void> {
+  async #runPhases(): Promise<void> {
     const replay = this.#replay;
     if (replay?.kind === 'cluster') await this.#replayCluster(replay);
     else if (replay !== null) await this.#standalone.replay(replay);
     else {
-      await this.#standalone.run(this.#seed, sequencesMax);
+      await this.#standalone.run(this.#seed);
       await this.#searchClusters();
-      await this.#standalone.resume(this.#seed);
+      this.#checkMinimum();
+      await this.#closeGaps();
     }
   }
 
   async #searchClusters(): Promise<void> {
-    const { runs = Number.POSITIVE_INFINITY } = this.#options;
-    let longestMs = 0;
-    // Always run at least one cluster, however busy the machine is, because otherwise the test could pass
-    // without injecting any fault.
-    while (
-      this.#inClusters.clusters < runs &&
-      (this.#inClusters.clusters === 0 || this.#time.remainingMs(CLUSTERS_UNTIL) > 0)
-    ) {
-      const beganAt = realNow();
-      await this.#runCluster((this.#seed + this.#inClusters.clusters) % SEEDS);
-      longestMs = Math.max(longestMs, realNow() - beganAt);
-      if (this.#time.remainingMs(CLUSTERS_UNTIL) < longestMs) break;
+    const [budget, tried] = [this.#budget, this.#inClusters];
+    const hasTime = budget.until(SEARCH_UNTIL);
+    while (tried.clusters < budget.clusters && hasTime()) {
+      await this.#runCluster((this.#seed + tried.clusters) % SEEDS);
+      const sequences = budget.sequencesAfter(tried.clusters, this.#subject.hasFiles);
+      await this.#standalone.runSequences(this.#seed, sequences, hasTime);
     }
   }
 
+  #checkMinimum(): void {
+    const { sequences, clusters } = this.#tried;
+    const sequencesMin = this.#budget.sequencesMin(this.#subject.hasFiles);
+    if (sequences < sequencesMin || clusters < Math.min(1, this.#budget.clusters))
+      throw outOfTime('underFaults', `${sequencesMin} sequences and one cluster`);
+  }
+
+  /** A correct handler may succeed only in a rare state, so the search goes on before the test fails. */
+  async #closeGaps(): Promise<void> {
+    const hasTime = this.#budget.until(1);
+    await this.#standalone.runSequences(
+      this.#seed,
+      GAP_SEARCH_FACTOR * this.#budget.sequences(this.#subject.hasFiles),
+      () => hasTime() && this.#gaps().some(({ isByChance }) => isByChance),
+    );
+    const gaps = this.#gaps();
+    if (gaps.length > 0) throw undecidedFor(gaps, this.#seed);
+  }
+
   /** If the shrunk cluster passes, the whole one runs too, because a partial fix may leave it failing. */
-  async #replayCluster({ seed, endsAfterMs, choices, shrunk }: ClusterReplay): Promise<void> {
+  async #replayCluster({ seed, choices, shrunk }: ClusterReplay): Promise<void> {
     if (choices !== null) {
-      const trial = shrunkBy({ ...generateTrial(this.#search, seed), endsAfterMs }, choices);
-      const outcome = await this.#outcomeOf(trial);
+      const outcome = await this.#outcomeOf(shrunkBy(generateTrial(this.#search, seed), choices));
       if (outcome.fault !== null) {
         this.#inClusters.clusters += 1;
         if (shrunk === null) this.#throwForCluster(outcome, choices);
-        const found = await repeatCommitted(this.#subject, outcome, shrunk.trimmed);
+        const found = await repeatCommitted(this.#search, outcome, shrunk);
         if (found !== null) this.#throwForCommitted(found, outcome, choices);
         this.#inClusters.clusters -= 1;
       }
     }
-    await this.#runCluster(seed, endsAfterMs, choices === null ? shrunk : null);
+    await this.#runCluster(seed, choices === null ? shrunk : null);
   }
 
-  async #runCluster(
-    seed: number,
-    endsAfterMs: number | null = null,
-    shrunk: ShrunkCommands | null = null,
-  ): Promise<void> {
-    const isReplay = this.#replay !== null;
-    const isFirst = this.#inClusters.clusters === 0;
-    const outcome = await this.#outcomeOf(
-      { ...generateTrial(this.#search, seed), endsAfterMs },
-      {
-        mayContinue: () => isReplay || !isFirst || this.#time.remainingMs(FIRST_CLUSTER_UNTIL) > 0,
-        hasTimeLeft: () => isFirst || this.#time.remainingMs(SHRINK_UNTIL) > 0,
-      },
-    );
+  async #runCluster(seed: number, shrunk: bigint | null = null): Promise<void> {
+    const outcome = await this.#outcomeOf(generateTrial(this.#search, seed));
     if (outcome.isAborted) return;
     this.#inClusters.clusters += 1;
     this.#inClusters.commands += outcome.commands.length;
@@ -332,14 +303,14 @@ class Trials {
    * Runs a cluster. A replay has skipped the searches that find the fields that may differ between replicas, such as a count of
    * snapshots. If its replicas differ, the first test case looks for such fields, and the cluster runs again without them.
    */
-  async #outcomeOf(trial: ClusterTrial, time?: TimeBudget): Promise<ClusterOutcome> {
+  async #outcomeOf(trial: ClusterTrial): Promise<ClusterOutcome> {
     const subject = this.#subject;
-    const outcome = await runClusterTrial(subject, trial, time);
+    const outcome = await runClusterTrial(subject, trial, this.#budget.until(SEARCH_UNTIL));
     if (this.#replay === null || subject.isDefined || outcome.fault?.kind !== 'replicas-differ')
       return outcome;
     const known = subject.traits.ignoredFields.length;
-    await faultOf(subject, firstTrial(this.#search, trial.seed));
-    return subject.traits.ignoredFields.length === known ? outcome : runClusterTrial(subject, trial, time);
+    await faultOf(subject, sequenceTrial(this.#search, trial.seed, 0));
+    return subject.traits.ignoredFields.length === known ? outcome : runClusterTrial(subject, trial);
   }
 
   /**
@@ -348,33 +319,39 @@ class Trials {
    *
    * @param shrunk - How an earlier test has shrunk those commands, if this is its replay.
    */
-  async #shrinkAndThrow(first: ClusterOutcome, shrunk: ShrunkCommands | null): Promise<never> {
-    const { commands, queries } = first;
-    const snapshotPositions = [commands.length, Math.floor(commands.length / 2)];
-    const examples = snapshotPositions.map((snapshotAfter) => ({ commands, snapshotAfter, queries }));
-    const { seed } = first.trial;
-    const timeMs = this.#time.remainingMs(SHRINK_UNTIL) / 2;
-    const found =
-      (shrunk && (await repeatShrunk(this.#search, { ...shrunk, seed, examples }))) ??
-      (await searchStandalone(this.#search, { seed, runsMax: examples.length, timeMs, examples })).found;
+  async #shrinkAndThrow(first: ClusterOutcome, shrunk: bigint | null): Promise<never> {
+    const found = await this.#findWithoutCluster(first, shrunk);
     // Only the cluster can regenerate these commands, so the `replay` string must refer to it.
     if (found !== null)
-      this.#throwForStandalone(found, withShrunkCommands(clusterReplay(first.trial), found));
+      this.#throwForStandalone(found, withShrunkCommands(`cluster:${first.trial.seed}`, found.shrunk));
     await this.#throwIfCommandsSuffice(first, []);
-    const { smallest, choices } = await shrinkTrial(this.#subject, first, this.#mayShrink);
+    const { smallest, choices } = await shrinkTrial(this.#subject, first, this.#budget);
     if (smallest !== first) await this.#throwIfCommandsSuffice(smallest, choices);
     this.#throwForCluster(smallest, choices);
   }
 
-  readonly #mayShrink = (): boolean => this.#time.remainingMs(SHRINK_UNTIL) > 0;
+  /** Runs a cluster's commands as an ordinary sequence. */
+  async #findWithoutCluster(
+    { commands, queries, trial: { seed } }: ClusterOutcome,
+    shrunk: bigint | null,
+  ): Promise<StandaloneFailure | null> {
+    for (const snapshotAfter of [commands.length, Math.floor(commands.length / 2)]) {
+      const trial = { seed, commands, pauses: pausesFor(commands, seed), snapshotAfter, queries };
+      const fault = await faultOf(this.#subject, trial);
+      if (fault === null) continue;
+      const repeated = shrunk === null ? null : await repeatShrunk(this.#search, trial, shrunk);
+      return repeated ?? shrink(this.#search, this.#budget, { fault, trial });
+    }
+    return null;
+  }
 
   async #throwIfCommandsSuffice(outcome: ClusterOutcome, choices: readonly number[]): Promise<void> {
-    const found = await shrinkCommitted(this.#subject, outcome, this.#mayShrink);
+    const found = await shrinkCommitted(this.#search, outcome, this.#budget);
     if (found !== null) this.#throwForCommitted(found, outcome, choices);
   }
 
   #throwForCommitted(found: StandaloneFailure, { trial }: ClusterOutcome, choices: readonly number[]): never {
-    this.#throwForStandalone(found, withChoices(clusterReplay(trial), choices, found.trimmed));
+    this.#throwForStandalone(found, withChoices(`cluster:${trial.seed}`, choices, found.shrunk));
   }
 
   #throwForStandalone(found: StandaloneFailure, replay: string): never {
@@ -386,7 +363,7 @@ class Trials {
   }
 
   #throwForCluster(smallest: ClusterOutcome, choices: readonly number[]): never {
-    const replay = this.#completed(withChoices(clusterReplay(smallest.trial), choices));
+    const replay = this.#completed(withChoices(`cluster:${smallest.trial.seed}`, choices));
     const fault = blameOutsideState(this.#subject, smallest.fault as Fault);
     throw new StateMachineAtFault(
       describeClusterFailure({ ...smallest, fault }, this.#tried, replay),

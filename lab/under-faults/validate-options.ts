@@ -31,7 +31,10 @@ const usual: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expected
   model: aFunction,
   codec: anObject,
   state: aFunction,
-  failOnNondeterminism: { what: 'true or false', isValid: (value) => typeof value === 'boolean' },
+  gaps: {
+    what: 'a list of names',
+    isValid: (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'),
+  },
   timeMs: integer(1),
   runs: integer(0),
   seed: integer(0),

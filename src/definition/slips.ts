@@ -21,10 +21,11 @@ export function describeTimestamp(timer: string): string {
  * last until the replica restarts, as it does for the deploy of a fix.
  */
 export class Slips implements Iterable<string> {
-  #onAdded: (warning: string) => void = () => {};
+  #onAdded: (warning: string, name: string) => void = () => {};
   readonly #warnings = new Map<string, string>();
 
-  reportTo(listener: (warning: string) => void): void {
+  /** @param listener - Also gets the name of the timer or the table. */
+  reportTo(listener: (warning: string, name: string) => void): void {
     this.#onAdded = listener;
   }
 
@@ -32,20 +33,20 @@ export class Slips implements Iterable<string> {
   onTimestamp(timer: string): void {
     const remedy =
       "Subtract `stamp.time`, or pass `new Date(timestamp)` once `replicate: 'writes'` is active";
-    if (!this.#warnings.has(timer)) this.#add(timer, `${describeTimestamp(timer)}. ${remedy}`);
+    if (!this.#warnings.has(timer)) this.#add(timer, `${describeTimestamp(timer)}. ${remedy}`, timer);
   }
 
   onLateLoop(table: string): void {
     const warning = `a loop over the table ${table} began after its migration had ended, and did not run. Await every async function that \`migrate\` calls`;
-    if (!this.#warnings.has(warning)) this.#add(warning, warning);
+    if (!this.#warnings.has(warning)) this.#add(warning, warning, table);
   }
 
   [Symbol.iterator](): Iterator<string> {
     return this.#warnings.values();
   }
 
-  #add(subject: string, warning: string): void {
+  #add(subject: string, warning: string, name: string): void {
     this.#warnings.set(subject, warning);
-    this.#onAdded(warning);
+    this.#onAdded(warning, name);
   }
 }

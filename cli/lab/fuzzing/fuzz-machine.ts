@@ -1,9 +1,10 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { TestUndecided } from '../../../lab/support/undecided.ts';
 import { withoutDefinition } from '../../../lab/under-faults/definition.ts';
 import { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/under-faults/options.ts';
-import { fuzzMachine, underFaults } from '../../../lab/under-faults/under-faults.ts';
+import { underFaultsWithin } from '../../../lab/under-faults/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { isDefinition } from '../../../src/node/base/defined-hooks.ts';
 import { printable } from '../../../src/platform/printable.ts';
@@ -50,9 +51,7 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
   }, PROGRESS_INTERVAL_MS);
   try {
     const plain = withoutDefinition(options);
-    // With `--runs`, the user expects the command to end before its time.
-    const search: typeof fuzzMachine = runs === null ? fuzzMachine : underFaults;
-    const { sequences, clusters, commands, faults } = await search({
+    const timed = {
       ...plain,
       stateMachine: () => {
         started += 1;
@@ -60,8 +59,13 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
       },
       timeMs,
       seed,
-      ...(runs === null ? {} : { runs }),
-    }).finally(() => progressLine.clear());
+      runs: undefined,
+    };
+    // The search ends at its time or after its clusters, whichever comes first.
+    const clustersMax = runs ?? options.runs ?? Number.POSITIVE_INFINITY;
+    const { sequences, clusters, commands, faults } = await underFaultsWithin(timed, { clustersMax }).finally(
+      () => progressLine.clear(),
+    );
     env.print(
       `passed: ${formatCounted(sequences, 'command sequence')} without a cluster, and ${formatCounted(clusters, 'cluster')} with ` +
         `${formatCounted(commands, 'command')} and ${formatCounted(faults, 'fault')}\n`,
@@ -71,6 +75,10 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
     if (error instanceof InvalidOptions) {
       env.printError(`--machine ${args.machine}: ${error.problems.join('; ')}\nNothing was run.\n`);
       return exitCode.badInput;
+    }
+    if (error instanceof TestUndecided) {
+      env.print(`${error.message.replaceAll('`timeMs`', '--time')}\n`);
+      return exitCode.violation;
     }
     if (!(error instanceof StateMachineAtFault)) throw error;
     env.print(`${error.message}\n`);

@@ -16,7 +16,7 @@ export const APPLICATION_CHECKER = 'application';
 export const APPLICATION_PROPERTY =
   'The application throws no unexpected error, returns when asked to, and passes its `check`.';
 
-/** The aimed faults of an application have no reports of crashes, and its timeline runs on the same network. */
+/** Only the runs with aimed faults have reports of crashes. */
 const FAILOVER_NOTE =
   'a simulated application fails over by timeout, whereas real members replace a killed leader at once: measure that with `--command`';
 

@@ -3,6 +3,7 @@ import { CommandRefused, InvalidOptions } from '../../../src/common/errors.ts';
 import { callOf } from '../../../src/definition/call-sender.ts';
 import { type CallFormat, FORMAT, ORIGINAL_FORMAT } from '../../../src/definition/envelope.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
+import type { Gap } from '../gaps.ts';
 import { print, printedAsCall } from '../instance/print.ts';
 import { SKIPPED_IN_ROW_MAX } from '../proposable-commands.ts';
 import { type CallSource, DeferredCall, markAsOld } from './drawn-call.ts';
@@ -32,22 +33,26 @@ export class CallGenerators {
     );
   }
 
-  warnings(): string[] {
+  gaps(): Gap[] {
     const { commands, versions } = this.#plan;
     const untested = [...commands].filter(
       ([name, { until }]) => until > versions.max && !this.#generated.has(name),
     );
     return [
-      ...untested.map(
-        ([name]) => `the command ${name} was never called: give it an arbitrary in \`commands\``,
-      ),
-      ...this.skipWarnings(),
+      ...untested.map(([name]) => ({
+        name,
+        message: `the command ${name} was never called: give it an arbitrary in \`commands\``,
+        isByChance: false,
+      })),
+      ...this.skipped(),
     ];
   }
 
-  skipWarnings(): string[] {
+  skipped(): Gap[] {
     return [...this.#skips].flatMap(([name, why]) =>
-      why === null ? [] : `every call of ${name} was skipped, because ${why}`,
+      why === null
+        ? []
+        : { name, message: `every call of ${name} was skipped, because ${why}`, isByChance: true },
     );
   }
 
@@ -79,7 +84,7 @@ export class CallGenerators {
     const draw = (input: unknown): unknown => drawnCall(source, input, (given) => callFor(given, false));
     const drawMixed = ([input, isOldCaller]: [unknown, boolean]): unknown =>
       drawnCall(source, input, (given) => callFor(given, isOldCaller));
-    this.#generated.add(name);
+    if (section === 'commands') this.#generated.add(name);
     const calls =
       plans.length > 1
         ? fc.tuple(inputs, fc.boolean()).map(drawMixed, (call) => [inputOf(call, name), true])

@@ -1,28 +1,29 @@
+import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import type { Outcome as Answer, Envelope } from '../../../src/definition/envelope.ts';
 import { atSiteOf } from '../../sandbox/call-site.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import type { Fault } from '../fault.ts';
-import { printBriefly, printedAsCall } from '../instance/print.ts';
-
-/** The errors are recognized by name, because a test runner may give the user's code its own classes. */
-const NEVER_INTENDED = ['TypeError', 'ReferenceError'];
+import { type Gap, gapAdvice } from '../gaps.ts';
+import { describeQuery, printBriefly, printedAsCall } from '../instance/print.ts';
 
 /** Judges the errors of queries. Every instance throws the same ones, so no comparison notices them. */
 export class QueryErrors {
   /** Returns whether a script has made this query, and has not got an answer. */
   isOfScript: (query: unknown) => boolean = () => false;
   readonly #isDefined: boolean;
+  readonly #gaps: readonly string[];
   /** For each query, its last error, or null once it has answered. */
   readonly #errors = new Map<string, string | null>();
   /** For each query, the first fault that was left to a script. */
   readonly #leftToScript = new Map<string, string>();
 
-  constructor({ isDefined }: { readonly isDefined: boolean }) {
+  constructor({ isDefined, gaps }: { readonly isDefined: boolean; readonly gaps: readonly string[] }) {
+    this.#gaps = gaps;
     this.#isDefined = isDefined;
   }
 
   /**
-   * Counts the outcome of a query. Returns null unless it is an error that cannot be intended.
+   * Counts the outcome of a query. Returns null unless it is an error other than a refusal or a declared gap.
    *
    * @param answerer - Its `context` begins the message.
    */
@@ -33,11 +34,14 @@ export class QueryErrors {
   ): Fault | null {
     const { error } = outcome;
     if (answerer.code === 'new') this.#count(query, outcome);
-    if (!this.#isDefined || !NEVER_INTENDED.includes(Object(error).name)) return null;
+    if (error === undefined || asRefusal(error) !== null) return null;
+    const { name = 'Error' } = Object(error);
+    if (this.#gaps.includes(name)) return null;
+    const call = this.#isDefined ? `the query ${printBriefly(printedAsCall(query))}` : describeQuery(query);
     return {
       kind: 'throws',
-      rule: 'A query throws no TypeError or ReferenceError. It refuses an input with CommandRefused.',
-      message: `${answerer.context}the query ${printBriefly(printedAsCall(query))} threw ${String(error)}${atSiteOf(error)}`,
+      rule: 'A query answers, or refuses its input with CommandRefused.',
+      message: `${answerer.context}${call} threw ${String(error)}${atSiteOf(error)}\n  ${gapAdvice([name])}`,
     };
   }
 
@@ -46,17 +50,29 @@ export class QueryErrors {
     if (!this.isOfScript(query)) return false;
     const name = this.#nameOf(query);
     if (!this.#leftToScript.has(name))
-      this.#leftToScript.set(name, `${message}. If that is intended, throw CommandRefused instead`);
+      this.#leftToScript.set(
+        name,
+        `${message.split('\n')[0]}. If that is intended, throw CommandRefused instead`,
+      );
     return true;
   }
 
-  warnings(): string[] {
-    const neverAnswered = [...this.#errors].flatMap(([name, error]) =>
-      error === null || this.#leftToScript.has(name)
-        ? []
-        : `every call of ${name} threw, the last one ${printBriefly(error)}`,
-    );
-    return [...this.#leftToScript.values(), ...neverAnswered];
+  /** Returns the faults that were left to a script. */
+  get leftToScript(): string[] {
+    return [...this.#leftToScript.values()];
+  }
+
+  /** Returns the queries that have never answered. */
+  gaps(): Gap[] {
+    return [...this.#errors].flatMap(([name, error]) => {
+      if (error === null || this.#leftToScript.has(name)) return [];
+      const query = this.#isDefined ? `the query ${name}` : name;
+      return {
+        name,
+        message: `every call of ${query} threw, the last one ${printBriefly(error)}`,
+        isByChance: true,
+      };
+    });
   }
 
   /** Counts a call of a query. `error` is null if it has answered. */
@@ -66,7 +82,7 @@ export class QueryErrors {
   }
 
   #nameOf(query: unknown): string {
-    return this.#isDefined ? `the query ${(query as Envelope | undefined)?.[1]}` : 'query()';
+    return this.#isDefined ? String((query as Envelope | undefined)?.[1]) : 'query()';
   }
 
   #count(query: unknown, { kind, value, error }: Omit<Outcome, 'text'>): void {

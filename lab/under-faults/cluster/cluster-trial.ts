@@ -15,26 +15,7 @@ export interface ClusterTrial {
   readonly scenario: Scenario;
   readonly seed: number;
   readonly steps: readonly Step[];
-  readonly setsDatesBack: boolean;
-  /**
-   * Stops the clients and faults this long after they start, overriding the scenario. Null uses the
-   * scenario's full duration.
-   */
-  readonly endsAfterMs: number | null;
 }
-
-/** The limits on the real (wall-clock) time that one simulated cluster run may take. */
-export interface TimeBudget {
-  /**
-   * Returns whether there is enough real time left to keep running clients and injecting faults. If not, both
-   * stop early and the shortened run is checked as usual.
-   */
-  readonly mayContinue: () => boolean;
-  /** Returns whether any real time is left. If not, the cluster run is abandoned without a result. */
-  readonly hasTimeLeft: () => boolean;
-}
-
-const UNLIMITED_TIME: TimeBudget = { mayContinue: () => true, hasTimeLeft: () => true };
 
 /** The result of running the user's state machine in one simulated cluster. */
 export interface ClusterOutcome {
@@ -47,10 +28,6 @@ export interface ClusterOutcome {
   /** The lines that list the commands, timers and activations. They are empty unless the run has failed. */
   readonly steps: readonly string[];
   readonly injections: readonly Injection[];
-  /**
-   * The inputs of the cluster run, for replaying it. `endsAfterMs` is set if the run was cut short for lack
-   * of real time.
-   */
   readonly trial: ClusterTrial;
   /**
    * True if this simulated cluster run was abandoned because the test's real-time budget ran out, so that it
@@ -61,11 +38,6 @@ export interface ClusterOutcome {
 
 class OutOfTime extends Error {}
 
-/**
- * The minimum simulated time for which clients run and faults are injected, even if the machine is so slow
- * that the real-time budget is already used up.
- */
-const RUN_MIN_MS = 500;
 /** The number of commands that a cluster applies under the new version before its clients stop. */
 const COMMANDS_AFTER_ACTIVATION = 4;
 /** The number of the clients' queries that a test without the cluster repeats. */
@@ -74,13 +46,15 @@ const QUERIES_REPEATED = 5;
 /**
  * Runs the user's state machine in one simulated cluster with clients and faults, from the first election
  * until all replicas converge.
+ *
+ * @param mayContinue - If it returns false, the run is abandoned without a result.
  */
 export async function runClusterTrial(
   subject: Subject,
   trial: ClusterTrial,
-  time: TimeBudget = UNLIMITED_TIME,
+  mayContinue: () => boolean = () => true,
 ): Promise<ClusterOutcome> {
-  const run = new ClusterRun(subject, trial, time);
+  const run = new ClusterRun(subject, trial, mayContinue);
   let fault: Fault | null = null;
   let isAborted = false;
   try {
@@ -93,7 +67,7 @@ export async function runClusterTrial(
     await run.cluster.release();
   }
   if (fault !== null) subject.externalState.onFault();
-  const { injections, endsAfterMs } = run;
+  const { injections } = run;
   const { commands, committed } = run.cluster;
   const queries = trial.steps
     .filter(({ kind }) => kind === 'query')
@@ -107,18 +81,18 @@ export async function runClusterTrial(
     queries,
     steps,
     injections,
-    trial: { ...trial, endsAfterMs },
+    trial,
     isAborted,
   };
 }
 
-/** Like `runClusterTrial`, but runs the whole scenario however long that takes, and checks its `expect` too. */
+/** Like `runClusterTrial`, but checks the scenario's `expect` too. */
 export async function playClusterTrial(
   subject: Subject,
   trial: ClusterTrial,
   options: ScenarioPlayOptions,
 ): Promise<RunResult> {
-  const run = new ClusterRun(subject, trial, UNLIMITED_TIME, options);
+  const run = new ClusterRun(subject, trial, () => true, options);
   const play = run.play as ScenarioPlay;
   try {
     await run.run();
@@ -152,28 +126,23 @@ class ClusterRun {
   readonly #subject: Subject;
   readonly #scenario: Scenario;
   readonly #timeline: Timeline;
-  readonly #time: TimeBudget;
-  endsAfterMs: number | null;
 
   constructor(
     subject: Subject,
-    { scenario, seed, steps, setsDatesBack, endsAfterMs }: ClusterTrial,
-    time: TimeBudget,
+    { scenario, seed, steps }: ClusterTrial,
+    mayContinue: () => boolean,
     playOptions?: ScenarioPlayOptions,
   ) {
-    this.#time = time;
-    this.endsAfterMs = endsAfterMs;
     this.#subject = subject;
     this.#scenario = scenario;
     this.cluster = new WitnessedCluster(subject, {
       scenario,
       seed,
       steps,
-      setsDatesBack,
       observe: (observation) => (this.play ?? this.#timeline).observe(observation),
       onViolation: (violation) => this.play?.run.found(violation),
       afterSlice: () => {
-        if (!time.hasTimeLeft()) throw new OutOfTime();
+        if (!mayContinue()) throw new OutOfTime();
       },
     });
     const { simulation, world } = this.cluster;
@@ -219,29 +188,16 @@ class ClusterRun {
     await this.cluster.check();
   }
 
-  /**
-   * Runs the clients and faults until the scenario's duration has passed and no fault is pending, or until
-   * the real-time budget is used up.
-   */
+  /** Runs the clients and faults until the scenario's duration has passed and no fault is pending. */
   async #runFaultPhase(): Promise<void> {
     const beganAt = this.cluster.nowMs;
     this.#timeline.start(this.#scenario.timeline);
-    if (this.endsAfterMs !== null) {
-      await this.cluster.runUntil(beganAt + this.endsAfterMs, () => false);
-      return;
-    }
     const { durationMs } = this.#scenario;
     const isOver = (): boolean => this.cluster.nowMs >= beganAt + durationMs && this.#timeline.done;
-    await this.cluster.runUntil(beganAt + 2 * durationMs, () => {
-      if (isOver()) return true;
-      const ranMs = this.cluster.nowMs - beganAt;
-      if (ranMs < RUN_MIN_MS || this.cluster.commands.length === 0 || this.#time.mayContinue()) return false;
-      this.endsAfterMs = ranMs;
-      return true;
-    });
+    await this.cluster.runUntil(beganAt + 2 * durationMs, isOver);
   }
 
-  /** Completes the upgrade while the clients still run, because the faults or the time budget can delay it. */
+  /** Completes the upgrade while the clients still run, because the faults can delay it. */
   async #finishRollout(): Promise<void> {
     const version = this.cluster.rollout.finish(this.#scenario.timeline);
     if (version === this.#subject.versions.before) return;

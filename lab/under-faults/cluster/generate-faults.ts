@@ -10,7 +10,7 @@ const FAULTS_MAX = 4;
 const RECOVERY_MS = 300;
 
 /**
- * Generates a few random faults that do not overlap. At most one is a disk wipe, and it happens while all
+ * Generates a few random faults that do not overlap, from a random subset of the families. At most one is a disk wipe, and it happens while all
  * other replicas are healthy. Wiping two disks at once can lose acknowledged data, which would not be a bug
  * in the code under test.
  *
@@ -25,10 +25,12 @@ export function generateFaults(
   if (families.length === 0) return [];
   const count = random.integer(1, FAULTS_MAX + 1);
   const share = Math.floor(durationMs / count);
-  let left = families;
+  const subset = families.filter(() => random.chance(500));
+  let left = subset.length > 0 ? subset : families;
   const steps: TimelineStep[] = [];
   for (let at = 0; at < count && left.length > 0; at += 1) {
-    const restarting = at === 0 && beginsWithRestart ? left.filter((one) => RESTARTING.includes(one)) : [];
+    const restarting =
+      at === 0 && beginsWithRestart ? families.filter((one) => RESTARTING.includes(one)) : [];
     const choices = restarting.length > 0 ? restarting : left;
     const family = choices[random.integer(0, choices.length)] ?? 'crash';
     if (family === 'wipe') left = left.filter((other) => other !== 'wipe');

@@ -16,7 +16,8 @@ import { commandIn } from '../../checkers/applied-command.ts';
 import type { Chance, CommittedCall } from '../committed.ts';
 import { fail } from '../fault.ts';
 import type { DatedMachine } from '../instance/handler-date.ts';
-import { BLANK, Instance, NEW_YEAR_2026 } from '../instance/instance.ts';
+import { BLANK, Instance } from '../instance/instance.ts';
+import { NEW_YEAR_2026 } from '../instance/instance-time.ts';
 import { describeQuery, printBriefly } from '../instance/print.ts';
 import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
@@ -222,7 +223,7 @@ export class LogWitness {
   async check(calls: readonly Call[]): Promise<Instance> {
     const log = this.#inOrder();
     const positions = this.#positionsOf(log, calls);
-    this.#subject.uses.beginCase();
+    this.#subject.beginCase();
     const instance = new Instance(this.#subject, 9, { version: BLANK });
     // The model describes the latest version, so it cannot follow a log that begins under an earlier one.
     const { before, after } = this.#subject.versions;
@@ -249,7 +250,7 @@ export class LogWitness {
       await this.#checkState(instance, entry.index, writtenRows);
     }
     await this.#matchQueries(instance, queries, position, Number.POSITIVE_INFINITY);
-    this.#subject.uses.endCase();
+    this.#subject.endCase();
     return instance;
   }
 
@@ -279,7 +280,7 @@ export class LogWitness {
       ...this.#migrationParts.values(),
     ];
     for (const entry of entries.sort((a, b) => a.index - b.index)) {
-      if ('stamp' in entry) instance.stamps.follow(entry.stamp);
+      if ('stamp' in entry) instance.time.stamps.follow(entry.stamp);
       else if ('part' in entry) internalsOf(instance.machine)?.evaluation?.storePart(entry.part);
       else yield entry;
     }
@@ -287,13 +288,13 @@ export class LogWitness {
 
   /**
    * Checks the states that the replicas cannot show. A persistent state can be read only between batches, and the previous
-   * definition may lack the tables that the invariant reads.
+   * definition may lack the tables that the invariant reads. Nor does a replica keep the tables from before a step.
    */
   async #checkState(instance: Instance, index: Index, writtenRows: WrittenRows): Promise<void> {
-    const { isPersistent, logsWrites, versions } = this.#subject;
+    const { isPersistent, isDefined, logsWrites, versions } = this.#subject;
     if (logsWrites) checkTables(this.#subject, instance);
     const since = logsWrites ? invariantVersion(instance.machine) : versions.after;
-    if (!(isPersistent || logsWrites) || this.versionAt(index) < since) return;
+    if (!(isPersistent || isDefined) || this.versionAt(index) < since) return;
     const broken = await this.#subject.awaitInvariant(this.dated(instance.machine, index));
     if (broken === null) return;
     const step = this.stepsUpTo(index).last;

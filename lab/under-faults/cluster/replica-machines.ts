@@ -203,7 +203,7 @@ export class ReplicaMachines {
     };
     return {
       code,
-      environment: handlerEnvironment(random, this.#clocks.shown(clock), onDate),
+      environment: handlerEnvironment(random, clock, onDate),
       onStep: (step, index) => {
         onDateOfStep = dates.begin(step, index, clock.wallMs);
         chance = { index, random: random.copy() };
@@ -221,7 +221,7 @@ export class ReplicaMachines {
     const random = this.#simulation.random.stream(`chance of ${name} at ${this.#simulation.nowUs}`);
     const onRead = (): void => this.#clocks.onRead(name, clock);
     return {
-      ...advancingClocks(this.#clocks.shown(clock), { readMs: CLOCK_READ_MS, fromMs: 0, onRead }),
+      ...advancingClocks(clock, { readMs: CLOCK_READ_MS, fromMs: 0, onRead }),
       random: () => randomFraction(random),
     };
   }

@@ -1,25 +1,23 @@
-import fc from 'fast-check';
 import { withFailoverByTimeout } from '../../features/failover/settings.ts';
 import { parseScenario } from '../../parser/parse.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { Budget } from '../budget.ts';
 import { DeferredCall } from '../calls/drawn-call.ts';
+import { type Arbitraries, Draws } from '../draws.ts';
 import { print } from '../instance/print.ts';
 import type { Subject } from '../instance/subject.ts';
 import type { FaultFamily } from '../options.ts';
-import type { StandaloneSearch } from '../standalone/search-standalone.ts';
 import type { Step } from './clients.ts';
 import { type ClusterOutcome, type ClusterTrial, runClusterTrial } from './cluster-trial.ts';
 import { generateFaults } from './generate-faults.ts';
 import { generateRollout } from './rollout.ts';
 
-export interface ClusterSearch extends StandaloneSearch {
+export interface ClusterSearch extends Arbitraries {
   readonly replicas: number;
   readonly families: readonly FaultFamily[];
   /** The user's scenario, to run instead of random faults. Null if none was given. */
   readonly scenario: Scenario | null;
-  /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
-  readonly setsDatesBack: boolean;
 }
 
 /**
@@ -34,6 +32,8 @@ const STEPS = 400;
 const STEPS_BYTES = 8 * 1024 * 1024;
 const STEPS_MIN = 4;
 const QUERIES_PER_MILLE = 250;
+/** In the budget for shrinking, a cluster counts as this many commands more than it has committed. */
+const CLUSTER_COST = 200;
 
 /**
  * Generates the commands, queries and faults for one simulated cluster run, deterministically from the seed.
@@ -41,7 +41,7 @@ const QUERIES_PER_MILLE = 250;
 export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial {
   const random = SimulatedRandom.fromSeed(seed).stream('trial');
   const steps = generateSteps(search, seed, random);
-  const scenario = search.scenario ?? defaultScenario(search.replicas);
+  const scenario = search.scenario ?? defaultScenario(search.replicas, seed);
   const faults =
     search.scenario?.timeline ??
     generateFaults(
@@ -51,14 +51,17 @@ export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial
       search.subject.isPersistent,
     );
   const timeline = [...faults, ...generateRollout(random.stream('rollout'), search.subject, scenario)];
-  const { setsDatesBack } = search;
-  return { scenario: { ...scenario, timeline }, seed, steps, setsDatesBack, endsAfterMs: null };
+  return { scenario: { ...scenario, timeline }, seed, steps };
 }
 
-export function generateSteps(search: StandaloneSearch, seed: number, random: SimulatedRandom): Step[] {
-  const { commands, queries } = search;
-  const sampledCommands = asManyAsFit(search.subject, fc.sample(commands, { numRuns: STEPS, seed }));
-  const sampledQueries = queries === null ? [] : fc.sample(queries, { numRuns: STEPS, seed });
+/** A test has few clusters, so each begins with all kinds of command, and only its second half leaves some out. */
+export function generateSteps(search: Arbitraries, seed: number, random: SimulatedRandom): Step[] {
+  const { subject, queries } = search;
+  const draws = new Draws(search, seed, 'cluster', { hasAllKinds: true });
+  const subset = new Draws(search, seed, 'subset', { hasAllKinds: false });
+  const drawn = Array.from({ length: STEPS }, (_, at) => (at < STEPS / 2 ? draws : subset).command().value);
+  const sampledCommands = asManyAsFit(subject, drawn);
+  const sampledQueries = draws.queries(STEPS).map(({ value }) => value);
   return sampledCommands.map((value, at): Step => {
     const isQuery = queries !== null && random.chance(QUERIES_PER_MILLE);
     return isQuery ? { kind: 'query', value: sampledQueries[at] } : { kind: 'command', value };
@@ -94,7 +97,7 @@ export function tolerableFaults({
 export async function shrinkTrial(
   subject: Subject,
   found: ClusterOutcome,
-  isTimeLeft: () => boolean,
+  budget: Budget,
 ): Promise<{ readonly smallest: ClusterOutcome; readonly choices: readonly number[] }> {
   const choices: number[] = [];
   let smallest = found;
@@ -102,11 +105,9 @@ export async function shrinkTrial(
   while (isSmaller) {
     isSmaller = false;
     for (const [choice, trial] of [...smallerThan(smallest.trial)].entries()) {
-      if (!isTimeLeft()) return { smallest, choices };
-      const outcome = await runClusterTrial(subject, trial, {
-        mayContinue: () => true,
-        hasTimeLeft: isTimeLeft,
-      });
+      if (!budget.mayShrink()) return { smallest, choices };
+      const outcome = await runClusterTrial(subject, trial);
+      budget.spend(CLUSTER_COST + outcome.commands.length);
       if (outcome.fault?.kind !== found.fault?.kind) continue;
       smallest = outcome;
       choices.push(choice);
@@ -138,14 +139,16 @@ function* smallerThan(trial: ClusterTrial): Generator<ClusterTrial> {
 
 /**
  * Returns a short scenario with frequent snapshots, so that restarted replicas restore a snapshot and lagging
- * replicas receive one from the leader. Its replicas fail over by timeout.
+ * replicas receive one from the leader. With an even seed, its replicas notice a crash only at their election timeout.
+ * With an odd one, they get evidence of it, as from a closed connection.
  */
-export function defaultScenario(replicas: number): Scenario {
+export function defaultScenario(replicas: number, seed: number): Scenario {
   const text = `
 duration: 3s
 cluster:
   replicas: ${replicas}
   snapshots: {entries: 20, keep-entries: 4}
 `;
-  return withFailoverByTimeout(parseScenario({ text, file: 'under faults' }));
+  const scenario = parseScenario({ text, file: 'under faults' });
+  return seed % 2 === 0 ? withFailoverByTimeout(scenario) : scenario;
 }

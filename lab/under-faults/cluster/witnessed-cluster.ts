@@ -33,8 +33,6 @@ export interface WitnessedClusterOptions {
   readonly seed: number;
   /** The commands and queries of the lab's own clients. */
   readonly steps: readonly Step[];
-  /** Whether the date of the user's code follows a clock that is set back. See `ReplicaClocks`. */
-  readonly setsDatesBack: boolean;
   /** Set for a run that cannot be started again when the first query turns out to wait. */
   readonly mayQueriesWait?: boolean;
   readonly observe: (observation: WorldObservation) => void;
@@ -83,7 +81,7 @@ export class WitnessedCluster {
     this.simulation = new Simulation({ seed });
     const simulation = this.simulation;
     this.#realCalls = new RealCalls(simulation);
-    this.clocks = new ReplicaClocks(options.setsDatesBack);
+    this.clocks = new ReplicaClocks();
     this.#machines = new ReplicaMachines(
       subject,
       simulation,

@@ -2,7 +2,6 @@ import { types } from 'node:util';
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import { copyPlain } from '../../../src/common/plain-copy.ts';
 import { hooks, type RestoreMeta } from '../../../src/node/base/state-machine.ts';
-import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import type { Activation, Stamp } from '../../../src/storage/library-format.ts';
@@ -13,22 +12,18 @@ import { randomFraction } from '../../sandbox/randomness.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { resolveCall, SKIPPED } from '../calls/drawn-call.ts';
 import type { Outcome } from '../cluster/calls.ts';
-import { type CommittedCall, timeAfter } from '../committed.ts';
 import { type DirectoryImage, emptyImage } from '../disk/directory-image.ts';
 import { FaultFound, fail } from '../fault.ts';
-import { type LateTimer, laterOf } from '../timers/late-timer.ts';
-import { datesOf, delaysOf } from '../timers/pending-timers.ts';
-import { stepsBetweenTimers } from '../timers/timer-stops.ts';
+import type { LateTimer } from '../timers/late-timer.ts';
 import type { CreatedMachine } from './created-machine.ts';
-import { type OnDate, watchedStamp } from './handler-date.ts';
+import type { OnDate } from './handler-date.ts';
+import { InstanceTime, NEW_YEAR_2026, type TimeCheckpoint } from './instance-time.ts';
 import { printBriefly } from './print.ts';
 import { QueryDriver } from './query-driver.ts';
 import { settled } from './settle.ts';
 import { beginSnapshot, piecesOf } from './snapshot-chunks.ts';
-import { StampDriver, standaloneStamp } from './stamp-driver.ts';
 import { StoreDriver, type Stored } from './store-driver.ts';
 import type { Code, Subject } from './subject.ts';
-import { type Tables, TimedDriver } from './timed-driver.ts';
 import { internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 import { InstanceUses } from './uses.ts';
 
@@ -38,10 +33,7 @@ export interface Checkpoint {
   readonly count: number;
   readonly index: number;
   readonly version: number;
-  readonly tables: Tables;
-  readonly isStamped: boolean;
-  /** The number of indexes that the stops at timers have used. */
-  readonly stops: number;
+  readonly time: TimeCheckpoint;
 }
 
 /** The starting version of an instance that has applied no entry, not even an activation. */
@@ -75,30 +67,20 @@ export class Instance {
   defersCommits = false;
   /** Whether the instance also applies the writes of the other code. */
   sharesLog = false;
-  /** Returns the date of the leader that runs handlers on this state, if they replicate writes. */
-  leaderDateMs: (() => number) | null = null;
-  /** See `DatedMachine`. */
-  lateTimer: LateTimer | null = null;
-  /** Whether the current step of time has passed the deadline of a timer. */
-  isStepLate = false;
-  /** The number of further time records that the stops at timers have needed. */
-  #stops = 0;
-  /** The circumstances that the last command had in a cluster. */
-  #repeated: CommittedCall | undefined;
-  readonly #onDate: OnDate;
+  /** Whether the errors of a hand-written state machine's queries count. They do not in a state that no caller could query. */
+  judgesQueries = false;
+  readonly time: InstanceTime;
   #version: number;
   readonly #created: CreatedMachine;
   readonly #store: StoreDriver | null;
   readonly #subject: Subject;
   readonly #environment: Environment;
-  readonly #timed: TimedDriver;
   #index: number;
   /** The version of the log, which can be lower than that of a new state. */
   #activeVersion = 1;
   /** The last entry, if it has not been committed. */
   #uncommitted: Position | null = null;
   readonly #startsWithStamps: boolean;
-  readonly stamps: StampDriver;
   readonly uses: InstanceUses;
   /**
    * The timers that the state machine's `apply` has set. They are captured instead of scheduled, so that the
@@ -134,11 +116,6 @@ export class Instance {
         this.uses.phase !== 'setup' && this.#store === null ? (timer) => this.timers.push(timer) : null,
     };
     this.#subject = subject;
-    this.stamps = new StampDriver((index) => this.#stampAt(index), { isLazy: subject.isDefined });
-    this.#onDate = (dateMs) => {
-      subject.onSimulatedDate();
-      start.onDate?.(dateMs);
-    };
     this.code = start.code ?? 'new';
     this.#created = subject.make(this.#environment, this.code, start.image ?? emptyImage);
     this.machine = this.#created.machine;
@@ -146,13 +123,15 @@ export class Instance {
     const persistence = this.machine[hooks]?.persistence;
     this.#store = persistence === undefined ? null : new StoreDriver(persistence, this.#environment);
     this.#index = subject.startIndex;
-    this.#timed = new TimedDriver(this.machine, !subject.hasModel, ({ index, term }) => ({
-      index: this.#shownIndex(index),
-      term,
-      ...this.#versionMeta[0],
-      ...this.#withWatchedStamp(this.#nextStamp(index)),
-    }));
-    this.#timed.onTimer = start.onTimer;
+    this.time = new InstanceTime(subject, this.machine, {
+      isPersistent: persistence !== undefined,
+      versionMeta: () => this.#versionMeta[0],
+      onDate: start.onDate,
+      onTimer: (name) => {
+        start.onTimer?.(name);
+        subject.previousTables?.keep(this.machine);
+      },
+    });
     const { min, max } = versionsOf(this.machine);
     this.#version = min;
     this.ready = this.#open(start.version ?? max, start.image !== undefined);
@@ -161,34 +140,13 @@ export class Instance {
     this.ready.catch(() => {});
   }
 
-  /** Each stop has its own index, as it would in a log. A persistent state machine may compare the index with its position. */
-  #shownIndex(index: number): number {
-    return this.#store === null ? (this.#repeated?.index ?? index) + this.#stops : index;
-  }
-
-  /** With stops, a definition's date follows the time of its timers. Otherwise they would be days early or late by that date. */
-  #stampAt(index: number): Stamp {
-    const stamp = standaloneStamp(index);
-    if (!(this.#subject.isDefined && this.#subject.stopsAtTimers)) return stamp;
-    return { ...stamp, time: NEW_YEAR_2026 + this.timedTables.timers.timeMs + index };
-  }
-
-  #nextStamp(index: number): Stamp | undefined {
-    const { stamp } = this.stamps.next(index);
-    const seed = this.#repeated?.stamp?.seed;
-    return stamp === undefined || seed === undefined ? stamp : { time: stamp.time, seed };
-  }
-
-  #withWatchedStamp(stamp: Stamp | undefined): { readonly stamp?: Stamp } {
-    if (stamp === undefined) return {};
-    return { stamp: this.#subject.isDefined ? watchedStamp(stamp, this.#onDate) : stamp };
-  }
-
-  /** See `DatedMachine`. In a changeover, the rows can hold the dates of both clocks. */
+  /** See `DatedMachine`. */
   get dateMs(): number | null {
-    const leaderMs = this.leaderDateMs?.() ?? null;
-    if (!this.#subject.hasSimulatedDates) return leaderMs;
-    return Math.max(this.#stampAt(this.#index).time, leaderMs ?? 0);
+    return this.time.dateMs;
+  }
+
+  get lateTimer(): LateTimer | null {
+    return this.time.lateTimer;
   }
 
   async #open(version: number, isRestart: boolean): Promise<void> {
@@ -227,24 +185,6 @@ export class Instance {
     return this.#created.directory;
   }
 
-  /** The pending timers and the latest events, as text. */
-  get timedState(): ReadonlyMap<string, string> {
-    return this.#timed.describe();
-  }
-
-  get timedTables(): TimedDriver['tables'] {
-    return this.#timed.tables;
-  }
-
-  get refusedTimers(): readonly TimerRefused[] {
-    return this.#timed.refused;
-  }
-
-  /** Refuses these timers without calling the state machine. */
-  skipTimers(timers: readonly TimerRefused[]): void {
-    this.#timed.skipped = timers;
-  }
-
   get #position(): Position {
     return { index: this.#index, term: 1 };
   }
@@ -255,19 +195,16 @@ export class Instance {
       count: index - this.#subject.startIndex,
       index,
       version: this.#version,
-      tables: this.#timed.freeze(),
-      isStamped: this.stamps.isActive,
-      stops: this.#stops,
+      time: this.time.checkpoint(),
     };
   }
 
-  resume({ index, version, tables, isStamped, stops }: Checkpoint): void {
-    this.#stops = stops;
-    this.stamps.resume(isStamped);
+  resume({ index, version, time }: Checkpoint): void {
     this.#activeVersion = version;
     this.#index = index;
     this.#version = version;
-    this.#timed.load(tables);
+    this.time.resume(time);
+    this.#subject.previousTables?.forget(this.machine);
   }
 
   async commit(position = this.#position): Promise<void> {
@@ -306,20 +243,20 @@ export class Instance {
   /** Applies an activation from a real log. */
   async activate({ stateMachine, stamped, stamp, manifest }: Activation, position: Position): Promise<void> {
     await this.ready;
-    this.stamps.isActive ||= stamped === true;
-    if (stamp !== undefined) this.stamps.follow(stamp);
+    this.time.stamps.isActive ||= stamped === true;
+    if (stamp !== undefined) this.time.stamps.follow(stamp);
     await this.#migrate(
       Math.max(stateMachine, this.#activeVersion),
       position,
-      stamp ?? this.stamps.next(position.index).stamp,
+      stamp ?? this.time.stamps.next(position.index).stamp,
       manifest,
     );
   }
 
   async #activateStandalone(version: number): Promise<void> {
     const stamp = this.#stampFor(version);
-    if (version <= this.#activeVersion && this.stamps.isActive) return;
-    this.stamps.isActive = stamp !== undefined;
+    if (version <= this.#activeVersion && this.time.stamps.isActive) return;
+    this.time.stamps.isActive = stamp !== undefined;
     const { replayedManifest, versions } = this.#subject;
     const replayed = version === versions.before ? replayedManifest : null;
     await this.#migrate(
@@ -336,7 +273,7 @@ export class Instance {
     const isWanted = this.#startsWithStamps
       ? mode !== 'off'
       : mode === 'required' && version > this.#subject.versions.before;
-    return isWanted || this.stamps.isActive ? this.#stampAt(this.#index) : undefined;
+    return isWanted || this.time.stamps.isActive ? this.time.stampAt(this.#index) : undefined;
   }
 
   /** Calls `tryMigrate` as a leader does, and returns what it threw as text, or null if it succeeded. */
@@ -379,13 +316,14 @@ export class Instance {
         from: this.#version,
         to: this.#version + 1,
         ...position,
-        ...this.#withWatchedStamp(stamp),
+        ...this.time.stampMeta(stamp),
       };
       await this.#migrationStep(`migrate() from version ${migration.from} to ${migration.to}`, () =>
         given?.migrate?.(migration),
       );
     }
     storeManifest?.();
+    this.#subject.previousTables?.forget(this.machine);
     await this.commit(position);
   }
 
@@ -431,7 +369,7 @@ export class Instance {
    * commands keep their original indexes.
    */
   skip(): void {
-    this.#timed.startIfUsed(this.#version);
+    this.time.timed.startIfUsed(this.#version);
     this.#index += 1;
   }
 
@@ -444,54 +382,25 @@ export class Instance {
    */
   async apply(bytes: Uint8Array, position?: Position): Promise<Outcome> {
     await this.ready;
-    if (position === undefined) this.#timed.startIfUsed(this.#version);
+    if (position === undefined) this.time.timed.startIfUsed(this.#version);
     const meta = position ?? { index: this.#index + 1, term: 1 };
     this.#index = meta.index;
     if (this.#store !== null && this.#uncommitted !== null) await this.#store.stage(this.#uncommitted);
     this.#uncommitted = meta;
-    const { codec, committed, startIndex } = this.#subject;
-    const count = meta.index - startIndex;
-    this.#repeated = position === undefined ? committed?.calls[count - 1] : undefined;
-    if (this.#repeated !== undefined) this.#stops = 0;
+    const { codec, committed, startIndex, previousTables } = this.#subject;
+    this.time.beginCommand(position === undefined ? meta.index - startIndex : null);
+    previousTables?.keep(this.machine);
     const outcome = await this.#applyCommand(codec.decode(Buffer.from(bytes)), meta);
-    const record =
-      position === undefined && (outcome.kind === 'result' || committed !== null)
-        ? this.#timed.recordAfter(meta.index, committed ? timeAfter(committed, count) : undefined)
-        : null;
-    if (record !== null) await this.#passTime(meta, record);
+    if (position === undefined && (outcome.kind === 'result' || committed !== null))
+      for (const record of this.time.pauseAfter(bytes, meta.index)) await this.#advance(meta, record);
     if (this.#store !== null && !this.defersCommits) await this.commit(meta);
     return outcome;
-  }
-
-  async #passTime(position: Position, { elapsedMs, settings }: TimeRecord): Promise<void> {
-    let isFirst = true;
-    for (const stepMs of this.stepsOf(elapsedMs)) {
-      if (!isFirst) this.#stops += 1;
-      isFirst = false;
-      await this.#advance(position, { elapsedMs: stepMs, settings });
-    }
-  }
-
-  /** Divides a time of a standalone run into the steps of its time records. */
-  stepsOf(elapsedMs: number, wallMs?: () => number): Iterable<number> {
-    if (!this.#subject.stopsAtTimers) return [elapsedMs];
-    return stepsBetweenTimers(elapsedMs, {
-      deadlinesWithin: (withinMs) => {
-        this.isStepLate = false;
-        const dates = wallMs === undefined ? [] : datesOf(this.machine, wallMs(), withinMs);
-        return [...delaysOf(this.timedTables.timers, withinMs), ...dates];
-      },
-      onLate: (timer) => {
-        this.isStepLate = true;
-        this.lateTimer = laterOf(this.lateTimer, timer);
-      },
-    });
   }
 
   async #applyCommand(command: unknown, position: Position): Promise<Outcome> {
     this.uses.phase = 'apply';
     try {
-      const outcome = withEnvironment(this.#environment, () => this.#timed.apply(command, position));
+      const outcome = withEnvironment(this.#environment, () => this.time.timed.apply(command, position));
       // Printing a command costs more than applying it, and only a call that waits needs its name.
       const value = isPromiseLike(outcome)
         ? await this.#call(`apply(${printBriefly(command)})`, () => outcome)
@@ -502,7 +411,7 @@ export class Instance {
       if (refusal === null) throw error;
       return { kind: 'refusal', text: this.#subject.textOf(refusal), value: copyPlain(refusal.details) };
     } finally {
-      if (this.#repeated !== undefined) this.#repeated = { ...this.#repeated, stamp: undefined };
+      this.time.endCommand();
       this.uses.phase = 'setup';
     }
   }
@@ -521,7 +430,7 @@ export class Instance {
   async #advance(position: Position, record: TimeRecord): Promise<void> {
     this.uses.phase = 'apply';
     try {
-      await this.#call('timers.fire() or clusterChanged()', () => this.#timed.applyRecord(position, record));
+      await this.#call('timers.fire() or clusterChanged()', () => this.time.applyRecord(position, record));
     } finally {
       this.uses.phase = 'setup';
     }
@@ -548,14 +457,14 @@ export class Instance {
     const logsWrites = internalsOf(this.machine)?.evaluation?.isActive() === true;
     return resolveCall(drawn, {
       machine: this.machine,
-      dateMs: (logsWrites ? this.leaderDateMs?.() : undefined) ?? this.#stampAt(this.#index + 1).time,
+      dateMs: (logsWrites ? this.time.leaderDateMs?.() : undefined) ?? this.time.stampMs,
       onDateRead: logsWrites ? () => {} : onSimulatedDate,
       mayHaveOldRows: !this.isLatest || this.sharesLog,
       hasOldCallers: !(this.isLatest && outlivesOldCallers),
     });
   }
 
-  /** @throws FaultFound if the query throws an error that cannot be intended. */
+  /** @throws FaultFound if the query throws an error that is no refusal. */
   async query(drawn: unknown): Promise<Outcome> {
     await this.ready;
     const query = this.#subject.isDefined ? await this.resolve(drawn) : drawn;
@@ -574,6 +483,7 @@ export class Instance {
   }
 
   #judge(query: unknown, outcome: Outcome): void {
+    if (!this.#subject.isDefined && !this.judgesQueries) return;
     const fault = this.#subject.queryErrors?.judge(query, outcome, this);
     if (fault) throw new FaultFound(fault);
   }
@@ -583,16 +493,16 @@ export class Instance {
    */
   snapshot(): () => Promise<Buffer> {
     const read = beginSnapshot(this.machine, this.#environment);
-    const checkpoint = this.checkpoint();
+    const time = this.time.checkpoint();
     return async () => {
       const content = await (this.#store === null ? read() : settled(read(), 'snapshot()', true));
-      checkpointsOfSnapshots.set(content, checkpoint);
+      timesOfSnapshots.set(content, time);
       return content;
     };
   }
 
   /**
-   * Passes a snapshot's content to the state machine's `restore`.
+   * Passes the content that `snapshot` has returned to the state machine's `restore`.
    *
    * @param count - The number of commands that the snapshot reflects.
    * @param version - The version of the snapshot. As on a replica, `migrate` does not run.
@@ -600,19 +510,8 @@ export class Instance {
   async restore(content: Uint8Array, count: number, onError = failRestore, version?: number): Promise<void> {
     await this.ready;
     const index = this.#subject.startIndex + count;
-    const {
-      tables = [],
-      isStamped = this.stamps.isActive,
-      stops = 0,
-    } = checkpointsOfSnapshots.get(content) ?? {};
-    this.resume({
-      count,
-      index,
-      version: version ?? this.#version,
-      tables,
-      isStamped,
-      stops,
-    });
+    const time = timesOfSnapshots.get(content) as TimeCheckpoint;
+    this.resume({ count, index, version: version ?? this.#version, time });
     let isRead = false;
     const pieces = piecesOf(content, this.#store !== null, () => {
       isRead = true;
@@ -651,11 +550,10 @@ export class Instance {
 }
 
 /** The timers, events and stamps that belong to the content of a snapshot. */
-const checkpointsOfSnapshots = new WeakMap<Uint8Array, Checkpoint>();
+const timesOfSnapshots = new WeakMap<Uint8Array, TimeCheckpoint>();
 
 function failRestore(error: string): never {
   fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${error}`);
 }
 
-export const NEW_YEAR_2026 = 1_767_225_600_000;
 const YEARS_MS = 100_000_000_000;

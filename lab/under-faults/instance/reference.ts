@@ -53,7 +53,7 @@ export async function findQueryDifference(
     if (!(await isReplicaSpecific(subject, query))) return what;
   }
   if (subject.isPersistent && (await haveDifferentDigests(one, other))) return 'digest()';
-  return firstChangedKey(one.timedState, other.timedState);
+  return firstChangedKey(one.time.timed.describe(), other.time.timed.describe());
 }
 
 /** Returns false if either instance has no `digest()` hook. */

@@ -2,17 +2,15 @@ import { deriveStamp, StampTable } from '../../../src/node/state/time/stamp-tabl
 import { runAtOnce } from '../../../src/platform/steps.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';
 
-const FIRST_TIME = Date.UTC(2026, 0, 1);
-/** Every instance needs the same first stamps, and each costs a SHA-256. */
-const KEPT_STAMPS = 500;
-const keptStamps = new Map<number, Stamp>();
+/** Every instance needs the same first seeds, and each costs a SHA-256. */
+const KEPT_SEEDS = 500;
+const keptSeeds = new Map<number, string>();
 
-/** Returns the stamp of an entry in a standalone run. The gaps between entries grow from seconds to hours. */
-export function standaloneStamp(index: number): Stamp {
-  const stamp =
-    keptStamps.get(index) ?? deriveStamp({ time: FIRST_TIME + 1001 * index ** 3, seed: '' }, String(index));
-  if (index < KEPT_STAMPS) keptStamps.set(index, stamp);
-  return { ...stamp };
+/** Returns the seed of an entry's stamp in a standalone run. */
+export function standaloneSeed(index: number): string {
+  const seed = keptSeeds.get(index) ?? deriveStamp({ time: 0, seed: '' }, String(index)).seed;
+  if (index < KEPT_SEEDS) keptSeeds.set(index, seed);
+  return seed;
 }
 
 /** Gives an instance without a cluster the stamps that it would get on a replica. */

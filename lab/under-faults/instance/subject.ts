@@ -14,12 +14,15 @@ import { type Outcome, textOf } from '../cluster/calls.ts';
 import type { Committed } from '../committed.ts';
 import { Directories } from '../disk/directories.ts';
 import type { DirectoryImage } from '../disk/directory-image.ts';
+import { FaultFound } from '../fault.ts';
+import { gapAdvice } from '../gaps.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';
 import { describeLateTimer } from '../timers/late-timer.ts';
 import type { Coverage } from '../warnings.ts';
 import { CreatedMachine } from './created-machine.ts';
 import { ExternalState } from './external-state.ts';
 import { atDate, type DatedMachine, describeInvariantDate } from './handler-date.ts';
+import { PreviousTables } from './previous-tables.ts';
 import { print, printedAsCall } from './print.ts';
 import { settled } from './settle.ts';
 import { hasTimers, internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
@@ -50,8 +53,12 @@ export class Subject {
   readonly hasPrevious: boolean;
   readonly hasModel: boolean;
   readonly uses: UseLog;
-  /** The warnings about handlers that any instance of a definition has run. */
-  readonly slips = new Set<string>();
+  /** The option `gaps`. */
+  readonly gaps: readonly string[];
+  /** Null without an invariant. */
+  readonly previousTables: PreviousTables | null;
+  /** The likely mistakes of a definition's handlers in the current case, by the name of their timer or table. */
+  readonly #slips = new Map<string, string>();
   readonly coverage: Coverage = {
     accepted: 0,
     refused: 0,
@@ -107,7 +114,9 @@ export class Subject {
 
   constructor(options: UnderFaultsOptions<AnyStateMachine>) {
     this.#options = options;
-    this.uses = new UseLog(options.failOnNondeterminism === true);
+    this.gaps = options.gaps ?? [];
+    this.uses = new UseLog(this.gaps);
+    this.previousTables = options.invariant === undefined ? null : new PreviousTables();
     this.hasPrevious = options.previous !== undefined;
     this.hasModel = options.model !== undefined;
     const { codec } = options;
@@ -131,7 +140,7 @@ export class Subject {
     const created = new CreatedMachine(machine as UntypedStateMachine, directory, environment);
     if (directory !== null) this.#unreleased.add(created);
     if (created.isPersistent) this.startIndex = 1;
-    this.#watchForSlips(created.machine);
+    this.#watchForSlips(created.machine, code);
     if (code === 'new') [this.isPersistent, this.hasFiles] = [created.isPersistent, directory !== null];
     if (code === 'new') this.isDefined = internalsOf(created.machine) !== undefined;
     const problems = validateVersioning({ stateMachine: machine });
@@ -146,11 +155,30 @@ export class Subject {
     throw new InvalidOptions(problems.map((problem) => problem.replace(/^stateMachine/, option)));
   }
 
-  #watchForSlips(machine: UntypedStateMachine): void {
+  #watchForSlips(machine: UntypedStateMachine, code: Code): void {
     const internals = internalsOf(machine);
     if (internals === undefined) return;
-    internals.slips.reportTo((warning) => this.slips.add(warning));
+    // The deploy may be the fix for a slip of the previous code.
+    internals.slips.reportTo((warning, name) => {
+      if (code === 'new' && !this.gaps.includes(name)) this.#slips.set(name, warning);
+    });
     internals.database.watchesEveryMigration = true;
+  }
+
+  /** Shrinking needs each test case to fail only for its own uses and slips. */
+  beginCase(): void {
+    this.uses.clear();
+    this.#slips.clear();
+  }
+
+  /** @throws FaultFound if the case has used something that can differ between servers, or has made a slip. */
+  endCase(): void {
+    this.uses.check();
+    if (this.#slips.size === 0) return;
+    throw new FaultFound({
+      kind: 'mistake',
+      message: `${[...this.#slips.values()].join('. ')}. ${gapAdvice([...this.#slips.keys()])}`,
+    });
   }
 
   async release(created: CreatedMachine): Promise<void> {
@@ -356,7 +384,10 @@ export class Subject {
     const onError = (error: unknown): string =>
       `the invariant is broken: ${error instanceof Error ? error.message : String(error)}${circumstances()}`;
     try {
-      const invariant = (): unknown => this.#options.invariant?.(state.machine as AnyStateMachine);
+      const { machine } = state;
+      const given = this.#options.invariant as (...parameters: unknown[]) => unknown;
+      const invariant = (): unknown =>
+        this.isDefined ? given(machine, this.previousTables?.of(machine)) : given(machine);
       const answer = atDate(state.dateMs, invariant, onRead);
       return isPromiseLike(answer) ? Promise.resolve(answer).then(verdict, onError) : verdict(answer);
     } catch (error) {

@@ -18,17 +18,6 @@ import { everyHook } from '../../world/simulated/every-hook.ts';
 import { fail } from '../fault.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 
-/**
- * The time that passes after each command of a standalone run, in rotation. Timers of any length then both
- * survive some commands and fire. The number of steps is prime, so that they do not line up with a pattern of commands.
- */
-export const STEPS_MS = [0, 20, 0, 2_000, 0, 0, 200_000, 20, 0, 2_000, 3_000_000_000];
-
-/** Returns the time that passes after a command. `untilMs` replaces the rotation. */
-export function pauseAfter(count: number, timeMs: number, untilMs: number | undefined): number {
-  return untilMs === undefined ? (STEPS_MS[count % STEPS_MS.length] ?? 0) : Math.max(0, untilMs - timeMs);
-}
-
 /** Every so many commands of a standalone run, the cluster is restored from a backup. */
 const CLUSTER_CHANGES_EVERY = 7;
 
@@ -126,12 +115,11 @@ export class TimedDriver {
   /**
    * Returns the time record that follows the command at `index` in a standalone run, if any.
    *
-   * @param untilMs - The time of the next command, if the run repeats a cluster's commands.
+   * @param mayChangeCluster - False if the run repeats a cluster's commands.
    */
-  recordAfter(index: number, untilMs?: number): TimeRecord | null {
-    const elapsedMs = pauseAfter(index, this.#state.timers.timeMs, untilMs);
+  recordAfter(index: number, elapsedMs: number, mayChangeCluster: boolean): TimeRecord | null {
     if (!this.#isStarted) return null;
-    if (this.#changesCluster && untilMs === undefined && index % CLUSTER_CHANGES_EVERY === 3)
+    if (this.#changesCluster && mayChangeCluster && index % CLUSTER_CHANGES_EVERY === 3)
       return {
         elapsedMs,
         settings: { cluster: `restored at ${index}`, streams: this.#state.events.declared },

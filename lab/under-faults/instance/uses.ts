@@ -1,5 +1,6 @@
 import type { Use } from '../../sandbox/environment.ts';
 import { fail } from '../fault.ts';
+import { gapAdvice } from '../gaps.ts';
 
 export interface LocatedUse extends Omit<Use, 'locate'> {
   readonly where: string;
@@ -8,18 +9,17 @@ export interface LocatedUse extends Omit<Use, 'locate'> {
 /** `apply` includes the timer hooks. `setup` is all else but queries, such as construction and `restore`. */
 type Phase = 'apply' | 'migrate' | 'setup';
 
-/** Collects the distinct uses of a whole test. */
+/** Collects the distinct uses of one test case. Each fails that case even if it has changed no result, unless it is a declared gap. */
 export class UseLog {
   readonly #uses = new Map<string, LocatedUse>();
-  readonly #fails: boolean;
+  readonly #gaps: readonly string[];
 
-  /** @param fails - Whether a use fails its test case even if it changed no result. */
-  constructor(fails: boolean) {
-    this.#fails = fails;
+  constructor(gaps: readonly string[]) {
+    this.#gaps = gaps;
   }
 
   add(use: LocatedUse): void {
-    this.#uses.set(`${use.what} ${use.where}`, use);
+    if (!this.#gaps.includes(use.what)) this.#uses.set(`${use.what} ${use.where}`, use);
   }
 
   /** Returns a sentence for each use, other than `except`. */
@@ -33,16 +33,14 @@ export class UseLog {
     this.#uses.clear();
   }
 
-  /** Shrinking needs each test case to fail for its own uses only. */
-  beginCase(): void {
-    if (this.#fails) this.#uses.clear();
-  }
-
-  /** @throws FaultFound if uses are failures, and there was one. */
-  endCase(): void {
-    const [first] = this.#uses.values();
-    if (!this.#fails || first === undefined) return;
-    fail(first.source === 'time or chance' ? 'time-or-chance' : 'not-repeatable', this.describe().join('; '));
+  /** @throws FaultFound if there was a use. */
+  check(): void {
+    const uses = [...this.#uses.values()];
+    if (uses.length === 0) return;
+    fail(
+      uses[0]?.source === 'time or chance' ? 'time-or-chance' : 'not-repeatable',
+      `${this.describe().join('; ')}. Such a value can differ between servers, so put it into the command. ${gapAdvice(uses.map(({ what }) => what))}`,
+    );
   }
 }
 

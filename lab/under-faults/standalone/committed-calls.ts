@@ -1,44 +1,37 @@
-// Tests whether a cluster's failure needs the cluster. An ordinary case without one often cannot repeat it, because a month
-// passes between its commands, and its handlers draw other ids. So the committed commands keep their times and random values.
+// Tests whether a cluster's failure needs the cluster. An ordinary case without one often cannot repeat it, because other times
+// pass between its commands, and its handlers draw other ids. So the committed commands keep their times and random values.
+
+import type { Budget } from '../budget.ts';
 import { asResolved } from '../calls/drawn-call.ts';
 import type { ClusterOutcome } from '../cluster/cluster-trial.ts';
+import type { Arbitraries } from '../draws.ts';
 import type { Fault } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
-import { faultOf, type StandaloneFailure, trim, withoutCommands } from './search-standalone.ts';
+import { faultOf } from './run-trial.ts';
+import { repeatShrunk, type StandaloneFailure, shrink } from './shrink.ts';
 import type { Trial } from './trial.ts';
 
 type Found = Pick<StandaloneFailure, 'fault' | 'trial'>;
 
 /** Returns the smallest subset of a failed cluster's commands that fails without it, or null if all of them pass. */
 export async function shrinkCommitted(
-  subject: Subject,
+  search: Arbitraries,
   outcome: ClusterOutcome,
-  isTimeLeft: () => boolean,
+  budget: Budget,
 ): Promise<StandaloneFailure | null> {
-  const found = await repeatAll(subject, outcome);
-  if (found === null) return null;
-  const isSame = (fault: Fault): boolean => isLike(fault, outcome);
-  let smallest = { ...found, trimmed: 0n };
-  // A command can become unnecessary once an earlier one is gone, so the passes repeat.
-  for (let before = -1n; smallest.trimmed !== before; ) {
-    before = smallest.trimmed;
-    smallest = await trim(subject, found.trial, smallest, { isSame, isTimeLeft });
-  }
-  return { ...smallest, seed: outcome.trial.seed, path: '', shrinks: null };
+  const found = await repeatAll(search.subject, outcome);
+  return found && shrink(search, budget, found, (fault) => isLike(fault, outcome));
 }
 
 /** Runs the subset that an earlier `shrinkCommitted` has found. Returns null if it passes now. */
 export async function repeatCommitted(
-  subject: Subject,
+  search: Arbitraries,
   outcome: ClusterOutcome,
-  trimmed: bigint,
+  shrunk: bigint,
 ): Promise<StandaloneFailure | null> {
-  const found = await repeatAll(subject, outcome);
-  if (found === null) return null;
-  const trial = withoutCommands(found.trial, trimmed);
-  const fault = await faultOf(subject, trial);
-  if (fault === null || !isLike(fault, outcome)) return null;
-  return { fault, trial, trimmed, seed: outcome.trial.seed, path: '', shrinks: null };
+  const found = await repeatAll(search.subject, outcome);
+  const repeated = found && (await repeatShrunk(search, found.trial, shrunk));
+  return repeated !== null && isLike(repeated.fault, outcome) ? repeated : null;
 }
 
 /** The calls first keep their inputs. Ids that come from the clock differ without the cluster, so the inputs' functions then run again. */
@@ -50,7 +43,14 @@ async function repeatAll(subject: Subject, outcome: ClusterOutcome): Promise<Fou
       ? committed.calls.filter(({ version }) => version < after).length
       : Math.floor(commands.length / 2);
   for (const calls of subject.isDefined ? [commands.map(asResolved), commands] : [commands]) {
-    const trial: Trial = { commands: calls, snapshotAfter, queries, committed };
+    const trial: Trial = {
+      seed: outcome.trial.seed,
+      commands: calls,
+      pauses: [],
+      snapshotAfter,
+      queries,
+      committed,
+    };
     const fault = await faultOf(subject, trial);
     if (fault !== null && isLike(fault, outcome)) return { fault, trial };
   }

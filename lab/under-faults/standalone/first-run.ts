@@ -6,13 +6,14 @@ import { Instance } from '../instance/instance.ts';
 import { describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import { StepList } from '../step-list.ts';
+import type { Pause } from '../timers/pauses.ts';
 import { brokenInvariant } from '../written-rows.ts';
 import { encode } from './trial.ts';
 
 interface FirstRunOptions {
   /** Default: the latest. */
   readonly version?: number;
-  /** Whether the invariant is evaluated before each timer, to find the step that breaks it. Default: `seeksCulprit`. */
+  /** Whether the invariant is evaluated before each timer, to find the step that breaks it. Default: `seeksCulprit`, or true for a definition. */
   readonly findsCulprit?: boolean;
 }
 
@@ -37,14 +38,18 @@ export class FirstRun {
   #drawn = 0;
   /** The step since which the invariant is broken, if a timer has followed it. */
   #culprit: Culprit | null = null;
+  /** The failure of a definition's invariant before a timer. A comparison with the previous tables cannot show it later. */
+  #brokenBeforeTimer: string | null = null;
 
   constructor(
     subject: Subject,
-    { version = subject.versions.after, findsCulprit = subject.seeksCulprit }: FirstRunOptions = {},
+    {
+      version = subject.versions.after,
+      findsCulprit = subject.seeksCulprit || subject.isDefined,
+    }: FirstRunOptions = {},
   ) {
     const onTimer = (name: string): void => {
-      if (findsCulprit && !subject.isPersistent && this.instance.isLatest)
-        this.#culprit = subject.checkInvariant(this.instance) === null ? null : this.#blame();
+      if (findsCulprit && !subject.isPersistent && this.instance.isLatest) this.#checkBeforeTimer();
       this.steps.addTimer(name);
     };
     this.#subject = subject;
@@ -55,6 +60,21 @@ export class FirstRun {
       onTimer: AsyncResource.bind(onTimer),
       onDate: this.steps.noteDate,
     });
+    this.instance.judgesQueries = true;
+  }
+
+  /** An invariant that reads the date may be broken until the due timers have fired. */
+  #checkBeforeTimer(): void {
+    if (this.#brokenBeforeTimer !== null) return;
+    const subject = this.#subject;
+    const broken = subject.checkInvariant(this.instance);
+    this.#culprit = broken === null ? null : this.#blame();
+    if (subject.isDefined && !subject.hasInvariantReadDate) this.#brokenBeforeTimer = broken;
+  }
+
+  /** Call it after each command. @throws FaultFound if the invariant was broken before one of the timers that have followed. */
+  checkTimers(): void {
+    if (this.#brokenBeforeTimer !== null) this.failInvariant(this.#brokenBeforeTimer);
   }
 
   /**
@@ -77,14 +97,14 @@ export class FirstRun {
   }
 
   /** Returns the bytes that the caller must apply next, or null if the command is skipped. */
-  async next(drawn: unknown): Promise<Uint8Array | null> {
+  async next(drawn: unknown, pause: Pause): Promise<Uint8Array | null> {
     await this.instance.ready;
     const command = this.#subject.isDefined ? await this.instance.resolve(drawn) : drawn;
     this.#drawn += 1;
     if (command === SKIPPED) return null;
     this.#culprit = null;
     this.steps.addCommand(command);
-    const bytes = encode(this.#subject, command);
+    const bytes = encode(this.#subject, command, pause);
     this.#positions.push(this.#drawn - 1);
     this.commands.push(bytes);
     return bytes;

@@ -1,41 +1,43 @@
 import fc from 'fast-check';
 import { SKIPPED } from '../calls/drawn-call.ts';
+import { type Arbitraries, Draws } from '../draws.ts';
 import { describeDivergence, type Fault, FaultFound, fail } from '../fault.ts';
 import { Instance } from '../instance/instance.ts';
 import { createModelCheck, describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import { FirstRun } from './first-run.ts';
 import { relatedQueries } from './related-queries.ts';
-import type { StandaloneSearch } from './search-standalone.ts';
 import { lateSnapshotAdvice } from './snapshot-checks.ts';
 import { haveDifferentPrivateStates } from './snapshot-walk.ts';
 import { failNondeterministic } from './standalone-trial.ts';
-import type { Trial } from './trial.ts';
+import type { Trial, TrialStep } from './trial.ts';
 import { type View, Views } from './views.ts';
 
 /**
- * The number of commands before the snapshot, if there is time for them. It is a prime, because after a round
+ * The number of commands before the snapshot. It is a prime, because after a round
  * number a periodic cleanup has just run, and a restore that forgets its counter does no harm.
  */
 export const LARGE_STATE_COMMANDS = 4_999;
+/** That number for a state machine with files. */
+export const LARGE_STATE_COMMANDS_ON_DISK = 499;
 /** The commands after the snapshot, as a fraction of those before it. */
 const TAIL_SHARE = 0.05;
 /** That fraction if the restore has changed the private state. */
 const SUSPECT_TAIL_SHARE = 0.3;
 export const QUERIES = 20;
-/** Commands are drawn in batches, because a run may have time for only a few. */
-const BATCH = 100;
+/** Each stretch of this many commands leaves out other kinds of command, and the invariant is checked after it. */
+export const STRETCH = 250;
 /** The growth ends once the results add up to this much text. They may each show the whole state. */
 export const RESULT_CHARACTERS_MAX = 2_000_000;
 
 /**
  * Looks for bugs that need a large state, such as a full cache or a snapshot of several chunks. One instance
  * applies thousands of commands, another repeats them, and two that restore its snapshot continue beside it.
- * Reading a whole state is slow, so the states and the invariant are checked only at the restore and at the end.
+ * Reading a whole state is slow, so the states are compared only at the restore and at the end.
  */
 export class LargeStateRun {
   readonly #subject: Subject;
-  readonly #source: Generator<unknown, never>;
+  readonly #source: Generator<TrialStep, never>;
   readonly #queryArbitrary: fc.Arbitrary<unknown> | null;
   #queries: unknown[];
   readonly #run: FirstRun;
@@ -45,9 +47,10 @@ export class LargeStateRun {
   readonly #results: string[] = [];
   #snapshotAfter = 0;
 
-  constructor({ subject, commands, queries }: StandaloneSearch, seed: number) {
+  constructor(arbitraries: Arbitraries, seed: number) {
+    const { subject, queries } = arbitraries;
     this.#subject = subject;
-    this.#source = draw(commands, seed);
+    this.#source = draw(arbitraries, seed);
     this.#queries = queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed });
     this.#queryArbitrary = queries;
     this.#run = new FirstRun(subject, { findsCulprit: false });
@@ -57,7 +60,13 @@ export class LargeStateRun {
 
   /** The commands so far. With the same seed, `snapshotAfter` as the count repeats the run. */
   get trial(): Trial {
-    return { commands: this.#commands, snapshotAfter: this.#snapshotAfter, queries: this.#queries };
+    return {
+      seed: 0,
+      pauses: [],
+      commands: this.#commands,
+      snapshotAfter: this.#snapshotAfter,
+      queries: this.#queries,
+    };
   }
 
   /** Grows the state by `count` commands, or for as long as `mayGrow` allows, and returns the bug that it finds. */
@@ -74,11 +83,12 @@ export class LargeStateRun {
   }
 
   async #growAndCheck(count: number, mayGrow: () => boolean): Promise<void> {
-    this.#subject.uses.beginCase();
+    this.#subject.beginCase();
     let characters = 0;
     while (this.#snapshotAfter < count && characters < RESULT_CHARACTERS_MAX && mayGrow()) {
       this.#snapshotAfter += 1;
       characters += (await this.#applyNext())?.text.length ?? 0;
+      if (this.#snapshotAfter % STRETCH === 0) await this.#checkInvariant();
     }
     await this.#checkInvariant();
     const queries = await Promise.all(this.#queries.map((query) => this.#original.resolve(query)));
@@ -88,15 +98,18 @@ export class LargeStateRun {
     const view = await this.#views.of(this.#original);
     const replayed = await this.#checkReplay(view);
     if (this.#original.hasSnapshots) await this.#checkSnapshot(view, replayed);
-    this.#subject.uses.endCase();
+    this.#subject.endCase();
   }
 
   /** Returns null if the command is skipped. */
   async #applyNext(): Promise<{ readonly bytes: Uint8Array; readonly text: string } | null> {
-    this.#commands.push(this.#source.next().value);
-    const bytes = await this.#run.next(this.#commands.at(-1));
+    const [command, pause] = this.#source.next().value;
+    this.#commands.push(command);
+    const bytes = await this.#run.next(command, pause);
     if (bytes === null) return null;
-    const { text } = await this.#original.apply(bytes).catch((error: unknown) => this.#run.failThrown(error));
+    const outcome = await this.#original.apply(bytes).catch((error: unknown) => this.#run.failThrown(error));
+    const { text } = outcome;
+    this.#subject.count(bytes, outcome);
     this.#checkAgainstModel(bytes, text);
     this.#results.push(text);
     return { bytes, text };
@@ -189,17 +202,22 @@ export class LargeStateRun {
 }
 
 /** Returns the values that a run of `count` commands draws, up to the end of its shortest tail. */
-export function largeTrial({ commands, queries }: StandaloneSearch, seed: number, count: number): Trial {
-  const source = draw(commands, seed);
+export function largeTrial(arbitraries: Arbitraries, seed: number, count: number): Trial {
+  const { queries } = arbitraries;
+  const source = draw(arbitraries, seed);
   return {
-    commands: Array.from({ length: Math.ceil(count * (1 + TAIL_SHARE)) }, () => source.next().value),
+    seed,
+    commands: Array.from({ length: Math.ceil(count * (1 + TAIL_SHARE)) }, () => source.next().value[0]),
+    pauses: [],
     snapshotAfter: count,
     queries: queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed }),
   };
 }
 
-/** Without its bias toward small and extreme values, fast-check draws more distinct keys. */
-export function* draw(commands: fc.Arbitrary<unknown>, seed: number): Generator<unknown, never> {
-  for (let batch = 0; ; batch += 1)
-    yield* fc.sample(commands, { numRuns: BATCH, seed: seed + batch, unbiased: true });
+/** Yields the commands of a large state, with their pauses. */
+export function* draw(arbitraries: Arbitraries, seed: number): Generator<TrialStep, never> {
+  for (let stretch = 0; ; stretch += 1) {
+    const draws = new Draws(arbitraries, seed, `stretch ${stretch}`, { isUnbiased: true });
+    for (let count = 0; count < STRETCH; count += 1) yield [draws.command().value, draws.pause()];
+  }
 }

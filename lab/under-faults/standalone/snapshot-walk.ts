@@ -1,14 +1,14 @@
 import { inspect } from 'node:util';
 import fc from 'fast-check';
+import type { Arbitraries } from '../draws.ts';
 import { FaultFound } from '../fault.ts';
 import { closureVariables, privateFields } from '../instance/hidden-state.ts';
 import { Instance } from '../instance/instance.ts';
 import { findQueryDifference, haveDifferentDigests } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
-import type { StandaloneSearch } from './search-standalone.ts';
-import { encode, type Trial } from './trial.ts';
+import { longTrial } from './draw-trials.ts';
+import { encode, stepsOf, type Trial, type TrialStep } from './trial.ts';
 
-const COMMANDS = 120;
 /** The walk restores a snapshot after every so many commands, unless it is following a suspect. */
 const RESTORE_EVERY = 10;
 /** A suspect is followed for this many commands, each with `QUERIES_PER_COMMAND` new queries. */
@@ -29,17 +29,20 @@ const QUERIES_PER_COMMAND = 5;
 export class SnapshotWalk {
   /** Whether the private state has differed after a restore, which makes further walks worthwhile. */
   hasMetSuspect = false;
-  readonly #search: StandaloneSearch;
+  readonly #search: Arbitraries;
   readonly #subject: Subject;
   readonly #seed: number;
   readonly #original: Instance;
-  readonly #commands: unknown[] = [];
+  readonly #drawn: Trial;
+  /** The number of commands so far. */
+  #count = 0;
   #suspect: { readonly instance: Instance; readonly restoredAfter: number } | null = null;
 
-  constructor(search: StandaloneSearch, seed: number) {
+  constructor(search: Arbitraries, seed: number) {
     this.#search = search;
     this.#subject = search.subject;
     this.#seed = seed;
+    this.#drawn = longTrial(search, seed);
     this.#original = new Instance(search.subject, 1);
   }
 
@@ -47,10 +50,10 @@ export class SnapshotWalk {
   async findLead(hasTime: () => boolean): Promise<Trial | null> {
     await this.#original.ready;
     if (!this.#original.hasSnapshots) return null;
-    for (const command of fc.sample(this.#search.commands, { numRuns: COMMANDS, seed: this.#seed })) {
+    for (const [position, step] of stepsOf(this.#drawn).entries()) {
       if (!hasTime()) break;
-      const position = this.#commands.push(command) - 1;
-      const lead = await this.#step(command, position).catch((error: unknown) => {
+      this.#count += 1;
+      const lead = await this.#step(step, position).catch((error: unknown) => {
         if (error instanceof FaultFound) return this.#trial(position);
         throw error;
       });
@@ -59,8 +62,8 @@ export class SnapshotWalk {
     return null;
   }
 
-  async #step(command: unknown, position: number): Promise<Trial | null> {
-    const bytes = encode(this.#subject, command);
+  async #step(step: TrialStep, position: number): Promise<Trial | null> {
+    const bytes = encode(this.#subject, ...step);
     const content = await this.#original.snapshot()();
     if (position % RESTORE_EVERY === 0) await this.#chooseSuspect(content, position);
     const readLate = this.#original.snapshot();
@@ -91,9 +94,11 @@ export class SnapshotWalk {
 
   #trial(snapshotAfter: number): Trial {
     const { queries } = this.#search;
-    const sample = { numRuns: QUERIES_PER_COMMAND, seed: this.#seed + this.#commands.length };
+    const sample = { numRuns: QUERIES_PER_COMMAND, seed: this.#seed + this.#count };
     return {
-      commands: this.#commands,
+      seed: this.#seed,
+      commands: this.#drawn.commands.slice(0, this.#count),
+      pauses: this.#drawn.pauses.slice(0, this.#count),
       snapshotAfter,
       queries: queries === null ? [] : fc.sample(queries, sample),
     };

@@ -15,10 +15,11 @@ import {
 import type { Subject } from '../instance/subject.ts';
 import { CrashTrial, checkStartsEmpty } from './crash-checks.ts';
 import { FirstRun } from './first-run.ts';
+import { checkQueries } from './query-checks.ts';
 import { checkActivation, checkBeforeActivation } from './replayed-deploy.ts';
 import { scramble } from './scramble.ts';
 import { SnapshotTrial } from './snapshot-checks.ts';
-import type { Trial } from './trial.ts';
+import { stepsOf, type Trial, type TrialStep } from './trial.ts';
 import { UpgradeTrial } from './upgrade-checks.ts';
 
 /**
@@ -31,19 +32,19 @@ import { UpgradeTrial } from './upgrade-checks.ts';
  *   symptoms.
  */
 export async function runStandaloneTrial(subject: Subject, trial: Trial): Promise<void> {
-  const { commands, snapshotAfter, queries } = trial;
+  const { snapshotAfter, queries } = trial;
   const { isDefined, hasPrevious, versions } = subject;
-  subject.uses.beginCase();
+  subject.beginCase();
   const run = new FirstRun(subject);
   await run.steps.explain(async () => {
-    const reference = await runReference(subject, run, commands);
+    const reference = await runReference(subject, run, stepsOf(trial));
     await checkLatestVersion(subject, reference, run.countAmong(snapshotAfter), queries);
   });
   if (!isDefined) await new UpgradeTrial(subject, run.commands, snapshotAfter, queries).run();
   if (isDefined && hasPrevious)
     await checkBeforeActivation(subject, trial, (upgrade) => upgrade.compareCodes());
   if (isDefined && versions.before < versions.after) await checkActivation(subject, trial);
-  subject.uses.endCase();
+  subject.endCase();
 }
 
 async function checkLatestVersion(
@@ -56,7 +57,7 @@ async function checkLatestVersion(
   checkResultsAreStable('apply()', reference.outcomes);
   await checkNoSideEffects(subject, reference);
   await checkDeterminism(subject, reference);
-  if (queries.length > 0) await checkQueries(subject, reference, queries);
+  if (queries.length > 0) checkResultsAreStable('query()', await checkQueries(subject, reference, queries));
   await checkRefusalsAreAtomic(subject, reference, queries);
   await checkQueryDeterminism(subject, reference, queries);
   await checkResultsAreNotShared(subject, reference, queries);
@@ -67,13 +68,17 @@ async function checkLatestVersion(
   else if (subject.hasFiles) await checkStartsEmpty(subject, reference, queries);
 }
 
-async function runReference(subject: Subject, run: FirstRun, drawn: readonly unknown[]): Promise<Reference> {
+async function runReference(
+  subject: Subject,
+  run: FirstRun,
+  drawn: readonly TrialStep[],
+): Promise<Reference> {
   const { instance, commands } = run;
   await instance.ready;
   const checkAgainstModel = createModelCheck(subject);
   const outcomes: Outcome[] = [];
-  for (const command of drawn) {
-    const bytes = await run.next(command);
+  for (const step of drawn) {
+    const bytes = await run.next(...step);
     if (bytes === null) continue;
     const before = commands.slice(0, outcomes.length);
     const outcome = await instance.apply(bytes).catch(async (error: unknown) => {
@@ -86,6 +91,7 @@ async function runReference(subject: Subject, run: FirstRun, drawn: readonly unk
     outcomes.push(outcome);
     subject.count(bytes, outcome);
     checkAgainstModel(bytes, outcome.text);
+    run.checkTimers();
     const broken =
       outcomes.length === drawn.length
         ? await checkInvariantIsReadOnly(subject, instance)
@@ -251,7 +257,7 @@ async function checkRefusalsAreAtomic(
 ): Promise<void> {
   const { commands, outcomes } = reference;
   const refused = [...outcomes.keys()].filter((at) => outcomes[at]?.kind === 'refusal');
-  const timers = reference.instance.refusedTimers;
+  const timers = reference.instance.time.timed.refused;
   if (refused.length + timers.length === 0) return;
   const withRefused = await finishedInstance(subject, reference);
   const findEffect = async (instance: Instance, skipped: readonly number[]): Promise<string | null> => {
@@ -266,7 +272,7 @@ async function checkRefusalsAreAtomic(
   }
   for (const skipped of allAndFirst(timers)) {
     const instance = new Instance(subject, 1);
-    instance.skipTimers(skipped);
+    instance.time.timed.skipped = skipped;
     const what = await findEffect(instance, []);
     if (what === null) continue;
     fail(
@@ -278,41 +284,6 @@ async function checkRefusalsAreAtomic(
 
 function allAndFirst<T>(items: readonly T[]): (readonly T[])[] {
   return [items, items.slice(0, 1)].slice(0, items.length);
-}
-
-async function checkQueries(
-  subject: Subject,
-  reference: Reference,
-  queries: readonly unknown[],
-): Promise<void> {
-  const [instance, unqueried] = [new Instance(subject, 1), new Instance(subject, 1)];
-  await instance.ready;
-  const answers: Outcome[] = [];
-  for (const bytes of reference.commands) {
-    await unqueried.attempt(bytes);
-    for (const query of queries) answers.push(await instance.query(query));
-    const outcome = await instance.attempt(bytes);
-    const expected = reference.outcomes[answers.length / queries.length - 1];
-    if (outcome.text !== expected?.text) {
-      const symptom = `apply(${describeCommand(subject, bytes)}) returned ${outcome.text} after queries, but ${expected?.text} without them`;
-      fail('query-changes', symptom, symptom);
-    }
-  }
-  const field = firstChangedKey(reference.state, subject.stateOf(instance.machine));
-  if (field !== null) {
-    fail(
-      'query-changes',
-      `query() changes ${field}. If that is only a cache, exclude it with the \`state\` option`,
-    );
-  }
-  const answer = await findQueryDifference(subject, [unqueried, instance], queries);
-  if (answer !== null)
-    fail(
-      'query-changes',
-      `${answer} depends on whether queries were made before`,
-      describeDivergence(answer),
-    );
-  checkResultsAreStable('query()', answers);
 }
 
 /** Checks that a caller can mutate the results of `apply` and `query` without affecting the state machine. */

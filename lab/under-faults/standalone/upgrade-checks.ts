@@ -43,7 +43,7 @@ export class UpgradeTrial {
 
   async compareCodes(): Promise<void> {
     const previous = await this.#start('previous', 0);
-    this.#hasStamps = previous.stamps.isActive;
+    this.#hasStamps = previous.time.stamps.isActive;
     await this.#compareManifests(previous);
     await this.compareWith(previous);
   }

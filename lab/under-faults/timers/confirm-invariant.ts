@@ -1,4 +1,4 @@
-// Without a cluster, up to a month passes at once after a command, so timers fire weeks late. An invariant such as "no hold is a
+// Without a cluster, up to a year passes at once after a command, so timers fire months late. An invariant such as "no hold is a
 // day old" then fails on correct code. Such a failure counts only if it recurs while the time stops at each deadline.
 //
 // The stops are left to this second run, because they multiply the firings of repeating timers. A test whose invariant holds
@@ -14,7 +14,7 @@ export async function withConfirmedInvariant(
   const fault = await run();
   const { hasInvariantReadDate: hasReadDate, isDefined, logsWrites } = subject;
   if (fault?.kind !== 'invariant' || !subject.hasTimers) return fault;
-  // The stops would also change the stamps of replayed commands, on which a real bug may depend.
+  // The stops would also change the stamps of replayed timers, on which a real bug may depend.
   if (isDefined && !logsWrites && !hasReadDate) return fault;
   const punctual = await runAs(subject, 'stopsAtTimers', run);
   if (punctual?.kind === 'invariant') return hasReadDate ? punctual : fault;

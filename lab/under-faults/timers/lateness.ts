@@ -18,7 +18,8 @@ export class Lateness {
   }
 
   /** Call it after each entry. */
-  after({ timedTables: { timers } }: Instance, dateMs: number): void {
+  after({ time }: Instance, dateMs: number): void {
+    const { timers } = time.timed.tables;
     const known = this.#delays;
     this.#delays = new Map();
     for (const { name, inMs } of delaysOf(timers, Number.MAX_SAFE_INTEGER)) {

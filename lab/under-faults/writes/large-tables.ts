@@ -1,31 +1,37 @@
 import fc from 'fast-check';
+import type { Arbitraries } from '../draws.ts';
 import { type Fault, FaultFound } from '../fault.ts';
-import { draw, QUERIES, RESULT_CHARACTERS_MAX } from '../standalone/large-state.ts';
-import type { StandaloneSearch } from '../standalone/search-standalone.ts';
+import { draw, QUERIES, RESULT_CHARACTERS_MAX, STRETCH } from '../standalone/large-state.ts';
 import type { Trial } from '../standalone/trial.ts';
 import { StandaloneLog } from './standalone-log.ts';
 
 /**
  * The `LargeStateRun` of a definition with `replicate: 'writes'`. It looks for handlers that fail only on large tables, such
- * as one whose writes outgrow an entry. Reading all rows is slow, so the invariant is checked only at the end.
+ * as one whose writes outgrow an entry. Reading all rows is slow, so the invariant is checked only after each stretch.
  */
 export class LargeTablesRun {
-  readonly #search: StandaloneSearch;
+  readonly #search: Arbitraries;
   readonly #seed: number;
   readonly #commands: unknown[] = [];
 
-  constructor(search: StandaloneSearch, seed: number) {
+  constructor(search: Arbitraries, seed: number) {
     this.#search = search;
     this.#seed = seed;
   }
 
   get trial(): Trial {
-    return { commands: this.#commands, snapshotAfter: this.#commands.length, queries: [] };
+    return {
+      seed: this.#seed,
+      pauses: [],
+      commands: this.#commands,
+      snapshotAfter: this.#commands.length,
+      queries: [],
+    };
   }
 
   async faultWithin(count: number, mayGrow: () => boolean = () => true): Promise<Fault | null> {
-    const { subject, commands, queries } = this.#search;
-    const source = draw(commands, this.#seed);
+    const { subject, queries } = this.#search;
+    const source = draw(this.#search, this.#seed);
     const log = new StandaloneLog(subject, {
       seed: this.#seed,
       version: subject.versions.after,
@@ -35,8 +41,12 @@ export class LargeTablesRun {
     const grow = async (): Promise<void> => {
       let characters = 0;
       while (this.#commands.length < count && characters < RESULT_CHARACTERS_MAX && mayGrow()) {
-        this.#commands.push(source.next().value);
-        characters += (await log.call(this.#commands.at(-1)))?.outcome.text.length ?? 0;
+        const [command, pause] = source.next().value;
+        this.#commands.push(command);
+        const made = await log.call(command, pause);
+        if (made !== null) subject.count(made.call, made.outcome);
+        characters += made?.outcome.text.length ?? 0;
+        if (this.#commands.length % STRETCH === 0) await log.check();
       }
       await log.check();
     };

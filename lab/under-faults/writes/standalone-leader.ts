@@ -34,7 +34,7 @@ export class StandaloneLeader {
   #seed: string | undefined;
 
   constructor(instance: Instance, version: number, environment: Environment) {
-    const { timers } = instance.timedTables;
+    const { timers } = instance.time.timed.tables;
     this.instance = instance;
     this.#internals = internalsOf(instance.machine) as MachineInternals;
     this.#evaluation = this.#internals.evaluation as EvaluationHooks;
@@ -68,9 +68,15 @@ export class StandaloneLeader {
     return this.#evaluation.dates.nextDateMs();
   }
 
+  /** Returns the time until the next timer is due, whether it has a delay or a date, or infinity. */
+  untilTimerMs(wallMs: number): number {
+    const { untilNextMs } = this.instance.time.timed.tables.timers;
+    return Math.min(untilNextMs ?? Number.POSITIVE_INFINITY, this.nextDateMs - wallMs);
+  }
+
   /** Returns the timer that has been due for the longest time, as a real leader does. */
   dueTimer(wallMs: number): string | undefined {
-    const { timers } = this.instance.timedTables;
+    const { timers } = this.instance.time.timed.tables;
     const delayed = timers.untilNextMs === 0 ? timers.first : undefined;
     const lateMs = wallMs - this.nextDateMs;
     if (lateMs < 0 || (delayed !== undefined && timers.timeMs - delayed.dueAt >= lateMs))
@@ -108,7 +114,7 @@ export class StandaloneLeader {
   }
 
   #evaluate(handler: () => Evaluated, environment = this.#environment): Evaluated {
-    const { events } = this.instance.timedTables;
+    const { events } = this.instance.time.timed.tables;
     for (const [name] of events.declared) this.#sequences.set(name, events.history(name)?.lastSequence ?? 0);
     this.#draft.reset();
     return withEnvironment(environment, handler);

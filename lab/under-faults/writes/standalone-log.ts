@@ -7,21 +7,20 @@ import { SKIPPED } from '../calls/drawn-call.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import { timeAfter } from '../committed.ts';
 import { describeDivergence, type Fault, FaultFound, fail } from '../fault.ts';
-import { Instance, NEW_YEAR_2026 } from '../instance/instance.ts';
+import { Instance } from '../instance/instance.ts';
+import { NEW_YEAR_2026 } from '../instance/instance-time.ts';
 import { findQueryDifference } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
-import { pauseAfter, STEPS_MS } from '../instance/timed-driver.ts';
 import { encode } from '../standalone/trial.ts';
 import { StepList } from '../step-list.ts';
+import { lengthOf, PAUSE_MAX_MS, type Pause } from '../timers/pauses.ts';
 import { brokenInvariant } from '../written-rows.ts';
 import { checkTables, handlerFault } from './faults.ts';
 import { handlerEnvironment } from './handler-environment.ts';
 import { invariantVersion } from './invariant-version.ts';
 import { type RepeatedChance, StandaloneLeader } from './standalone-leader.ts';
 
-/** The time after the last command, in which the pending timers fire. */
-const FINAL_MS = Math.max(...STEPS_MS);
-/** After that time, the clock jumps to this many dates. A timer that sets its next date would never let it stop. */
+/** After the last command and the longest pause, the clock jumps to this many dates. A timer that sets its next date would never let it stop. */
 const FINAL_DATES_MAX = 10;
 /** Later dates are not reached, because a correct handler may fail where the range of `Date` ends. */
 const LAST_DATE_MS = Date.UTC(3000, 0);
@@ -97,7 +96,10 @@ export class StandaloneLog {
   }
 
   /** Runs a command, or returns null if it is skipped. The next replica then leads, and time passes. */
-  async call(drawn: unknown): Promise<{ readonly call: Uint8Array; readonly outcome: Outcome } | null> {
+  async call(
+    drawn: unknown,
+    pause: Pause,
+  ): Promise<{ readonly call: Uint8Array; readonly outcome: Outcome } | null> {
     const command = await this.current.resolve(drawn);
     if (command === SKIPPED) return null;
     this.#steps.addCommand(command, this.#inWhichCode);
@@ -105,8 +107,10 @@ export class StandaloneLog {
     const outcome = await (this.#replaysCommands ? this.#replay(call) : this.#run(call));
     this.#replicas.reverse();
     const [{ committed }, count] = [this.#subject, this.#steps.commandCount];
-    const untilMs = committed === null ? undefined : timeAfter(committed, count);
-    const elapsedMs = pauseAfter(count, this.#wallMs - NEW_YEAR_2026, untilMs);
+    const elapsedMs =
+      committed === null
+        ? lengthOf(pause, this.#leader.untilTimerMs(this.#wallMs))
+        : timeAfter(committed, count) - (this.#wallMs - NEW_YEAR_2026);
     if (elapsedMs > 0) await this.passTime(elapsedMs);
     return { call, outcome };
   }
@@ -122,7 +126,8 @@ export class StandaloneLog {
   }
 
   async passTime(elapsedMs: number): Promise<void> {
-    for (const stepMs of this.current.stepsOf(elapsedMs, () => this.#wallMs)) await this.#advance(stepMs);
+    for (const stepMs of this.current.time.stepsOf(elapsedMs, () => this.#wallMs))
+      await this.#advance(stepMs);
   }
 
   async #advance(elapsedMs: number): Promise<void> {
@@ -130,7 +135,7 @@ export class StandaloneLog {
     // A cluster has fewer time records, and its commands must find their indexes unused.
     const position =
       this.#subject.committed === null ? this.#nextPosition() : { index: this.#index, term: 1 };
-    const settings = { cluster: 'standalone', streams: leader.instance.timedTables.events.declared };
+    const settings = { cluster: 'standalone', streams: leader.instance.time.timed.tables.events.declared };
     for (const { instance } of this.#replicas)
       await instance.applyTimeRecord(position, { elapsedMs, settings });
     if (!this.#replaysCommands) await this.#fireDueTimers();
@@ -139,7 +144,7 @@ export class StandaloneLog {
 
   /** Lets the pending timers fire after the last command. A date can lie much further ahead than a delay does. */
   async finish(): Promise<void> {
-    await this.passTime(FINAL_MS);
+    await this.passTime(PAUSE_MAX_MS);
     for (let jump = 0; jump < FINAL_DATES_MAX && this.#leader.nextDateMs < LAST_DATE_MS; jump += 1)
       await this.passTime(this.#leader.nextDateMs - this.#wallMs);
   }
@@ -205,7 +210,7 @@ export class StandaloneLog {
   /** If a step has made timers late, an invariant that reads the date may not hold before the last of them has fired. */
   get #mayAwaitTimers(): boolean {
     const isDue = this.#isFiring && this.#leader.dueTimer(this.#wallMs) !== undefined;
-    return this.current.isStepLate && this.#subject.hasInvariantReadDate && isDue;
+    return this.current.time.isStepLate && this.#subject.hasInvariantReadDate && isDue;
   }
 
   async #tryQueries(): Promise<void> {
@@ -213,7 +218,7 @@ export class StandaloneLog {
   }
 
   get #wallMs(): number {
-    return NEW_YEAR_2026 + (this.#replicas[0]?.instance.timedTables.timers.timeMs ?? 0);
+    return NEW_YEAR_2026 + (this.#replicas[0]?.instance.time.timed.tables.timers.timeMs ?? 0);
   }
 
   get #leader(): StandaloneLeader {
@@ -239,7 +244,7 @@ export class StandaloneLog {
       onTimer,
       onDate: this.#steps.noteDate,
     });
-    instance.leaderDateMs = () => Math.max(this.#wallMs, this.#seenMs);
+    instance.time.leaderDateMs = () => Math.max(this.#wallMs, this.#seenMs);
     instance.sharesLog = this.#hasBothCodes;
     return instance;
   }

@@ -1,5 +1,5 @@
 import type { Code, Subject } from '../instance/subject.ts';
-import type { Trial } from '../standalone/trial.ts';
+import { stepsOf, type Trial } from '../standalone/trial.ts';
 import { checkChangeover } from './changeover.ts';
 import { checkNoSideEffects } from './side-effects.ts';
 import { StandaloneLog } from './standalone-log.ts';
@@ -12,7 +12,7 @@ import { StandaloneLog } from './standalone-log.ts';
  */
 export async function runWritesTrial(subject: Subject, trial: Trial): Promise<void> {
   const { hasPrevious, replayedManifest, versions } = subject;
-  subject.uses.beginCase();
+  subject.beginCase();
   const outcome = await runLatestVersion(subject, trial, { isChecked: true });
   // The invariant and the queries may change variables, which must not be blamed on a handler.
   await checkNoSideEffects(subject, outcome, () => runLatestVersion(subject, trial, { isChecked: false }));
@@ -21,7 +21,7 @@ export async function runWritesTrial(subject: Subject, trial: Trial): Promise<vo
     await runDeploy(subject, trial, ['previous', 'new']);
     await runDeploy(subject, trial, ['new', 'previous']);
   } else if (versions.before < versions.after) await runDeploy(subject, trial, ['new']);
-  subject.uses.endCase();
+  subject.endCase();
 }
 
 /** Returns the results and the final state as text. */
@@ -31,15 +31,15 @@ async function runLatestVersion(
   { isChecked }: { readonly isChecked: boolean },
 ): Promise<string> {
   const log = new StandaloneLog(subject, {
-    seed: seedOf(trial),
+    seed: trial.seed,
     version: subject.versions.after,
     checksEveryEntry: isChecked,
     queries: isChecked ? trial.queries : [],
   });
   const texts: string[] = [];
   await log.play(async () => {
-    for (const command of trial.commands) {
-      const made = await log.call(command);
+    for (const step of stepsOf(trial)) {
+      const made = await log.call(...step);
       if (made === null) continue;
       if (isChecked) subject.count(made.call, made.outcome);
       texts.push(made.outcome.text);
@@ -52,19 +52,15 @@ async function runLatestVersion(
 
 /** The codes take turns until the activation, or to the last command if there is no new version. */
 async function runDeploy(subject: Subject, trial: Trial, codes: readonly Code[]): Promise<void> {
-  const { commands, snapshotAfter, queries } = trial;
+  const { snapshotAfter, queries } = trial;
+  const steps = stepsOf(trial);
   const { before, after } = subject.versions;
-  const log = new StandaloneLog(subject, { seed: seedOf(trial), version: before, codes, queries });
+  const log = new StandaloneLog(subject, { seed: trial.seed, version: before, codes, queries });
   await log.play(async () => {
-    for (const command of commands.slice(0, snapshotAfter)) await log.call(command);
+    for (const step of steps.slice(0, snapshotAfter)) await log.call(...step);
     await log.restart();
     if (before < after) await log.completeDeploy();
-    for (const command of commands.slice(snapshotAfter)) await log.call(command);
+    for (const step of steps.slice(snapshotAfter)) await log.call(...step);
     await log.finish();
   });
-}
-
-/** The random values vary between test cases, but depend on nothing else, so that a replay gets the same ones. */
-function seedOf({ commands, snapshotAfter }: Trial): number {
-  return commands.length ** 2 + snapshotAfter;
 }

@@ -98,14 +98,14 @@ it('a job that lets the errors of fetch through passes, and so does an applicati
     if (!(await fetch('https://pay.test')).ok) throw new Error('not charged');
   };
   for (const isJob of [true, false]) {
-    const { faults } = await serviceUnderFaults({
+    const { coverage } = await serviceUnderFaults({
       ...options,
       fetch: (_request, charges) => Response.json(charges.push(1)),
       app: ({ jobs }) =>
         isJob ? jobs.schedule('bill', '0 3 * * *', charge, { retryDelayMs: 10 }) : charge(),
       check: (_cluster, charges) => charges.length > 0,
     });
-    expect(faults).toBe(4);
+    expect(coverage).toBe(1);
   }
 });
 

@@ -14,10 +14,13 @@ it('each line is a call site of its own, whatever its keys, and the share of a r
       await kv.put('ada', 2);
     },
   };
-  expect(await serviceUnderFaults({ ...options, rounds: 2 })).toMatchObject({ faults: 12, coverage: 1 });
+  expect(await serviceUnderFaults({ ...options, rounds: 2 })).toMatchObject({
+    runs: 2 * (6 + 8),
+    coverage: 1,
+  });
   expect(await serviceUnderFaults({ ...options, runs: 3 })).toMatchObject({
-    coverage: 0.5,
-    warnings: [expect.stringContaining('50% of a full round')],
+    coverage: 3 / (6 + 8),
+    warnings: [expect.stringContaining('21% of a full round')],
   });
 });
 
@@ -57,16 +60,24 @@ it.each<[string, (cluster: Service) => Promise<unknown>]>([
   expect(failures).toBe(1);
 });
 
-it('the default search has faults in its second run', async () => {
-  const results: string[] = [];
+it('a round lets a lock return to its first holder', async () => {
   const test = serviceUnderFaults({
     ...ROUND,
-    rounds: undefined,
-    faults: ['outage'],
-    app: async (_cluster, { outside }) =>
-      results.push(await outside('mail', () => 'sent').catch(() => 'refused')),
-    check: () => results.at(-1) === 'sent',
+    instances: 3,
+    faults: ['pause'],
+    world: (): number[] => [],
+    async app({ locks, kv }: Service<number>, { world: issued, signal }) {
+      let last: number | undefined;
+      const issue = async (lock) => {
+        last ??= (await kv.get('last'))?.value ?? 0;
+        for (; !lock.signal.aborted && !signal.aborted; await sleep(500)) {
+          await kv.put('last', ++last, { ifLock: lock });
+          issued.push(last);
+        }
+      };
+      while (!signal.aborted) await locks.request('tickets', { signal }, issue).catch(() => sleep(500));
+    },
+    check: (_cluster, issued) => new Set(issued).size === issued.length,
   });
   await expect(test).rejects.toThrow('The check failed');
-  expect(results.slice(0, 2)).toEqual(['sent', 'refused']);
 });

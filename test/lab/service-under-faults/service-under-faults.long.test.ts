@@ -96,7 +96,7 @@ it.each<[string, Partial<Options>]>([
   await expect(serviceUnderFaults({ ...SMALL, ...options })).rejects.toThrow(message);
 });
 
-it('a test that had no time for each kind of call warns', async () => {
+it('a test that has no time for a full round is undecided, unless it has `runs`', async () => {
   const options = {
     ...SMALL,
     ...SHORT_LEASES,
@@ -105,9 +105,8 @@ it('a test that had no time for each kind of call warns', async () => {
     timeMs: 1,
     durationMs: 3000,
   };
-  const { runs, warnings } = await serviceUnderFaults(options);
-  expect(runs).toBe(1);
-  expect(warnings).toEqual([expect.stringContaining('raise `timeMs`')]);
+  await expect(serviceUnderFaults(options)).rejects.toMatchObject({ name: 'TestUndecided' });
+  expect(await serviceUnderFaults({ ...options, runs: 2 })).toMatchObject({ runs: 2 });
 });
 
 it.each([

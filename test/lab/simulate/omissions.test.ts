@@ -14,7 +14,6 @@ it.each<[string, object]>([
   ['replaces `faults`', { faults: ['crash'], ...withStep('{at: 0s, crash: n1}') }],
   ['no answer was lost', { faults: ['lost-answer'] }],
   ['no answer was late', { faults: ['late-answer'] }],
-  ['only 1 of 2 runs', { runs: 2, timeMs: 1 }],
   [':3 never began', withStep('{at: 1s, crash: n1, for: 1s, every: 2s, times: 3}')],
   ['before snapshot-received', withStep('{at: 0s, crash: it, when: snapshot-received}')],
   ['`burst`', withStep('{at: 0s, crash: n1, burst: 5}')],
@@ -24,8 +23,14 @@ it.each<[string, object]>([
 
 it.each<[string, object]>([
   ['a random fault has begun', { faults: ['crash'] }],
-  ['the default number of runs is not reached', { runs: undefined, timeMs: 1 }],
   ['only repetitions of a step are left', withStep('{at: 1s, crash: n1, for: 1s, every: 3s, times: 3}')],
 ])('a script gets no warning if %s', async (_, options) => {
   expect(await warningsOf(options, 3500)).toBeUndefined();
+});
+
+it('`timeMs` ends no explicit `runs`, and otherwise leaves a test undecided if it is too short', async () => {
+  const test = (options: object) =>
+    simulate({ ...counter, replicas: 1, ...options }, (cluster) => cluster.sleep(1));
+  expect(await test({ runs: 4, timeMs: 1 })).toMatchObject({ clusters: 4 });
+  await expect(test({ runs: undefined, timeMs: 1 })).rejects.toMatchObject({ name: 'TestUndecided' });
 });

@@ -49,9 +49,9 @@ describe.each(['writes', 'commands'])('the queries of a definition that replicat
     await expect(calling((calls) => calls.idOf(1))).rejects.toThrow(/the script threw.*reading 'id'/);
   });
 
-  it('cause a warning if every call throws another error', async () => {
+  it('cause a warning for any other error that the script meets, and if every call of the load is refused', async () => {
     const { warnings } = await calling((calls) => calls.digits(-1).catch(() => {}));
-    expect(warnings).toEqual([expect.stringMatching(/every call of the query digits threw.*RangeError/)]);
+    expect(warnings).toEqual([expect.stringMatching(/the query digits\(-1\) threw RangeError/)]);
     const loaded = await loading({ secret: fc.nat(), total: fc.nat() });
     expect(loaded.warnings).toEqual([expect.stringContaining('the query secret')]);
   });
@@ -66,6 +66,6 @@ describe.each(['writes', 'commands'])('the queries of a definition that replicat
       count -= 1;
       await calls.digits(count, { consistency: 'local' }).catch(() => {});
     };
-    expect((await calling(script, { runs: 2 })).warnings).toBeUndefined();
+    expect((await calling(script, { runs: 2, gaps: ['RangeError'] })).warnings).toBeUndefined();
   });
 });

@@ -3,7 +3,7 @@ import { simulate } from 'kontiki/lab';
 import { expect, it } from 'vitest';
 import { bug, failure, shop } from '../../definition/writes/shop.ts';
 
-const limits = { seed: 1, runs: 1, timeMs: 600_000, failOnNondeterminism: true };
+const limits = { seed: 1, runs: 1, timeMs: 600_000 };
 
 it("a seed repeats a handler's clocks and random values, and another seed changes the random ones", async () => {
   const draw = (_db, _input, { stamp }) => ({

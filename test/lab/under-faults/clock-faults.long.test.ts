@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { cell, defineStateMachine } from 'kontiki';
 import { fc, parseScenario, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { withRelease } from '../../../lab/support/replay-release.ts';
-import { faultFamilies } from '../../../lab/under-faults/options.ts';
 import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
 
 const HOUR_MS = 3_600_000;
@@ -32,7 +30,6 @@ const ordered = {
   commands: { write: fc.constant(undefined) },
   invariant: (db) => db.written.get().first <= db.written.get().last,
   replicas: 1,
-  timeMs: 600_000,
 };
 
 const scenarioWith = (offset, rest = '') =>
@@ -94,6 +91,7 @@ describe('a clock fault of a script', () => {
 
 describe('underFaults', () => {
   it.each([
+    ['the default faults', { runs: 12 }],
     ['`faults`', { faults: ['clock'] }],
     ['a scenario', { replicas: undefined, scenario: scenarioWith('-2s') }],
     [
@@ -101,18 +99,12 @@ describe('underFaults', () => {
       { replicas: undefined, scenario: scenarioWith('2s', ', for: 500ms') },
     ],
   ])('sets the date back for %s, says so, and replays that', async (_, options) => {
-    const { message } = await underFaults({ ...ordered, ...options, seed: 1, runs: 5 }).catch(
+    const { message } = await underFaults({ ...ordered, seed: 1, runs: 5, ...options }).catch(
       (error) => error,
     );
     expect(message).toMatch(NOTE);
     const [, replay] = /replay: '(.*)'/.exec(message);
     await expect(underFaults({ ...ordered, ...options, replay })).rejects.toThrow(NOTE);
-  });
-
-  it('keeps the date from going back under the same faults, if they are the default ones', async () => {
-    const replay = withRelease('cluster:4');
-    await expect(underFaults({ ...ordered, faults: faultFamilies, replay, timeMs: 1 })).rejects.toThrow(NOTE);
-    expect(await underFaults({ ...ordered, replay })).toMatchObject({ clusters: 1 });
   });
 });
 

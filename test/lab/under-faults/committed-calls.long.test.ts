@@ -15,7 +15,7 @@ function memberOf(db, id, state) {
   return member;
 }
 
-/** `restore` forgets to count the seats. A removed member is purged after a minute, so a month between commands hides that. */
+/** `restore` forgets to count the seats. A removed member is purged soon, so a long pause between commands hides that. */
 function teams(replicate: string, newId: (meta) => unknown, isFixed = false) {
   const stateMachine = defineStateMachine({
     replicate,
@@ -142,7 +142,7 @@ it.each([
   ['cluster:1/p0:2.t3', null, 3n],
 ])('the string %s is parsed', (text, choices, trimmed) => {
   const replay = parseReplay(text);
-  expect([replay.choices, replay.shrunk?.trimmed]).toEqual([choices, trimmed]);
+  expect([replay.choices, replay.shrunk ?? undefined]).toEqual([choices, trimmed]);
 });
 
 it.each(['cluster:1/', 'cluster:1/c0t1', 'cluster:1/c0.', 'cluster:1/p0', 'cluster:1/p0.'])(

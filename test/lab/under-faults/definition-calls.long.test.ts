@@ -44,18 +44,19 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
       ...options,
     });
 
-  it('the warnings name exactly the handlers that were not tested', async () => {
+  it('an undecided test names exactly the handlers that were not tested', async () => {
     const stateMachine = board({
       commands: { add: put, forgotten: put, retired: put, skipped: put, invalid: put },
       inputs: { invalid: z.int() },
       queries: { throwing: complain, refusing: refuse, task: (db, id) => db.tasks.get(id) ?? complain() },
       versions: { 2: { retired: ['retired'] } },
     });
-    const { warnings } = await test(stateMachine, {
+    const { message } = await test(stateMachine, {
+      gaps: ['RangeError'],
       commands: { add: id, skipped: fc.constant(() => undefined), invalid: fc.constant(() => 'one') },
       queries: { throwing: id, refusing: id, task: id },
-    });
-    expect(warnings.toSorted()).toEqual([
+    }).catch((error) => error);
+    expect(message.match(/(?<=^ {2}).*/gm).toSorted()).toEqual([
       expect.stringContaining('every call of invalid was skipped, because its last input was invalid'),
       'every call of skipped was skipped, because its function returned undefined',
       "every call of the query refusing threw, the last one 'CommandRefused: no'",
@@ -326,13 +327,6 @@ it('in a cluster, a cached answer is blamed on its variable, although commands r
   return expect(test(stateMachine, options)).rejects.toThrow(/no state outside the tables[\s\S]*`cached`/);
 });
 
-it('a hand-written query that always throws, and runs that do not fit in `timeMs`, cause warnings', async () => {
-  const stateMachine = () => ({ apply() {}, query: (key) => key.a.b });
-  const { warnings } = await test(stateMachine, { commands: id, queries: id, runs: 5, timeMs: 1 });
-  expect(warnings).toContain('only 1 of 5 clusters ran in time: raise `timeMs`');
-  expect(warnings).toContainEqual(expect.stringMatching(/every call of query\(\) threw.*TypeError/));
-});
-
 it('`kontiki run --machine` resolves functions, and notes the untested handlers', async () => {
   const folder = temporaryFolder(DIST);
   const scenario = join(folder, 'short-run.yaml');
@@ -348,6 +342,7 @@ it('`kontiki run --machine` resolves functions, and notes the untested handlers'
       stateMachine: defineStateMachine({ replicate: 'writes', tables: { total: cell(0) }, commands, queries }),
       commands: { set: fc.constant((db) => db.total.get() + 1) },
       queries: { total: fc.nat() },
+      gaps: ['Error'],
     };`,
   );
   const result = await runCli(['run', scenario, '--machine', file]);

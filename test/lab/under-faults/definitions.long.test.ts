@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CommandRefused, cell, defineStateMachine, table } from 'kontiki';
+import { cell, defineStateMachine, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
 import { withRelease } from '../../../lab/support/replay-release.ts';
@@ -35,7 +35,6 @@ it('a correct definition with timers, events and a schema passes without a warni
     },
     queries: { booking: id, byRoom: room, count: fc.constant(undefined) },
     invariant: (db) => db.bookings.size <= 2,
-    failOnNondeterminism: true,
     ...limits,
   });
   expect(report).toMatchObject({ clusters: 1 });
@@ -90,15 +89,6 @@ it.each([
 ])('%s is found', (_, changes, options, message) =>
   expect(test(counter(changes), options)).rejects.toThrow(message),
 );
-
-it('a command that never succeeds causes a warning', async () => {
-  const never = () => {
-    throw new CommandRefused('no');
-  };
-  const commands = { add: fc.nat(5), never: fc.nat() };
-  const { warnings } = await test(counter({ commands: { add, never } }), { commands, runs: 0 });
-  expect(warnings).toEqual(["no call of never succeeded, and the last got the refusal 'no'"]);
-});
 
 it.each([
   [{ commands: fc.nat() }, 'as in { hold: fc.nat() }'],

@@ -3,7 +3,7 @@ import { cell, defineStateMachine } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { withRelease } from '../../../lab/support/replay-release.ts';
-import { STANDALONE_UNTIL, TimeShares } from '../../../lab/under-faults/time-shares.ts';
+import { Budget } from '../../../lab/under-faults/budget.ts';
 import { isInCluster } from './in-cluster.ts';
 
 const UNLIMITED_MS = 600_000;
@@ -38,43 +38,33 @@ function test({ limit, isInInvariant = false, needsCluster = false }: Bug, optio
 
 const replayOf = (message: string): string => /replay: '(.*)'/.exec(message)?.[1] ?? 'none';
 
-/** Returns the message of a test whose time is used up after it has asked for it so many times. */
-async function cutShort(asks: number, bug: Bug, options: object): Promise<string> {
-  let left = asks;
-  const spy = vi
-    .spyOn(TimeShares.prototype, 'remainingMs')
-    .mockImplementation(() => (left-- > 0 ? UNLIMITED_MS : 0));
+/** Returns the message of a test whose shrinking ends after it has tried one case. */
+async function cutShort(bug: Bug, options: object): Promise<string> {
+  const spy = vi.spyOn(Budget.prototype, 'spend').mockImplementation(function (this: Budget) {
+    Object.assign(this, { mayShrink: () => false });
+  });
   onTestFinished(() => spy.mockRestore());
-  const message = await test(bug, options);
+  const message = await test(bug, { ...options, timeMs: UNLIMITED_MS });
   spy.mockRestore();
   return message;
 }
 
 it.each([
-  ['a random sequence', { limit: 150 }, { seed: 1 }, 0, /^alone:1:\d+(:\d+)*\/t/],
-  ['a long sequence', { limit: 900 }, { replay: 'long:1' }, 0, /^long:1\/p[\d:]+\.t[^0]/],
-  ['a large state', { limit: 9000, isInInvariant: true }, { replay: 'large:1:400' }, 0, /^large:1:\d+\/t0#/],
-  [
-    "a cluster's commands",
-    { limit: 900, isInInvariant: true },
-    { replay: 'cluster:1' },
-    0,
-    /^cluster:1\/p[\d:]+\.t/,
-  ],
-  ['a cluster', { limit: 900, needsCluster: true }, { replay: 'cluster:1' }, 10, /^cluster:1\/c\d/],
-])(
-  'the replay of %s repeats its message, with more time or with less',
-  async (_, bug, options, asks, form) => {
-    const smallest = await test(bug, { ...options, timeMs: UNLIMITED_MS });
-    const larger = await cutShort(asks, bug, options);
-    expect(replayOf(smallest)).toMatch(form);
-    expect(larger).not.toBe(smallest);
-    for (const first of [smallest, larger]) {
-      const replay = replayOf(first);
-      for (const timeMs of [1, UNLIMITED_MS]) expect(await test(bug, { replay, timeMs })).toBe(first);
-    }
-  },
-);
+  ['a random sequence', { limit: 150 }, { seed: 1 }, /^alone:1:\d+\/t/],
+  ['a long sequence', { limit: 900 }, { replay: 'long:1' }, /^long:1\/t[^0]/],
+  ['a large state', { limit: 9000, isInInvariant: true }, { replay: 'large:1:400' }, /^large:1:\d+\/t0#/],
+  ["a cluster's commands", { limit: 900, isInInvariant: true }, { replay: 'cluster:1' }, /^cluster:1\/t/],
+  ['a cluster', { limit: 900, needsCluster: true }, { replay: 'cluster:1' }, /^cluster:1\/c\d/],
+])('the replay of %s repeats its message, with more time or with less', async (_, bug, options, form) => {
+  const smallest = await test(bug, { ...options, timeMs: UNLIMITED_MS });
+  const larger = await cutShort(bug, options);
+  expect(replayOf(smallest)).toMatch(form);
+  expect(larger).not.toBe(smallest);
+  for (const first of [smallest, larger]) {
+    const replay = replayOf(first);
+    for (const timeMs of [1, UNLIMITED_MS]) expect(await test(bug, { replay, timeMs })).toBe(first);
+  }
+});
 
 it('a replay passes once the bug is fixed, and finds a bug that only the drawn case still has', async () => {
   const replay = replayOf(await test({ limit: 200 }, { replay: 'long:1', timeMs: UNLIMITED_MS }));
@@ -82,23 +72,15 @@ it('a replay passes once the bug is fixed, and finds a bug that only the drawn c
   expect(await test({ limit: 900 }, { replay })).toContain('threw');
 });
 
-it('the replay of a drawn sequence runs it even if no time is left', async () => {
-  expect(await cutShort(0, { limit: 1 }, { replay: 'alone:1:0' })).toContain('threw');
+it('a replay without its shrunk part reports the drawn case at once, and shrinks it only with `timeMs`', async () => {
+  const lengthOf = async (options: object) =>
+    (await test({ limit: 200 }, { replay: 'long:1', ...options })).match(/^ +\d+\. /gm)?.length;
+  expect(await lengthOf({ timeMs: UNLIMITED_MS })).toBe(3);
+  expect(await lengthOf({})).toBeGreaterThan(3);
+  expect(replayOf(await test({ limit: 200 }, { replay: 'long:1' }))).toMatch(/^long:1\/t0#/);
 });
 
-it('the sequences that continue after the clusters are those for which the time was too short', async () => {
-  const run = () => test({ limit: 250 }, { seed: 3, timeMs: UNLIMITED_MS });
-  const uninterrupted = await run();
-  expect(replayOf(uninterrupted)).toMatch(/^alone:3:[1-9]/);
-  const remainingMs = vi
-    .spyOn(TimeShares.prototype, 'remainingMs')
-    .mockImplementation((share) => (share === STANDALONE_UNTIL ? 0 : UNLIMITED_MS));
-  onTestFinished(() => remainingMs.mockRestore());
-  expect(await run()).toBe(uninterrupted);
-  expect(remainingMs).toHaveReturnedWith(0);
-});
-
-it('a replay whose shrunk case no longer exists runs the drawn one', async () => {
+it('a replay whose shrunk part has the form of 0.11.0 runs the drawn one', async () => {
   expect(await test({ limit: 900 }, { replay: 'long:1/p0:99999:1.t0', timeMs: 1 })).toContain('threw');
 });
 

@@ -42,7 +42,7 @@ async function warningsAfterFix(replay: string, add, options = {}) {
     .warnings;
 }
 
-describe.each(['alone:1:0', 'long:1', 'large:1:40', 'cluster:1:600'])('the replay of %s', (drawn) => {
+describe.each(['alone:1:0', 'long:1', 'large:1:40', 'cluster:1'])('the replay of %s', (drawn) => {
   it.each([
     ['values', amounts],
     ['functions of the tables', (max) => amounts(max).map((amount) => (db) => amount + (db.total.get() % 2))],
@@ -81,12 +81,12 @@ it.each([
   expect(await warningsAfterFix(replay, inputs(21))).toEqual(WARNING);
 });
 
-it('a string whose path the arbitraries no longer have causes the warning', async () => {
+it('a string in the form of 0.11.0 causes the warning', async () => {
   expect(await warningsAfterFix(withRelease('alone:1:1:9999:1/t0#00000000'), amounts(5))).toEqual(WARNING);
 });
 
 it("a cluster's fingerprint covers its faults and replicas, but not the activation of a new version", async () => {
-  const replay = await failureOf('cluster:1:600', amounts(50));
+  const replay = await failureOf('cluster:1', amounts(50));
   expect(await warningsAfterFix(replay, amounts(50), { faults: [] })).toEqual(WARNING);
   expect(await warningsAfterFix(replay, amounts(50), { replicas: 5 })).toEqual(WARNING);
   const stateMachine = counter({ isFixed: true, versions: { versions: { 2: {} } } });

@@ -3,15 +3,20 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
-import { fc, underFaults } from '../../../lab/index.ts';
+import { fc } from '../../../lab/index.ts';
+import { briefly } from './briefly.ts';
 
-/** The first test case runs however little time there is. */
-const brief = { commands: fc.constant(null as never), seed: 1, runs: 0, timeMs: 1 };
+const brief = { commands: fc.constant(null as never), seed: 1, runs: 0 };
 const calling = (use: () => unknown) => () => ({ apply: () => void use(), query: () => null });
 
-async function usesOf(stateMachine: () => { apply(): void; query(): unknown }): Promise<string[]> {
-  const { warnings = [] } = await underFaults({ ...brief, stateMachine });
-  return warnings.filter((warning) => warning.includes('depends on'));
+function usesOf(
+  stateMachine: () => { apply(): void; query(): unknown },
+  gaps: string[] = [],
+): Promise<string[]> {
+  return briefly({ ...brief, stateMachine, gaps }).then(
+    () => [],
+    ({ message }) => message.match(/\S+( \S+)? depends on .*?:\d+/g) ?? [message],
+  );
 }
 
 const utc = new Intl.DateTimeFormat('en', { timeZone: 'UTC' });
@@ -34,13 +39,17 @@ it.each<[string, () => unknown]>([
   ['process.pid', () => process.pid],
   ['os.hostname()', () => hostname()],
   ['fs.existsSync()', () => existsSync('rates.json')],
-])('a use of %s that changes no result gives one warning, with its line', async (name, use) => {
-  const uses = await usesOf(calling(use));
-  expect(uses).toEqual([expect.stringMatching(/nondeterminism.test.ts:\d+/)]);
-  expect(uses[0]).toContain(`${name} depends on`);
-});
+])(
+  'a use of %s that changes no result fails the test with its line, unless it is a declared gap',
+  async (name, use) => {
+    const uses = await usesOf(calling(use));
+    expect(uses).toEqual([expect.stringMatching(/nondeterminism.test.ts:\d+/)]);
+    expect(uses[0]).toContain(`${name} depends on`);
+    expect(await usesOf(calling(use), [name])).toEqual([]);
+  },
+);
 
-it('explicit locales and time zones, calls inside Node, and queries give no warning', async () => {
+it('explicit locales and time zones, calls inside Node, and queries pass', async () => {
   const use = (): unknown => [
     new Date('2026-01-01'),
     new Date('2026-01-01T10:00:00.5+02:00'),
@@ -52,11 +61,12 @@ it('explicit locales and time zones, calls inside Node, and queries give no warn
   expect(await usesOf(() => ({ ...calling(use)(), query: () => Date.now() }))).toEqual([]);
 });
 
-it('with failOnNondeterminism, the test fails and names every use', async () => {
+it('the failure names every use that is not declared', async () => {
   const stateMachine = calling(() => [Math.random(), hostname()]);
-  await expect(underFaults({ ...brief, stateMachine, failOnNondeterminism: true })).rejects.toThrow(
-    /Math.random.*os.hostname/,
+  await expect(briefly({ ...brief, stateMachine })).rejects.toThrow(
+    /gaps: \['Math.random\(\)', 'os.hostname\(\)'\]/,
   );
+  expect(await usesOf(stateMachine, ['Math.random()'])).toEqual([expect.stringContaining('os.hostname')]);
 });
 
 it('the observed globals are restored', async () => {

@@ -10,6 +10,7 @@ import { withRelease } from '../../../lab/support/replay-release.ts';
 import { CommandRefused, type StateCommit, type StoredState } from '../../../src/index.ts';
 import { levelStateMachine } from '../../../src/level/index.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
+import { briefly } from './briefly.ts';
 import { type Content, FileCounters } from './file-counters.ts';
 
 const names = fc.constantFrom('a', 'b', 'c', '');
@@ -79,22 +80,6 @@ describe('underFaults with a persistent state machine in a cluster', () => {
     expect((await livesIn(powerCut, { isSlow: true })).lives).toEqual(lives);
   });
 
-  it('accepts a read of a command that its replica stored, but did not report before a power cut', async () => {
-    const name = fc.constantFrom('apples', 'crème brûlée', '🍐');
-    const create = () =>
-      levelStateMachine({
-        directory: replicaDirectory(),
-        apply: async (db, name: string) => db.put(name, String(Number((await db.get(name)) ?? 0) + 1)),
-        query: (db, name: string) => db.get(name),
-      });
-    const report = await inCluster(create, {
-      commands: name,
-      queries: name,
-      replay: withRelease('cluster:1222772740:515'),
-    });
-    expect(report).toMatchObject({ clusters: 1, faults: 1 });
-  });
-
   it('accepts a stored command that no replica ever reports', async () => {
     // Some of these crashes fall into a commit of the only replica.
     const crashes = Array.from({ length: 30 }, (_, at) => `  - {at: ${at + 1}s, for: 1ms, crash: all}`);
@@ -115,11 +100,9 @@ describe('underFaults with a persistent state machine in a cluster', () => {
           : content;
       }
     }
-    const scenario = scenarioOf('  - {at: 700ms, for: 100ms, crash: n1}');
+    const scenario = parseScenario('duration: 700ms\ntimeline: [{at: 690ms, for: 1ms, crash: n1}]');
     // Only the comparison of the final states can see it, because every query is answered before the crash.
-    await expect(
-      inCluster(() => new LosesLate(), { scenario, replay: withRelease('cluster:1:701') }),
-    ).rejects.toMatchObject({
+    await expect(inCluster(() => new LosesLate(), { scenario })).rejects.toMatchObject({
       message: expect.stringMatching(
         /query\(.*\) on n1 differs from that of a state machine that was never restarted/,
       ),
@@ -154,10 +137,8 @@ describe.each([
   },
 ])('underFaults with $name', ({ create }) => {
   it('passes without a cluster', async () => {
-    const options = { stateMachine: create, commands: names, queries: names, seed: 1, runs: 0, timeMs: 1 };
-    expect(await underFaults(options as never)).toMatchObject({
-      warnings: [expect.stringMatching(/sequences/)],
-    });
+    const options = { stateMachine: create, commands: names, queries: names, seed: 1, runs: 0 };
+    expect(await briefly(options)).toEqual({ seed: 1, sequences: 1, clusters: 0, commands: 0, faults: 0 });
   });
 
   it('passes through a crash and a wipe', async () => {

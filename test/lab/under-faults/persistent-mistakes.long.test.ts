@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AnyStateMachine, replicaDirectory, underFaults } from '../../../lab/index.ts';
+import { type AnyStateMachine, replicaDirectory } from '../../../lab/index.ts';
 import {
   hooks,
   type RestoreMeta,
@@ -11,6 +11,7 @@ import {
   StateDamaged,
   type StoredState,
 } from '../../../src/index.ts';
+import { briefly } from './briefly.ts';
 import { type Content, countsOf, FileCounters } from './file-counters.ts';
 
 class TwoFiles extends FileCounters {
@@ -140,10 +141,8 @@ class Unhooked {
   }
 }
 
-// With no time, only the first test case runs, and nothing is shrunk.
-const quick = { commands: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', ''), seed: 1, runs: 0, timeMs: 1 };
-const run = (stateMachine: () => AnyStateMachine, more = {}) =>
-  underFaults({ ...quick, stateMachine, ...more } as never);
+const quick = { commands: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', ''), seed: 1, runs: 0 };
+const run = (stateMachine: () => AnyStateMachine, more = {}) => briefly({ ...quick, stateMachine, ...more });
 
 describe('underFaults with a faulty persistent state machine', () => {
   it.each([

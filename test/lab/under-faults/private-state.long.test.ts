@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 import { textOf } from '../../support/chunks.ts';
+import { briefly } from './briefly.ts';
 
 /** A state machine that keeps its total in a private field, so that only queries reveal it. */
 class Votes {
@@ -31,7 +32,7 @@ type More = Partial<Parameters<typeof underFaults<Votes>>[0]>;
 
 const failureOf = async (stateMachine: () => Votes, more: More = {}): Promise<StateMachineAtFault> => {
   const commands = fc.nat(9);
-  const failure = await underFaults({ stateMachine, commands, seed: 1, timeMs: 5_000, ...more }).then(
+  const failure = await underFaults({ stateMachine, commands, seed: 1, ...more }).then(
     (report) => new Error(`expected a failure, but the test passed: ${JSON.stringify(report)}`),
     (error: unknown) => error,
   );
@@ -313,7 +314,6 @@ it('underFaults sends a cluster fewer commands when they are large, so that the 
     commands: commands as never,
     seed: 1,
     runs: 1,
-    timeMs: 1_000,
   });
   expect(tried.commands).toBeGreaterThan(0);
   expect(tried.commands).toBeLessThanOrEqual(8);
@@ -341,8 +341,8 @@ it('underFaults tests a state machine with a large state at least once with a sn
     }
   }
   const article = fc.nat(49_999).map((at) => `article ${at}`);
-  const options = { stateMachine: () => new Shop(), commands: article, queries: article, timeMs: 1, seed: 5 };
-  const failure = await underFaults(options).then(
+  const options = { stateMachine: () => new Shop(), commands: article, queries: article, runs: 0, seed: 5 };
+  const failure = await briefly(options).then(
     () => null,
     (error: unknown) => error as StateMachineAtFault,
   );

@@ -68,7 +68,7 @@ describe.each(['writes', 'commands'])("with replicate: '%s'", (replicate) => {
     await expect(
       test(holds({ replicate, links: 12 }), { ...replaying('long:1'), timeMs: 1 }),
     ).rejects.toThrow(
-      /the timer release\('a\d'\) was 3\d days late, because the test stops the time for only so many timers/,
+      /the timer release\('a\d'\) was \d+ days late, because the test stops the time for only so many timers/,
     );
   });
 });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { fc, underFaults } from '../../../lab/index.ts';
+import { fc } from '../../../lab/index.ts';
+import { briefly } from './briefly.ts';
 
 const stateMachine = () => ({ apply: (command: unknown) => JSON.stringify(command).length, query() {} });
 const REFUSED_TEXTS = [
@@ -10,7 +11,7 @@ const REFUSED_TEXTS = [
 
 it('commands that a node would reject for their text do not fail a correct state machine', async () => {
   const commands = fc.constantFrom('fine', ...REFUSED_TEXTS);
-  const report = await underFaults({ stateMachine, commands, seed: 1, runs: 1, timeMs: 1 });
+  const report = await briefly({ stateMachine, commands, seed: 1, runs: 1 });
   expect(report.commands).toBeGreaterThan(0);
 });
 
@@ -18,5 +19,5 @@ it.each([
   { cause: 'every command is refused', commands: fc.constantFrom(...REFUSED_TEXTS) },
   { cause: 'one is refused for its type', commands: fc.constantFrom<unknown>('fine', new Map()) },
 ])('the test fails if $cause', ({ commands }) =>
-  expect(underFaults({ stateMachine, commands, seed: 1 })).rejects.toMatchObject({ kind: 'command-refused' }),
+  expect(briefly({ stateMachine, commands, seed: 1 })).rejects.toMatchObject({ kind: 'command-refused' }),
 );

@@ -28,7 +28,6 @@ const test = (stateMachine, options = {}) =>
     stateMachine,
     commands: { add: fc.nat(5) },
     queries: { rows: fc.constant(undefined) },
-    failOnNondeterminism: true,
     seed: 1,
     runs: 1,
     timeMs: 600_000,

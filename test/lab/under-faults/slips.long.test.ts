@@ -17,12 +17,11 @@ describe.each(['writes', 'commands'])('with replicate: %s', (replicate) => {
       versions,
     });
   const generators = { commands: { remind: fc.nat(5) }, queries: { size: fc.constant(undefined) }, runs: 0 };
-  const timestampWarnings = ({ warnings = [] }) => warnings.filter((text) => text.includes('new Date'));
 
   it.each([
     ['a timestamp', (now) => now + 500, 1],
     ['a delay', () => 500, 0],
-  ])('underFaults and simulate report only a timestamp: %s', async (_, delayOf, count) => {
+  ])('underFaults and simulate fail only for a timestamp: %s', async (_, delayOf, count) => {
     const stateMachine = reminders(delayOf);
     const script = async (cluster) => void (await stateMachine.bind(cluster.client()).remind(1));
     const tests = [
@@ -30,9 +29,10 @@ describe.each(['writes', 'commands'])('with replicate: %s', (replicate) => {
       () => simulate({ stateMachine, runs: 1 }, script),
     ];
     for (const test of tests) {
-      if (replicate === 'writes' && count > 0) await expect(test()).rejects.toThrow('looks like a timestamp');
-      else expect(timestampWarnings(await test())).toHaveLength(count);
+      if (count > 0) await expect(test()).rejects.toThrow('looks like a timestamp');
+      else expect(await test()).not.toHaveProperty('warnings');
     }
+    if (replicate === 'commands') await underFaults({ stateMachine, ...generators, gaps: ['ring'] });
   });
 
   it('underFaults fails for a loop that outlives its migration', async () => {

@@ -2,13 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { type StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 import { optionsOf, typicalBugs } from './typical-bugs.ts';
 
-/** The number of sequences ends the search, and not the time, so that its result does not depend on the computer. */
-const limits = { seed: 1, timeMs: 150_000 };
-
 describe.each(typicalBugs)('$name', (bug) => {
   it('is reported with its cause', async () => {
-    const { kind, message } = await underFaults({ ...optionsOf(bug, true), ...limits, runs: 0 }).then(
-      ({ warnings = [] }) => ({ kind: null, message: warnings.join() }),
+    const { kind, message } = await underFaults({ ...optionsOf(bug, true), seed: 1, runs: 0 }).then(
+      () => ({ kind: null, message: 'passed' }),
       (error: StateMachineAtFault) => error,
     );
     expect(message).toMatch(bug.cause);
@@ -16,12 +13,11 @@ describe.each(typicalBugs)('$name', (bug) => {
   });
 
   it('passes once it is corrected', async () => {
-    const { warnings = [] } = await underFaults({
+    const { clusters } = await underFaults({
       ...optionsOf(bug, false),
       seed: 1,
       runs: 1,
-      timeMs: 1_000,
     });
-    expect(warnings.join()).not.toContain('depends on');
+    expect(clusters).toBe(1);
   });
 });

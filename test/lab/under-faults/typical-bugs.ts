@@ -6,9 +6,8 @@ import { type ApplyMeta, CommandRefused, hooks } from '../../../src/index.ts';
 /** A state machine with one typical bug, and its corrected form. */
 export interface TypicalBug {
   readonly name: string;
-  /** The kind of failure. Null if a warning suffices, because the bug need not change a result on one computer. */
-  readonly kind: FaultKind | null;
-  /** The failure or warning must match this. */
+  readonly kind: FaultKind;
+  /** The failure must match this. */
   readonly cause: RegExp;
   readonly create: (isBuggy: boolean) => AnyStateMachine;
 }
@@ -104,19 +103,19 @@ export const typicalBugs: readonly TypicalBug[] = [
   },
   {
     name: 'one order in a million is drawn for an audit',
-    kind: null,
+    kind: 'time-or-chance',
     cause: callTo('Math.random'),
     create: (isBuggy) => storing(({ at }) => (isBuggy ? Math.random() < 1e-6 : at % 1e6 === 0)),
   },
   {
     name: 'the billing day is in local time',
-    kind: null,
+    kind: 'not-repeatable',
     cause: callTo('getDate'),
     create: (isBuggy) => storing(({ at }) => (isBuggy ? new Date(at).getDate() : new Date(at).getUTCDate())),
   },
   {
     name: 'names are sorted by the default locale',
-    kind: null,
+    kind: 'not-repeatable',
     cause: callTo('localeCompare'),
     create: (isBuggy) =>
       machine(table(), {
@@ -128,20 +127,20 @@ export const typicalBugs: readonly TypicalBug[] = [
   },
   {
     name: 'a price is formatted in the default locale',
-    kind: null,
+    kind: 'not-repeatable',
     cause: callTo('toLocaleString'),
     create: (isBuggy) =>
       storing(({ amount }) => (isBuggy ? (amount / 4).toLocaleString() : (amount / 4).toFixed(2))),
   },
   {
     name: 'a fee comes from an environment variable',
-    kind: null,
+    kind: 'not-repeatable',
     cause: callTo('process.env.SHOP_FEE'),
     create: (isBuggy) => storing(({ amount }) => amount + (isBuggy ? Number(process.env.SHOP_FEE ?? 2) : 2)),
   },
   {
     name: 'an id contains the host name',
-    kind: null,
+    kind: 'not-repeatable',
     cause: callTo('hostname'),
     create: (isBuggy) => storing((_, { index }) => `${isBuggy ? hostname() : 'shop'}-${index}`),
   },

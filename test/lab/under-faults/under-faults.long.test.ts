@@ -175,18 +175,6 @@ describe('underFaults', () => {
     expect(report.sequences).toBeGreaterThan(0);
   });
 
-  it('still runs and checks one shortened cluster run when the time budget is too small for a full one', async () => {
-    const options = { stateMachine: () => new Inventory(), commands: orders, seed: 8 };
-    const full = await underFaults({ ...options, runs: 1, timeMs: 60_000 });
-    const part = await underFaults({ ...options, timeMs: 1 });
-    expect([full.clusters, part.clusters]).toEqual([1, 1]);
-    expect(part.commands).toBeGreaterThan(0);
-    expect(part.commands).toBeLessThan(full.commands / 2);
-    const { message } = await failureOf(() => new RandomAfterLimit(6), { timeMs: 1 });
-    const [, replay = ''] = /replay: '(cluster:7:\d+\/.+)'/.exec(message) ?? [];
-    expect((await failureOf(() => new RandomAfterLimit(6), { seed: 8, replay })).message).toContain(replay);
-  });
-
   it('passes a correct state machine and reports how much it tested', async () => {
     const report = await underFaults({
       stateMachine: () => new Inventory(),

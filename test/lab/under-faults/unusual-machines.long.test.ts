@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { parseScenario, StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 import { withRelease } from '../../../lab/support/replay-release.ts';
+import { underFaultsWithin } from '../../../lab/under-faults/under-faults.ts';
 import type { ApplyMeta } from '../../../src/index.ts';
 import { CommandRefused, InvalidOptions } from '../../../src/index.ts';
 import { textOf } from '../../support/chunks.ts';
@@ -10,7 +11,7 @@ import { sendMail } from './mail.ts';
 vi.mock('./mail.ts', () => ({ sendMail: vi.fn() }));
 
 const numbers = fc.nat(9);
-const quick = { commands: numbers, seed: 7, timeMs: 1_500, runs: 2 };
+const quick = { commands: numbers, seed: 7, runs: 2 };
 
 /** A correct state machine that sums its commands and supports snapshots. */
 class Sum {
@@ -31,7 +32,7 @@ class Sum {
 }
 
 const kindOf = async (stateMachine: () => Sum, more: object = {}): Promise<string | null> =>
-  underFaults({ stateMachine, ...quick, ...more }).then(
+  underFaultsWithin({ stateMachine, ...quick, ...more }, { sequences: 24 }).then(
     () => null,
     (error: unknown) => (error instanceof StateMachineAtFault ? error.kind : String(error)),
   );
@@ -383,10 +384,10 @@ describe('the setup of underFaults', () => {
   });
 });
 
-it('underFaults finishes under fake timers, and runs at least one cluster with a short time budget', async () => {
+it('underFaults finishes under fake timers', async () => {
   vi.useFakeTimers();
   try {
-    const { clusters } = await underFaults({ stateMachine: () => new Sum(), commands: numbers, timeMs: 300 });
+    const { clusters } = await underFaults({ stateMachine: () => new Sum(), commands: numbers, runs: 1 });
     expect(clusters).toBeGreaterThan(0);
   } finally {
     vi.useRealTimers();
@@ -400,7 +401,13 @@ it('a state machine that busy-waits on the clock also terminates in a simulated 
       return super.apply(command);
     }
   }
-  const tried = await underFaults({ stateMachine: () => new Busy(), commands: numbers, seed: 1, runs: 1 });
+  const tried = await underFaults({
+    stateMachine: () => new Busy(),
+    gaps: ['performance.now()'],
+    commands: numbers,
+    seed: 1,
+    runs: 1,
+  });
   expect(tried.commands).toBeGreaterThan(0);
 });
 
@@ -430,7 +437,7 @@ it('clients send commands throughout a long scenario', async () => {
     ...quick,
     commands: numbers,
     scenario,
-    // A replayed cluster ignores the time budget, so it runs to its end however slow the machine is.
+    gaps: ['Date.now()'],
     replay: withRelease('cluster:7'),
     state: ({ total }) => total,
   });

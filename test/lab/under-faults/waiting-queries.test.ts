@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AnyStateMachine, underFaults } from '../../../lab/index.ts';
+import type { AnyStateMachine } from '../../../lab/index.ts';
 import { withRelease } from '../../../lab/support/replay-release.ts';
 import {
   CommandRefused,
@@ -11,11 +11,12 @@ import {
   type StateMachineHooks,
   type TimedMeta,
 } from '../../../src/index.ts';
+import { briefly } from './briefly.ts';
 import { FileCounters } from './file-counters.ts';
 
 // With no time, only the first test case runs, and nothing is shrunk.
 const run = (stateMachine: () => AnyStateMachine, more: object = {}) =>
-  underFaults({ stateMachine, commands: fc.constant('a'), seed: 1, runs: 0, timeMs: 1, ...more } as never);
+  briefly({ stateMachine, commands: fc.constant('a'), seed: 1, runs: 0, ...more } as never);
 
 class Revisions {
   revision = 0;
@@ -129,34 +130,23 @@ it('underFaults accepts a state machine with timers that refuses every command',
     query: () => null,
     [hooks]: { timers: { fire() {} } },
   });
-  await expect(run(create)).resolves.toMatchObject({ sequences: 1 });
+  await expect(run(create, { gaps: ['apply()'] })).resolves.toMatchObject({ sequences: 1 });
 });
 
 describe('underFaults says that it tested little', () => {
-  it('if every command is refused, in the report and as a process warning', async () => {
-    const refuses = () => ({
-      apply(): never {
-        throw new CommandRefused('no');
-      },
-      query: () => null,
-    });
-    const emitted: string[] = [];
-    const listener = ({ message }: Error): void => void emitted.push(message);
-    process.on('warning', listener);
-    const { warnings } = await run(refuses);
-    await new Promise((resolve) => process.nextTick(resolve));
-    process.off('warning', listener);
-    expect(warnings).toContainEqual(expect.stringMatching(/every command was refused/));
-    expect(emitted).toContainEqual(expect.stringMatching(/tested little: every command was refused/));
-  });
-
-  it('if nothing shows the stored state', async () => {
+  it('if nothing shows the stored state, in the report and as a process warning', async () => {
     class Opaque extends FileCounters {
       override query(): null {
         return null;
       }
     }
+    const emitted: string[] = [];
+    const listener = ({ message }: Error): void => void emitted.push(message);
+    process.on('warning', listener);
     const { warnings } = await run(() => new Opaque());
+    await new Promise((resolve) => process.nextTick(resolve));
+    process.off('warning', listener);
+    expect(emitted).toContainEqual(expect.stringMatching(/tested little: no command made a visible/));
     expect(warnings).toContainEqual(expect.stringMatching(/no command made a visible change/));
   });
 });

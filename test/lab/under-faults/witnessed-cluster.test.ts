@@ -8,10 +8,9 @@ it('a cluster stops at a time that a rounding error has put just after a whole m
   const subject = new Subject({ stateMachine: () => ({ apply() {}, query() {} }), commands: fc.nat() });
   let slices = 0;
   const cluster = new WitnessedCluster(subject, {
-    scenario: defaultScenario(1),
+    scenario: defaultScenario(1, 1),
     seed: 1,
     steps: [],
-    setsDatesBack: false,
     observe() {},
     afterSlice: () => expect(++slices).toBeLessThan(10),
   });

@@ -1,0 +1,88 @@
+// A test counts its work, so that a seed gives one verdict on every machine. Real time matters only if the user sets `timeMs`.
+import { realNow } from '../sandbox/real-clock.ts';
+
+/** The work of a default search. The README's program needs about three processor seconds for it. */
+const SEQUENCES = 200;
+const CLUSTERS = 3;
+/** A sequence of a state machine with files opens dozens of databases. */
+const SEQUENCES_WITH_FILES = 12;
+/** Each cluster beyond the default comes with this fraction of the default's sequences. The minimum is that fraction too. */
+const SEQUENCES_SHARE = 0.25;
+/** Shrinking may run this many commands. Each case counts as `CASE_COST` more than it has. */
+const SHRINK_COMMANDS = 8_000;
+const CASE_COST = 5;
+
+/** The fractions of `timeMs` at which the searches end. The rest is kept for shrinking. */
+export const SEQUENCES_UNTIL = 0.3;
+export const WALKS_UNTIL = 0.4;
+export const GROWTH_UNTIL = 0.5;
+export const SEARCH_UNTIL = 0.9;
+
+/** The limits that Kontiki's own commands and tests can set, beyond the options. */
+export interface Limits {
+  /** Replaces the number of random sequences. The longer searches without a cluster are then left out. */
+  readonly sequences?: number;
+  /** Ends a search that `timeMs` bounds after this many clusters. */
+  readonly clustersMax?: number;
+}
+
+interface BudgetOptions {
+  readonly runs?: number | undefined;
+  readonly timeMs?: number | undefined;
+  readonly replay?: string | undefined;
+}
+
+/** Decides how much one test searches and shrinks. */
+export class Budget {
+  /** The number of clusters. It is infinite if only the time ends the search. */
+  readonly clusters: number;
+  /** Whether only the random sequences run without a cluster. */
+  readonly isBrief: boolean;
+  readonly #sequences: number | undefined;
+  readonly #beganAt = realNow();
+  readonly #timeMs: number | undefined;
+  readonly #isTimed: boolean;
+  #shrinkCommands: number;
+
+  constructor({ runs, timeMs, replay }: BudgetOptions, { sequences, clustersMax = Infinity }: Limits) {
+    this.#timeMs = timeMs;
+    this.#isTimed = timeMs !== undefined && runs === undefined && replay === undefined;
+    this.clusters = runs ?? (this.#isTimed ? clustersMax : CLUSTERS);
+    this.isBrief = sequences !== undefined;
+    this.#sequences = sequences;
+    this.#shrinkCommands = replay === undefined ? SHRINK_COMMANDS : 0;
+  }
+
+  /** Returns the number of random sequences that come before the first cluster. */
+  sequences(hasFiles: boolean): number {
+    return this.#sequences ?? (hasFiles ? SEQUENCES_WITH_FILES : SEQUENCES);
+  }
+
+  /** Returns the number of sequences below which a test is undecided. */
+  sequencesMin(hasFiles: boolean): number {
+    return Math.ceil(this.sequences(hasFiles) * SEQUENCES_SHARE);
+  }
+
+  /** Returns the number of sequences that should have run once `clusters` clusters have. */
+  sequencesAfter(clusters: number, hasFiles: boolean): number {
+    if (clusters === 0) return 0;
+    return this.sequences(hasFiles) + Math.max(0, clusters - CLUSTERS) * this.sequencesMin(hasFiles);
+  }
+
+  /** Returns a function that reports whether the search may continue, until this fraction of `timeMs` has passed. */
+  until(share: number): () => boolean {
+    return () => !this.#isTimed || this.#hasTime(share);
+  }
+
+  /** Whether shrinking may try another case. It has its own work, and the rest of `timeMs`. Only a timed search must end on time. */
+  readonly mayShrink = (): boolean => this.#hasTime(1) || (!this.#isTimed && this.#shrinkCommands > 0);
+
+  /** Counts a case that shrinking has run. */
+  spend(commands: number): void {
+    this.#shrinkCommands -= commands + CASE_COST;
+  }
+
+  #hasTime(share: number): boolean {
+    return realNow() < this.#beganAt + (this.#timeMs ?? 0) * share;
+  }
+}

@@ -1,0 +1,27 @@
+// Whatever the lab notices fails the test, unless the option `gaps` names it.
+import { TestUndecided } from '../support/undecided.ts';
+
+/** A handler that a test has not exercised. */
+export interface Gap {
+  /** The name by which the option `gaps` declares it. */
+  readonly name: string;
+  readonly message: string;
+  /** Whether a longer search could close the gap. */
+  readonly isByChance: boolean;
+}
+
+/** Returns the sentence with which a failure ends that the user can declare as intended. */
+export function gapAdvice(names: readonly string[]): string {
+  const list = [...new Set(names)].map((name) => `'${name}'`).join(', ');
+  return `If that is intended, add the option gaps: [${list}]`;
+}
+
+export function undecidedFor(gaps: readonly Gap[], seed: number): TestUndecided {
+  return new TestUndecided(
+    [
+      `underFaults is undecided with seed ${seed}, because it has not tested every handler:`,
+      ...gaps.map(({ message }) => `  ${message}`),
+      gapAdvice(gaps.map(({ name }) => name)),
+    ].join('\n'),
+  );
+}
