@@ -51,6 +51,7 @@ it('an option set to undefined is treated as omitted', async () => {
     pendingRequestsMax: undefined,
     subscriptionsMax: undefined,
     commandBytesMax: undefined,
+    requestWeightMax: undefined,
     forwardProposals: undefined,
     versionActivation: undefined,
     readConsistency: undefined,

@@ -5,7 +5,6 @@ import {
   Closed,
   type KontikiError,
   messageOf,
-  OutcomeUnknown,
   Overloaded,
   ReadFailed,
   SessionExpired,
@@ -13,6 +12,7 @@ import {
 import { Backlog, droppedFromBacklog, type TimedCall } from '../common/requests/backlog.ts';
 import { giveUpProposal } from '../common/requests/request.ts';
 import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
+import { failureOfRetry } from '../common/sessions/retry-failure.ts';
 import { refusalError } from '../common/sessions/session-outcome.ts';
 import { type CallLimits, ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { Dispatcher, FailureOptions } from './dispatcher.ts';
@@ -274,7 +274,7 @@ class Proposal<Result> extends ClientCall<Result> {
   }
 
   end(error: KontikiError): void {
-    this.request.fail(this.outcomeUnknown && error.outcomeKnown ? unknownAfter(error) : error);
+    this.request.fail(this.outcomeUnknown ? failureOfRetry(error) : error);
   }
 
   awaitLateAnswer(): ResponseHandler {
@@ -355,11 +355,4 @@ class Proposal<Result> extends ClientCall<Result> {
       );
     }
   }
-}
-
-function unknownAfter(error: KontikiError): OutcomeUnknown {
-  return new OutcomeUnknown(
-    `an earlier attempt may have been applied; the last one was not: ${error.message}`,
-    { reason: 'retry-failed', cause: error },
-  );
 }

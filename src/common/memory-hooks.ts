@@ -1,16 +1,14 @@
-// The contract between the node and a state machine that keeps its state in memory. It is not public: only
-// `coordination()` and definitions have it.
+// The part of a `NodePlugin` for a state machine that keeps its state in memory.
 import type { HeapUsage } from '../platform/heap.ts';
 import { BASE_BYTES, FULL_SHARE, RESERVED_SHARE_MAX, STATE_SHARE } from './memory-factors.ts';
-
-/** The key of the `MemoryHooks` among a state machine's hooks. */
-export const memoryHooks: unique symbol = Symbol.for('kontiki.memory');
 
 export interface MemoryHooks {
   /** Estimates the memory that the state takes, in bytes. It is about the same on all members. */
   size(): number;
   /** The part of `size` that a leader holds twice at all times. Default: none. */
   doubledSize?(): number;
+  /** The memory that a stalled migration holds beside the state. Default: none. */
+  stalledSize?(): number;
   /**
    * The largest `size` that this member can hold at present, if its thread has no other group.
    *
@@ -25,6 +23,8 @@ export interface MemoryHooks {
   readonly noun?: string;
   /** Says what takes the most, what happens during a shortage, and what to delete. The default is the text for a store of keys. */
   remedy?(): string;
+  /** Called when the node stops. */
+  release?(): void;
 }
 
 /** Returns the `capacity` of a state that takes `size` bytes now, and needs `reservedBytes` beside it. */

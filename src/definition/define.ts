@@ -1,9 +1,9 @@
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
-import { definedKey } from '../node/base/defined-hooks.ts';
 import type { StateMachine } from '../node/base/state-machine.ts';
 import { bind, type CallTarget, type IdempotencyOptions } from './calls.ts';
 import type { DefinedCall } from './envelope.ts';
 import type { EventOf, HandlerMeta } from './handler-meta.ts';
+import { definedKey } from './internals.ts';
 import { DefinedMachine } from './machine.ts';
 import type { MigrationMeta } from './migration-meta.ts';
 import { type Options, type Plan, planOf } from './plan.ts';

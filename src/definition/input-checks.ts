@@ -1,10 +1,10 @@
 // The replica's side of a definition's schemas. The caller has run a schema too, but its code may be older than the replica's.
 import { isDeepStrictEqual } from 'node:util';
 import { CommandFailed, CommandRefused } from '../common/errors.ts';
-import type { Waits } from '../node/base/defined-hooks.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { copyData } from './data.ts';
 import { type Envelope, ORIGINAL_FORMAT } from './envelope.ts';
+import type { Waits } from './internals.ts';
 import type { Plan } from './plan.ts';
 import { malformedCall } from './refusals.ts';
 import { outputOf, type Validation } from './standard-schema.ts';

@@ -1,6 +1,5 @@
 import { InvalidOptions } from '../common/errors.ts';
-import { type DefinedHooks, definedKey, type MemoryPart, withRemedy } from '../node/base/defined-hooks.ts';
-import type { EvaluationHooks } from '../node/base/evaluation.ts';
+import { withRemedy } from '../node/base/remedy.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -10,19 +9,24 @@ import {
   type StateMachineHooks,
   type TimedMeta,
 } from '../node/base/state-machine.ts';
+import { otherRelease } from '../node/runtime/plugin.ts';
+import { PREVIOUS_RELEASE, RELEASE } from '../platform/release.ts';
 import type { Index } from '../raft/log/entry.ts';
 import { readRows } from './admin/read-rows.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
 import { type DefinedCall, loggedCall, type Outcome } from './envelope.ts';
 import { Handlers } from './handlers.ts';
+import type { DefinedHooks, definedKey, MemoryPart } from './internals.ts';
 import { type Plan, whyNoReplay } from './plan.ts';
+import { internalHooks } from './replica/plugin.ts';
 import type { Slips } from './slips.ts';
 import type { Database } from './tables/database.ts';
 import { digestOf, restore, snapshotOf } from './tables/snapshot.ts';
 import { CELL, type Store } from './tables/store.ts';
 import { TableDraft } from './writes/draft.ts';
 import { isEntryOf, WRITES_MANIFEST } from './writes/entry.ts';
+import type { EvaluationHooks } from './writes/evaluation.ts';
 import { LoggedWrites } from './writes/logged-writes.ts';
 import { splitEntry } from './writes/split-entry.ts';
 import { changeoverWarnings, tableWarnings } from './writes/warnings.ts';
@@ -84,10 +88,13 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       digest: () => digestOf(database),
       migrate: (migration) => this.#migrate(migration),
       tryMigrate: (migration) => this.#migrate({ ...migration, isTrial: true }),
-      [definedKey]: {
+      ...internalHooks<MachineInternals>({
         plan,
         database,
-        checkOptions: (options) => this.#checkOptions(options),
+        checkNodeOptions: (options) => this.#checkOptions(options),
+        checkOptions() {
+          throw otherRelease(RELEASE, `${PREVIOUS_RELEASE} or earlier`);
+        },
         manifestOf: (version) => (writes === null ? manifestOf(plan, version) : WRITES_MANIFEST),
         prepare: (version, manifest, index) => this.#prepare(version, manifest, index),
         loggedCall,
@@ -110,7 +117,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
           handlers.inputs.trustsOutputs = () => this.#replayed !== null || mayRunPrevious();
         },
         prepareQuery: (call) => handlers.prepareQuery(call),
-      },
+      }),
     };
   }
 

@@ -1,6 +1,6 @@
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { StateDamaged } from '../common/errors.ts';
-import { withRemedy } from '../node/base/defined-hooks.ts';
+import { withRemedy } from '../node/base/remedy.ts';
 import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import { isDamagedDatabase } from '../platform/database.ts';
 import { isError, messageOf } from '../platform/thrown-value.ts';

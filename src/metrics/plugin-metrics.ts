@@ -5,6 +5,10 @@ import type { Metrics } from './catalogue.ts';
  * default.
  */
 export const pluginMetricDefaults: PluginMetrics = {
+  raft_watches: 0,
+  raft_watch_bytes: 0,
+  raft_watch_runs_total: 0,
+  raft_watch_run_seconds_total: 0,
   raft_sql_writes_refused_total: 0,
   raft_sql_writer_restarts_total: 0,
   raft_sql_writer_paused: 0,
@@ -13,4 +17,4 @@ export const pluginMetricDefaults: PluginMetrics = {
   raft_sql_used_bytes: null,
 };
 
-export type PluginMetrics = Pick<Metrics, Extract<keyof Metrics, `raft_sql_${string}`>>;
+export type PluginMetrics = Pick<Metrics, Extract<keyof Metrics, `raft_${'sql_' | 'watch'}${string}`>>;

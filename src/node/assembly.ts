@@ -9,7 +9,6 @@ import { heapOf } from '../platform/system/node-heap.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import { selfIsSoleVoter } from '../raft/membership/membership.ts';
 import type { RaftOptions } from '../raft/options.ts';
-import { type DefinedHooks, definedHooksOf } from './base/defined-hooks.ts';
 import type { Emit } from './base/events.ts';
 import { Instruments } from './base/instruments.ts';
 import { Change } from './base/service.ts';
@@ -25,22 +24,20 @@ import { MembershipRequests } from './requests/membership-requests.ts';
 import { ProposalQueue } from './requests/proposals/proposal-queue.ts';
 import { ReadQueue } from './requests/read-queue.ts';
 import { NodeSessions } from './requests/sessions/node-sessions.ts';
-import { reportingSlowQueries } from './requests/slow-queries.ts';
 import { bindClockToAsyncContext } from './runtime/context-bound-clock.ts';
 import { Lifecycle } from './runtime/lifecycle.ts';
 import { observedStateMachine } from './runtime/observed-state-machine.ts';
 import { ObservedStorage } from './runtime/observed-storage.ts';
-import { type NodePlugin, pluginOf } from './runtime/plugin.ts';
+import { type NodePlugin, type PluginNode, pluginOf } from './runtime/plugin.ts';
 import { Replica, type ReplicaSettings } from './runtime/replica.ts';
 import { LeaderTasks } from './serving/leader-tasks.ts';
 import { SubscriptionHub } from './serving/subscriptions/subscription-hub.ts';
-import { NodeWatches } from './serving/watches/node-watches.ts';
+import { refusingWatches, type WatchHooks } from './serving/watch-hooks.ts';
 import { AppliedVersions } from './state/applied-versions.ts';
 import { Applier } from './state/applier.ts';
 import { PendingRequests } from './state/pending-requests.ts';
 import { PersistentState } from './state/persistence/persistent-state.ts';
 import { BlockingWatch } from './state/snapshots/blocking-watch.ts';
-import { MigrationPause } from './state/snapshots/migration-pause.ts';
 import { scalingSnapshotPolicy } from './state/snapshots/scaling-policy.ts';
 import { snapshotPolicy } from './state/snapshots/snapshot-policy.ts';
 import { inSlices } from './state/snapshots/snapshot-source.ts';
@@ -87,7 +84,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly consistency: Consistency;
   readonly subscriptions: SubscriptionHub;
   readonly standstill: Standstill = new Standstill(this, () => this.subscriptions.update());
-  readonly watches: NodeWatches;
+  readonly watches: WatchHooks;
   readonly leaderTasks: LeaderTasks;
   readonly lone: LoneVoter;
   /** Returns a result or an answer as a local caller gets it. */
@@ -115,14 +112,14 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.emit = emit;
     this.clock = clock;
     this.codec = codec;
-    this.plugin = pluginOf(stateMachine[hooks]);
+    const plugin = pluginOf(stateMachine[hooks]);
+    const heap = heapOf(customPlatformOf(options));
+    this.plugin = plugin;
     // A service has a check of its own, which also covers members that ran standalone for long.
     this.lone = new LoneVoter(hosting?.isOwned === true ? [] : (entry.bootstrap ?? entry.join ?? []));
-    // Kontiki's own state machines return nothing that they keep.
-    const isOwn = this.plugin !== undefined || definedHooksOf(stateMachine[hooks]) !== undefined;
-    this.forCaller = isOwn ? (value) => value : copyPlain;
+    this.forCaller = plugin?.sharesNoState ? (value) => value : copyPlain;
     this.pending.forCaller = this.forCaller;
-    this.weights = new WeightLimit(heapOf(customPlatformOf(options)), options.requestWeightMax);
+    this.weights = new WeightLimit(heap, options.requestWeightMax);
     this.commandWeights = options.codec === undefined ? this.weights : null;
     this.instruments = new Instruments({ id, group }, clock);
     this.storage = new ObservedStorage(options.storage, this.instruments);
@@ -155,12 +152,11 @@ export class NodeParts<Command, Result, Query, Answer> {
     );
     this.leadership = new LeadershipRequests(clock, this.replica);
     this.queue = new ProposalQueue(this, limits, codec);
-    this.versions = new AppliedVersions(stateMachine[hooks], this.plugin?.migrations);
-    this.timed = new TimedState(stateMachine[hooks], this.versions);
+    this.versions = new AppliedVersions(stateMachine[hooks], plugin);
+    this.timed = new TimedState(stateMachine[hooks], this.versions, plugin?.timers);
     this.sessions = new NodeSessions(this, options, codec);
-    const { defined } = this.versions;
-    this.memory = ReplicaMemory.of(stateMachine[hooks], this.timed, customPlatformOf(options));
-    defined?.evaluation?.limitWeights(this.weights);
+    const memory = plugin?.memory?.(heap);
+    this.memory = memory === undefined ? null : new ReplicaMemory(memory, heap);
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(
       observed,
@@ -174,13 +170,14 @@ export class NodeParts<Command, Result, Query, Answer> {
         if (applied.kind === 'session') this.replica.running?.services.notify(Change.records);
         this.consistency.monitor.onApplied(applied, isRefused);
         // A snapshot that the next line begins holds no old rows, and must not keep the migration slot.
-        this.memory?.slot?.leave();
+        this.versions.slot?.leave();
         this.taker.onApplied(applied);
         this.reads.answerReady();
       },
       this.versions,
       this.timed,
     );
+    this.applier.splitter = plugin;
     const persistence = stateMachine[hooks]?.persistence;
     if (persistence !== undefined) {
       this.applier.persistent = new PersistentState(persistence, this.applier.library, clock, (applied) =>
@@ -197,7 +194,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       },
       blocked: (forMs) => emit('snapshot-blocked', { forMs }),
     });
-    const canGrowLarge = persistence !== undefined || defined !== undefined;
+    const canGrowLarge = persistence !== undefined || plugin?.snapshots?.growsLarge === true;
     this.taker = new SnapshotTaker(
       stateMachine.snapshot === undefined ? null : () => this.#snapshotToStore(stateMachine),
       options.snapshots ?? (canGrowLarge ? scalingSnapshotPolicy() : snapshotPolicy()),
@@ -207,38 +204,16 @@ export class NodeParts<Command, Result, Query, Answer> {
         midCommand: this.applier.midCommand || !this.versions.isSupported,
       }),
       (index, error) => emit('snapshot-failed', { index, origin: 'taken', error }),
-      () => this.versions.migrations?.view().snapshotIndex ?? defined?.evaluation?.changeoverIndex() ?? 0,
+      () => this.versions.migrations?.view().snapshotIndex ?? plugin?.snapshots?.requiredIndex?.() ?? 0,
     );
-    this.taker.guard = this.plugin?.snapshots;
-    if (defined?.evaluation !== undefined)
-      this.taker.migrationPause = new MigrationPause(clock, 10 * raft.electionTimeoutMaxMs, (written) =>
-        this.applier.holdUntil(written),
-      );
-    if (defined !== undefined) this.#createMigrationSlot(defined);
-    const queried =
-      defined === undefined
-        ? stateMachine
-        : { [hooks]: stateMachine[hooks] ?? {}, query: reportingSlowQueries(stateMachine, defined, this) };
-    this.reads = new ReadQueue(this, limits, queried);
+    this.taker.guard = plugin?.snapshots;
+    this.reads = new ReadQueue(this, limits, stateMachine);
     this.consistency = new Consistency(this, options);
     this.subscriptions = new SubscriptionHub(this, options.subscriptionsMax);
-    this.watches = new NodeWatches(this, (call) => queried.query(call as Query), options.subscriptionsMax);
     this.leaderTasks = new LeaderTasks(this);
     this.versions.migrations?.attach((error) => this.lifecycle.stop(error));
-    this.plugin?.attach?.({
-      emit,
-      requestTimeoutMs: limits.timeoutMs,
-      codec,
-      versions: this.versions,
-      sessions: this.sessions,
-      settings: this.settings,
-      disk: this.disk,
-      taker: this.taker,
-      running: () => this.replica.running?.plugin ?? null,
-      hasLostDirectory: () => this.replica.lost !== null,
-      upcoming: () => this.applier.upcoming(),
-      announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
-    });
+    plugin?.attach?.(this as PluginNode);
+    this.watches = plugin?.watches ?? refusingWatches(clock);
   }
 
   /** Explains why this replica serves no call, or is null if it does. */
@@ -246,22 +221,10 @@ export class NodeParts<Command, Result, Query, Answer> {
     return this.consistency.isolation ?? this.lone.refusal;
   }
 
-  #createMigrationSlot({ evaluation }: DefinedHooks): void {
-    this.memory?.createSlot({
-      clock: this.clock,
-      electionTimeoutMs: this.settings.raft.electionTimeoutMaxMs,
-      // A migration with `replicate: 'commands'` reports no progress.
-      migrationBytes: () => evaluation?.migrationProgress()?.bytes ?? (this.applier.midCommand ? 0 : null),
-      snapshotInProgress: () => this.taker.inProgress,
-      leads: () => this.replica.running?.state.role === 'leader',
-    });
-    this.applier.migrationSlot = this.memory?.slot ?? null;
-  }
-
   #snapshotToStore(stateMachine: StateMachine<Command, Result, Query, Answer>): AsyncIterable<Uint8Array> {
     this.consistency.onSnapshotBegun();
     const chunks = this.snapshotOf(stateMachine);
-    const whole = this.plugin?.snapshots?.whileFitting(chunks) ?? chunks;
+    const whole = this.plugin?.snapshots?.whileFitting?.(chunks) ?? chunks;
     return this.applier.persistent?.syncAfter(whole, (error) => this.lifecycle.stop(error)) ?? whole;
   }
 
@@ -271,10 +234,10 @@ export class NodeParts<Command, Result, Query, Answer> {
     // The types do not allow the user's `snapshot()` to return a promise, but untyped code may do so anyway.
     // An async `snapshot()` can read the state at any time before it settles, so applying is paused until
     // then.
-    if (isPromiseLike(chunks)) this.applier.holdUntil(chunks);
+    if (isPromiseLike(chunks)) this.applier.pauseUntil(chunks);
     const slices = Slices.inBackground(this.clock);
     const head = slices.complete(this.applier.library.freeze());
-    if (isPromiseLike(head)) this.applier.holdUntil(head);
+    if (isPromiseLike(head)) this.applier.pauseUntil(head);
     return inSlices(withSnapshotHead(head, chunks), slices);
   }
 }

@@ -33,9 +33,9 @@ import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../ra
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
 import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../transport/wire/message-sizes.ts';
-import { isDefinition } from './base/defined-hooks.ts';
 import type { Observer } from './base/observation.ts';
 import type { StateMachine } from './base/state-machine.ts';
+import { definitionMark } from './runtime/plugin.ts';
 import { type ServeAdmin, validateServeAdmin } from './serving/admin/admin-option.ts';
 import { type SessionSettings, sessionOptions } from './sessions/session-limits.ts';
 import type { SnapshotPolicy } from './state/snapshots/snapshot-policy.ts';
@@ -346,7 +346,8 @@ function validateMetadata(name: string, metadata: unknown): string[] {
  * when the log has grown long, or when a replica needs a snapshot.
  */
 function validateStateMachine(name: string, stateMachine: unknown): string[] {
-  if (isDefinition(stateMachine)) return [`${name}: expected a state machine; pass \`definition.create()\``];
+  if (definitionMark in Object(stateMachine))
+    return [`${name}: expected a state machine; pass \`definition.create()\``];
   const methods: Record<string, unknown> = Object(stateMachine);
   return [
     ...validateMethods(name, stateMachine, ['apply', 'query']),

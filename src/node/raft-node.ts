@@ -19,7 +19,6 @@ import { formatValue, isOptions } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { channels } from './base/channels.ts';
-import { definedHooksOf } from './base/defined-hooks.ts';
 import type { EventName, RaftNodeEvents } from './base/events.ts';
 import { hooks } from './base/state-machine.ts';
 import { changedAddressCheck } from './cluster/address-checks.ts';
@@ -30,6 +29,7 @@ import { LeaderWait } from './requests/leader-wait.ts';
 import type { ClientSession } from './requests/sessions/client-session.ts';
 import type { SessionOptions } from './requests/sessions/node-sessions.ts';
 import { validateChange } from './requests/validate-change.ts';
+import { checkRelease, pluginOf } from './runtime/plugin.ts';
 import { AdminService } from './serving/admin/admin-service.ts';
 import { ClientService } from './serving/clients/client-service.ts';
 import { ServingNode } from './serving/clients/serving-node.ts';
@@ -86,12 +86,14 @@ export class RaftNode<Command, Result, Query, Answer>
     options: RaftNodeOptions<Command, Result, Query, Answer>,
   ): Promise<RaftNode<Command, Result, Query, Answer>> {
     const raft = resolveRaftOptions(options);
+    checkRelease(options.stateMachine[hooks]);
     const lab = labHooks();
     if (lab !== undefined && hostingOf(options) === undefined) await lab.admit(options, false);
-    const claim = new StateMachineClaim(options.stateMachine);
+    const plugin = pluginOf(options.stateMachine[hooks]);
+    const claim = new StateMachineClaim(options.stateMachine, plugin);
     let node: RaftNode<Command, Result, Query, Answer>;
     try {
-      definedHooksOf(options.stateMachine[hooks])?.checkOptions(options);
+      plugin?.checkOptions?.(options);
       node = new RaftNode(lab?.withObserver(options) ?? options, raft);
       await node.#parts.lifecycle.open((isRestored) => claim.onStateOpened(isRestored));
     } catch (error) {

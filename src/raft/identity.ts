@@ -64,3 +64,8 @@ export interface RequestId {
 export function sameBoot(one: ReplicaId, other: ReplicaId): boolean {
   return one.boot === other.boot && sameMember(one, other);
 }
+
+/** Identifies a member together with its incarnation. */
+export type MemberKey = string;
+
+export const keyOf = ({ id, incarnation }: MemberId): MemberKey => `${id}/${incarnation}`;

@@ -4,8 +4,9 @@ import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { collectMetrics, type MetricsSources } from '../../src/adapters/prom-client.ts';
-import { memoryHooks } from '../../src/common/memory-hooks.ts';
 import { hooks, type RaftHost } from '../../src/index.ts';
+import { pluginHook } from '../../src/node/runtime/plugin.ts';
+import { RELEASE } from '../../src/platform/release.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
 import { insertPages, onSharedDisks } from '../sqlite/database/space/shared-disks.ts';
 import { SimulatedHosts } from '../support/simulated-hosts.ts';
@@ -54,7 +55,7 @@ async function monitored() {
       async restore(chunks) {
         total = Number(await text(chunks));
       },
-      [hooks]: { digest: () => String(total), [memoryHooks]: memory },
+      [hooks]: { digest: () => String(total), [pluginHook]: { release: RELEASE, memory: () => memory } },
     };
     const options = { groups: () => ({ stateMachine, raft }), initialGroups: [{ name: 'g', members }] };
     hosts.set(

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { memoryHooks } from '../../src/common/memory-hooks.ts';
 import { memoryOf } from '../../src/coordination/machine/memory.ts';
 import { hooks } from '../../src/index.ts';
+import { pluginOf } from '../../src/node/runtime/plugin.ts';
 import { Machine } from './machine.ts';
 
-const sizeOf = ({ machine }: Machine): number => machine[hooks][memoryHooks].size();
+const sizeOf = ({ machine }: Machine): number => pluginOf(machine[hooks]).memory().size();
 const text = (first: string): string => first.padEnd(1000, 'x');
 
 it.each([

@@ -67,8 +67,9 @@ const definition = defineStateMachine({
 
 const codec = msgpackCodec();
 const machine = definition.create();
-const versions = new AppliedVersions(machine[hooks]);
-const timed = new TimedState(machine[hooks], versions);
+const plugin = machine[hooks][Symbol.for('kontiki.plugin')];
+const versions = new AppliedVersions(machine[hooks], plugin);
+const timed = new TimedState(machine[hooks], versions, plugin.timers);
 const hex = (bytes) => Buffer.from(bytes).toString('hex');
 const encode = (...call) => codec.encode(callOf(planOfDefinition(definition), ...call).envelope);
 const lines = [];

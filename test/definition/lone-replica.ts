@@ -1,8 +1,9 @@
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
 import { callOf } from '../../src/definition/call-sender.ts';
 import { planOfDefinition } from '../../src/definition/define.ts';
+import { definedHooksOf } from '../../src/definition/internals.ts';
 import { hooks } from '../../src/index.ts';
-import { definedHooksOf } from '../../src/node/base/defined-hooks.ts';
+import { pluginOf } from '../../src/node/runtime/plugin.ts';
 import { AppliedVersions } from '../../src/node/state/applied-versions.ts';
 import { TimedState } from '../../src/node/state/time/timed-state.ts';
 import { runAtOnce } from '../../src/platform/steps.ts';
@@ -23,8 +24,9 @@ export class LoneReplica {
     this.#plan = planOfDefinition(definition);
     this.machine = definition.create();
     this.internals = definedHooksOf(this.machine[hooks]);
-    this.versions = new AppliedVersions(this.machine[hooks]);
-    this.timed = new TimedState(this.machine[hooks], this.versions);
+    const plugin = pluginOf(this.machine[hooks]);
+    this.versions = new AppliedVersions(this.machine[hooks], plugin);
+    this.timed = new TimedState(this.machine[hooks], this.versions, plugin.timers);
   }
 
   static async start(definition, version?: number): Promise<LoneReplica> {

@@ -6,8 +6,7 @@ it("a definition's migration is not stuck while it waits for its slot, but only 
   const slot = { isWaiting: true };
   const parts = {
     settings: { applyStallMs: 10_000 },
-    versions: { defined: {} },
-    memory: { slot },
+    versions: { reportsMigrationSteps: true, slot },
     applier: { appliedIndex: 4, steps: 0, isIdle: true, isMigrating: true },
     reads: { grants: 0 },
     replica: { running: null },

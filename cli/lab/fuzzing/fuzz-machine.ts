@@ -6,7 +6,7 @@ import { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/under-faults/options.ts';
 import { underFaultsWithin } from '../../../lab/under-faults/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import { isDefinition } from '../../../src/node/base/defined-hooks.ts';
+import { isDefinition } from '../../../src/definition/internals.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 import { typeScriptHint } from '../../../src/tooling/typescript-hint.ts';

@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import { type DefinedCall, type Envelope, FORMAT, settle } from '../../../src/definition/envelope.ts';
 import { EXPIRY_TIMER } from '../../../src/definition/idempotency.ts';
+import { definedHooksOf } from '../../../src/definition/internals.ts';
 import { DefinedMachine, type MachineInternals } from '../../../src/definition/machine.ts';
 import { type Options, planOf } from '../../../src/definition/plan.ts';
-import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
 import {
   type ApplyMeta,
   hooks,

@@ -23,7 +23,7 @@ export class DrainChecker {
   }
 
   /** Returns the function to call if the drain succeeds. */
-  onDrain(host: NodeId, replicas: boolean): () => void {
+  onWritable(host: NodeId, replicas: boolean): () => void {
     const endings = this.#endings.get(host);
     return () => {
       if (this.#endings.get(host) !== endings || this.#releases.get(host)) return;

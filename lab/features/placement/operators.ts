@@ -122,7 +122,7 @@ export class Operators {
     const [host, other] = [pick(random, cluster.machineIds), pick(random, cluster.machineIds)];
     const { drains, counts } = this.#checker;
     const drain = async (replicas: boolean): Promise<void> => {
-      const onSuccess = drains.onDrain(host, replicas);
+      const onSuccess = drains.onWritable(host, replicas);
       const { notes } = await hosts.drain(host, { ...options, replicas });
       if (!notes.some(({ kind }) => kind === 'drain-not-recorded')) onSuccess();
     };

@@ -1,6 +1,7 @@
+import { definedHooksOf } from '../../../src/definition/internals.ts';
 import type { MachineInternals } from '../../../src/definition/machine.ts';
-import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
-import type { EvaluationHooks } from '../../../src/node/base/evaluation.ts';
+import { internalHooks } from '../../../src/definition/replica/plugin.ts';
+import type { EvaluationHooks } from '../../../src/definition/writes/evaluation.ts';
 import type { StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 import type { GroupId } from '../../../src/raft/identity.ts';
 import type { Checker } from '../../checkers/checker.ts';
@@ -63,7 +64,7 @@ export class SlotChecker implements Checker {
     Object.assign(hooks, {
       migrate: followed(hooks.migrate),
       tryMigrate: followed(hooks.tryMigrate),
-      [definedKey]: { ...internals, evaluation: evaluation && { ...evaluation, storePart } },
+      ...internalHooks({ ...internals, evaluation: evaluation && { ...evaluation, storePart } }),
     });
   }
 

@@ -1,5 +1,6 @@
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
-import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
+import { definedHooksOf } from '../../../src/definition/internals.ts';
+import { internalHooks } from '../../../src/definition/replica/plugin.ts';
 import type { Persistence } from '../../../src/node/base/persistence.ts';
 import {
   hooks,
@@ -252,9 +253,13 @@ function withoutNodeServices(given: StateMachineHooks): StateMachineHooks {
   const defined = definedHooksOf(given);
   return {
     ...given,
-    ...(defined && {
-      [definedKey]: { ...defined, attach: (): void => {}, watchReleases: (): void => {}, warnings: () => [] },
-    }),
+    ...(defined &&
+      internalHooks({
+        ...defined,
+        attach: (): void => {},
+        watchReleases: (): void => {},
+        warnings: () => [],
+      })),
   };
 }
 

@@ -1,5 +1,5 @@
 import { StateMachineFailed } from '../../../src/common/errors.ts';
-import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
+import { definedHooksOf } from '../../../src/definition/internals.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -47,12 +47,17 @@ export class TimedDriver {
     const isStarted = (): boolean => this.#isStarted;
     this.#machine = machine;
     this.#changesCluster = mayChangeCluster && machine[hooks]?.clusterChanged !== undefined;
-    this.#state = new TimedState(this.#withSkipping(machine[hooks] ?? {}), {
-      metaOf,
-      get active() {
-        return isStarted() ? { ...initialVersions, format: TIME_FORMAT } : initialVersions;
+    this.#state = new TimedState(
+      this.#withSkipping(machine[hooks] ?? {}),
+      {
+        metaOf,
+        get active() {
+          return isStarted() ? { ...initialVersions, format: TIME_FORMAT } : initialVersions;
+        },
       },
-    });
+      // A time record must leave the timers to the leader if the log holds their writes.
+      { onLeader: definedHooksOf(machine[hooks])?.evaluation },
+    );
   }
 
   get tables(): Pick<TimedState, 'timers' | 'events'> {
@@ -74,15 +79,12 @@ export class TimedDriver {
         return timers.fire(timer, meta);
       },
     };
-    const timed = everyHook<TimedHooks<TimedMeta>>({
+    return everyHook<TimedHooks<TimedMeta>>({
       events: given.events,
       timedSince: given.timedSince,
       clusterChanged: given.clusterChanged?.bind(given),
       timers: skipping,
     });
-    // A time record must leave the timers to the leader if the log holds their writes.
-    const evaluation = definedHooksOf(given)?.evaluation;
-    return { ...timed, ...(evaluation && { [definedKey]: { evaluation } }) };
   }
 
   get #isStarted(): boolean {

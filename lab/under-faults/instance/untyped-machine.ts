@@ -1,6 +1,6 @@
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
+import { definedHooksOf } from '../../../src/definition/internals.ts';
 import type { MachineInternals } from '../../../src/definition/machine.ts';
-import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
 import {
   type ApplyMeta,
   hooks,

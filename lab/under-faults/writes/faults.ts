@@ -1,6 +1,6 @@
 // A cluster with `replicate: 'writes'` survives these bugs, and only logs them. A test must fail for them.
 import type { Plan } from '../../../src/definition/plan.ts';
-import type { Evaluated } from '../../../src/node/base/evaluation.ts';
+import type { Evaluated } from '../../../src/definition/writes/evaluation.ts';
 import type { Migration } from '../../../src/node/base/state-machine.ts';
 import { atSiteOf } from '../../sandbox/call-site.ts';
 import { type Fault, FaultFound } from '../fault.ts';

@@ -1,7 +1,13 @@
+import { definedHooksOf, type definedKey } from '../../../src/definition/internals.ts';
 import type { MachineInternals } from '../../../src/definition/machine.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
-import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
-import type { Draft, Evaluated, EvaluationHooks, OpenedCall } from '../../../src/node/base/evaluation.ts';
+import { internalHooks } from '../../../src/definition/replica/plugin.ts';
+import type {
+  Draft,
+  Evaluated,
+  EvaluationHooks,
+  OpenedCall,
+} from '../../../src/definition/writes/evaluation.ts';
 import type { Migration, StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';
@@ -62,7 +68,7 @@ export function leaderHooks(
       throw error;
     }
   };
-  return { ...given, tryMigrate, [definedKey]: { ...defined, evaluation } };
+  return { ...given, tryMigrate, ...internalHooks({ ...defined, evaluation }) };
 }
 
 /** An entry gets the operation number of its call, by which the checks find the call in the log. */

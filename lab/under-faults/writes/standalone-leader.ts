@@ -1,5 +1,5 @@
 import type { MachineInternals } from '../../../src/definition/machine.ts';
-import type { Draft, Evaluated, EvaluationHooks } from '../../../src/node/base/evaluation.ts';
+import type { Draft, Evaluated, EvaluationHooks } from '../../../src/definition/writes/evaluation.ts';
 import { hooks, type Migration } from '../../../src/node/base/state-machine.ts';
 import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
 import { deriveStamp } from '../../../src/node/state/time/stamp-table.ts';

@@ -1,4 +1,5 @@
-import { definedHooksOf, definedKey } from '../../../src/node/base/defined-hooks.ts';
+import { definedHooksOf } from '../../../src/definition/internals.ts';
+import { internalHooks } from '../../../src/definition/replica/plugin.ts';
 import type { StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 
 /** Has every key of `Hooks`. The value of an optional hook may be undefined, but its key may not be left out. */
@@ -18,5 +19,5 @@ export function wrappingHooks(
   all: EveryHook<StateMachineHooks>,
 ): StateMachineHooks {
   const defined = definedHooksOf(inner);
-  return { ...everyHook<StateMachineHooks>(all), ...(defined && { [definedKey]: defined }) };
+  return { ...everyHook<StateMachineHooks>(all), ...(defined && internalHooks(defined)) };
 }

@@ -28,14 +28,14 @@ export class WeightLimit {
   smallestPeer: () => MemberHeap | null = () => null;
   readonly heap: Heap | null;
   readonly #option: number | undefined;
-  readonly #held: { weight: number };
+  readonly #reserved: { weight: number };
 
   /** @param heap - Null in a simulation that has no heap. */
   constructor(heap: Heap | null, option: number | undefined) {
     this.heap = heap;
     this.#option = option;
-    this.#held = threads.get(heap ?? this) ?? { weight: 0 };
-    threads.set(heap ?? this, this.#held);
+    this.#reserved = threads.get(heap ?? this) ?? { weight: 0 };
+    threads.set(heap ?? this, this.#reserved);
   }
 
   /** Every member decodes a command, but only this one decodes a query. */
@@ -75,8 +75,8 @@ export class WeightLimit {
       : `${limit}. ${remedy}`;
   }
 
-  get heldWeight(): number {
-    return this.#held.weight;
+  get reservedWeight(): number {
+    return this.#reserved.weight;
   }
 
   /**
@@ -84,19 +84,19 @@ export class WeightLimit {
    *
    * @throws Overloaded if the queries of this thread would together exceed the limit.
    */
-  hold(weight: number): void {
+  reserve(weight: number): void {
     const max = this.maxOf('query');
-    if (this.#held.weight + weight > max)
+    if (this.#reserved.weight + weight > max)
       throw new Overloaded(
         'short-of-memory',
-        `the query weighs ${weight} bytes in memory, and the running queries weigh ${this.#held.weight}, which together exceeds ` +
+        `the query weighs ${weight} bytes in memory, and the running queries weigh ${this.#reserved.weight}, which together exceeds ` +
           `requestWeightMax (${max}). Retry later, or send fewer large queries at once`,
       );
-    this.#held.weight += weight;
+    this.#reserved.weight += weight;
   }
 
   release(weight: number): void {
-    this.#held.weight -= weight;
+    this.#reserved.weight -= weight;
   }
 
   get #ownBytes(): number {

@@ -1,4 +1,3 @@
-import { memoryHooks } from '../../common/memory-hooks.ts';
 import {
   hooks,
   InvalidOptions,
@@ -9,7 +8,9 @@ import {
   scalingSnapshotPolicy,
   type TimedMeta,
 } from '../../index.ts';
+import { type NodePlugin, pluginHook } from '../../node/runtime/plugin.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { RELEASE } from '../../platform/release.ts';
 import { nodeClock } from '../../platform/system/node-clock.ts';
 import { heapOf } from '../../platform/system/node-heap.ts';
 import { checkOptions } from '../arguments.ts';
@@ -117,8 +118,12 @@ export class CoordinationMachine
       clusterChanged: (meta) => runSteps(this.#clock, this.#onClusterChanged(meta)),
     };
     const heap = heapOf(options.platform);
-    if (heap !== null)
-      Object.assign(this[hooks], { [memoryHooks]: memoryOf(() => this.#state, historyBytes, heap) });
+    if (heap === null) return;
+    const plugin: NodePlugin = {
+      release: RELEASE,
+      memory: () => memoryOf(() => this.#state, historyBytes, heap),
+    };
+    Object.assign(this[hooks], { [pluginHook]: plugin });
   }
 
   apply(command: CoordinationCommand, meta: TimedMeta): unknown {

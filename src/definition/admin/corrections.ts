@@ -2,7 +2,7 @@
 // of the row before and after it. The leader's draft then repeats the write, and keeps it only if the fingerprint is the same.
 // So a correction replaces nothing but what the operator has seen, and a member keeps nothing between the steps.
 import { CommandRefused, InvalidOptions } from '../../common/errors.ts';
-import type { OperatorCall } from '../../node/base/evaluation.ts';
+import type { OperatorCall } from '../../node/base/operator.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { copyData } from '../data.ts';

@@ -1,5 +1,5 @@
 // Tries the rows of an import on the functions of a table's key and indexes, which only a member has. It writes nothing.
-import type { OperatorCall } from '../../node/base/evaluation.ts';
+import type { OperatorCall } from '../../node/base/operator.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { hasInvalidType, INVALID_KEY_TYPE } from '../tables/indexes.ts';
 import { operatorRows } from '../tables/row-limits.ts';

@@ -2,7 +2,8 @@
 // import after an interruption. A member keeps nothing between two batches.
 import { isDeepStrictEqual } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
-import type { OperatorCall, Shortage } from '../../node/base/evaluation.ts';
+import type { OperatorCall } from '../../node/base/operator.ts';
+import type { Shortage } from '../../node/peers/memory/memory-guard.ts';
 import { copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Undo } from '../tables/indexes.ts';

@@ -1,6 +1,6 @@
 import { CommandRefused, InvalidOptions } from '../../common/errors.ts';
 import { FRAME_BYTES } from '../../common/items/items.ts';
-import type { OperatorCall } from '../../node/base/evaluation.ts';
+import type { OperatorCall } from '../../node/base/operator.ts';
 import type { Cell } from '../tables/declarations.ts';
 import { hasUnindexedRow } from '../tables/indexes.ts';
 import { type Encoded, encodeRow, itemOf } from '../tables/row-writer.ts';

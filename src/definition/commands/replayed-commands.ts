@@ -1,5 +1,5 @@
 import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
-import { withRemedy } from '../../node/base/defined-hooks.ts';
+import { withRemedy } from '../../node/base/remedy.ts';
 import type { Migration, TimedMeta } from '../../node/base/state-machine.ts';
 import { FORMAT, NAME_PATTERN, openEnvelope } from '../envelope.ts';
 import { parseTimerName } from '../handler-meta.ts';

@@ -1,5 +1,5 @@
-import type { Waits } from '../../node/base/defined-hooks.ts';
 import { copyData } from '../data.ts';
+import type { Waits } from '../internals.ts';
 import { invalidValue } from '../refusals.ts';
 import { Cursors } from './cursor.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';

@@ -1,4 +1,4 @@
-import type { Waits } from '../../node/base/defined-hooks.ts';
+import type { Waits } from '../internals.ts';
 
 /** How long a trial waits to see whether an open loop goes on. The body of a loop may be waiting for I/O. */
 const OPEN_LOOP_WAIT_MS = 1000;

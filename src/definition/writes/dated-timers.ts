@@ -1,9 +1,9 @@
-import type { PendingDates } from '../../node/base/evaluation.ts';
 import type { Database } from '../tables/database.ts';
 import { decodeRow } from '../tables/row-reader.ts';
 import { type Encoded, encodeRow } from '../tables/row-writer.ts';
 import { PREFIX_END } from '../tables/sort-key.ts';
 import type { Store } from '../tables/store.ts';
+import type { PendingDates } from './evaluation.ts';
 
 type DateRow = readonly [name: string, dateMs: number];
 

@@ -1,5 +1,4 @@
 import { weightOfData } from '../../common/codec/weight.ts';
-import type { DraftContext } from '../../node/base/evaluation.ts';
 import type { TimedMeta } from '../../node/base/state-machine.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { Stamp } from '../../storage/library-format.ts';
@@ -8,6 +7,7 @@ import type { CallMeta } from '../handler-meta.ts';
 import { EXPIRY_TIMER } from '../idempotency.ts';
 import type { DatedTimers } from './dated-timers.ts';
 import { type Change, isEvent, isTimerCancelled, isTimerSet } from './entry.ts';
+import type { DraftContext } from './evaluation.ts';
 
 /** The `meta` of the handlers on a draft. It collects one handler's timers and events, until they are kept or dropped. */
 export class DraftMeta implements CallMeta {

@@ -1,7 +1,7 @@
 import { type CommandCodec, logCodec, untrustedMsgpackCodec } from '../../common/codec/command-codec.ts';
 import { Weight, weightOfEncoded } from '../../common/codec/weight.ts';
 import { CommandFailed, CommandRefused } from '../../common/errors.ts';
-import type { Draft, DraftContext, Evaluated, OpenedCall, OperatorCall } from '../../node/base/evaluation.ts';
+import type { OperatorCall } from '../../node/base/operator.ts';
 import { asError } from '../../platform/thrown-value.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { CORRECTION, correctRow, refusalOfCorrection } from '../admin/corrections.ts';
@@ -22,6 +22,7 @@ import { AwaitedInputs } from './awaited-inputs.ts';
 import { DatedTimers } from './dated-timers.ts';
 import { DraftMeta } from './draft-meta.ts';
 import { ENTRY_FORMAT, failureOutcome, isEvent, type WritesEntry } from './entry.ts';
+import type { Draft, DraftContext, Evaluated, OpenedCall } from './evaluation.ts';
 import { PARTS_TABLE } from './logged-migrations.ts';
 import { encodeWrites } from './row-writes.ts';
 import { ShortageRules } from './shortage-rules.ts';

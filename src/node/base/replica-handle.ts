@@ -17,6 +17,7 @@ export interface ReplicaHandle {
   readonly lost?: { readonly report: string } | null;
   readonly lastState: RaftState | null;
   readonly stopped: Error | null | undefined;
+  readonly isClosing: boolean;
   readonly leader: LeaderAddress | null;
   refuseWhenStopped(kind?: RequestKind): void;
   wake(): void;
@@ -41,5 +42,5 @@ export interface WaitingBoot {
   readonly releases?: { refusalOf(id: NodeId): string | null };
   readonly boots?: { readonly rollbacks: { readonly report: string | null } };
   readonly gate?: { readonly isClosed: boolean };
-  readonly agreement?: { readonly whyProposalsAreHeld: string | null };
+  readonly agreement?: { readonly whyProposalsArePaused: string | null; readonly isTrying?: boolean; readonly notices?: { readonly isObeying: boolean } };
 }

@@ -38,7 +38,7 @@ export interface ReadOwner<Query, Answer> {
 
 /** A remote client that a read is made for, and that may be slow to take answers. */
 export interface ReadRecipient {
-  /** While this is true, the query is not run. The recipient calls `ReadQueue.resumeHeld` afterwards. */
+  /** While this is true, the query is not run. The recipient calls `ReadQueue.resumePostponed` afterwards. */
   readonly isBusy: boolean;
   /** Whether the recipient may withdraw the read before its query starts. */
   readonly mayWithdraw: boolean;

@@ -15,11 +15,10 @@ import { Slices } from '../../platform/slices.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { channels } from '../base/channels.ts';
-import { type DefinedHooks, definedHooksOf } from '../base/defined-hooks.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { Observer } from '../base/observation.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
-import { hooks, type StateMachine } from '../base/state-machine.ts';
+import type { hooks, StateMachine } from '../base/state-machine.ts';
 import type { Applier } from '../state/applier.ts';
 import type { ProposalLimits } from './proposals/proposal-queue.ts';
 import { LazyQueryContext, takesQueryContext } from './query-context.ts';
@@ -30,6 +29,7 @@ import { whyReadsWait } from './why-no-leader.ts';
 interface ReadQueueParts {
   readonly clock: Clock;
   readonly instruments: Instruments;
+  readonly plugin?: { readonly queries?: QueryHooks } | undefined;
   readonly forCaller: <Value>(value: Value) => Value;
   readonly settings?: { readonly observer: Observer | null };
   readonly replica: Pick<
@@ -37,6 +37,16 @@ interface ReadQueueParts {
     'running' | 'requestRead' | 'cancelRead' | 'staleness' | 'wake' | 'wakeIfQuiescent'
   >;
   readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex' | 'unfinishedReplay'>;
+}
+
+/** The part of a `NodePlugin` that concerns queries. */
+export interface QueryHooks {
+  /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */
+  prepare(query: unknown): Promise<void> | undefined;
+  /** Returns a function that the node calls in the place of the state machine's `query`. */
+  observe<Query, Answer>(
+    stateMachine: Pick<Queried<Query, Answer>, 'query'>,
+  ): Queried<Query, Answer>['query'];
 }
 
 /** The options of a read that a replica makes for a client. */
@@ -71,7 +81,7 @@ export class ReadQueue<Query, Answer> {
   readonly #stateMachine: Queried<Query, Answer>;
   readonly #passesContext: boolean;
   readonly #forCaller: ReadQueueParts['forCaller'];
-  readonly #defined: DefinedHooks | undefined;
+  readonly #hooks: QueryHooks | undefined;
   readonly #applier: ReadQueueParts['applier'];
   readonly #replica: ReadQueueParts['replica'];
   readonly #instruments: Instruments;
@@ -97,7 +107,7 @@ export class ReadQueue<Query, Answer> {
   /** The reads that are ready to be answered, in order. */
   readonly #due: QueuedRead<Query, Answer>[] = [];
   /** The reads that were ready while their recipient was busy. */
-  readonly #held: QueuedRead<Query, Answer>[] = [];
+  readonly #postponed: QueuedRead<Query, Answer>[] = [];
   /**
    * The unsettled reads that were held and have not run since. Their recipient limits their number. If they
    * counted against `pendingMax`, one slow client would make the reads of all others fail.
@@ -119,9 +129,11 @@ export class ReadQueue<Query, Answer> {
     this.#slices = new Slices(this.#clock);
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.#limits = limits;
-    this.#stateMachine = stateMachine;
+    this.#stateMachine = parts.plugin?.queries
+      ? { query: parts.plugin.queries.observe(stateMachine) }
+      : stateMachine;
     this.#passesContext = takesQueryContext(stateMachine);
-    this.#defined = definedHooksOf(stateMachine[hooks]);
+    this.#hooks = parts.plugin?.queries;
     this.#forCaller = parts.forCaller;
     this.#applier = parts.applier;
     this.#replica = parts.replica;
@@ -334,7 +346,7 @@ export class ReadQueue<Query, Answer> {
       if (answered > 0 && this.#slices.isOver()) break;
       answered += 1;
       if (read.recipient?.isBusy === true && !read.request.settled) {
-        this.#held.push(read);
+        this.#postponed.push(read);
         this.#delayed.add(read);
       } else if (read.batch === null) this.#answerLocally(read);
       else this.#answer(read);
@@ -344,9 +356,9 @@ export class ReadQueue<Query, Answer> {
   }
 
   /** Tries the reads again whose recipient was busy. */
-  resumeHeld(): void {
-    if (this.#held.length === 0) return;
-    for (const read of this.#held.splice(0)) this.#due.push(read);
+  resumePostponed(): void {
+    if (this.#postponed.length === 0) return;
+    for (const read of this.#postponed.splice(0)) this.#due.push(read);
     this.#continueLater();
   }
 
@@ -393,7 +405,7 @@ export class ReadQueue<Query, Answer> {
     const batches = [...this.#requested.values(), ...this.#unrequested, ...this.#granted];
     const { linearizable, lease } = this.#queued;
     const queued = [
-      ...[linearizable, lease, this.#due, this.#held].flatMap((reads) => reads.splice(0)),
+      ...[linearizable, lease, this.#due, this.#postponed].flatMap((reads) => reads.splice(0)),
       ...this.#local,
       ...this.#answering,
     ];
@@ -515,16 +527,16 @@ export class ReadQueue<Query, Answer> {
     read.request.succeed(isShared ? answer : this.#forCaller(answer));
   }
 
-  /** Lets a definition run the query's schema. If that takes a while, the read is answered afterwards, from a later state. */
+  /** Lets the plugin prepare the query. If that takes a while, the read is answered afterwards, from a later state. */
   #mustWait(read: QueuedRead<Query, Answer>): boolean {
-    if (this.#defined === undefined || read.query instanceof Inspection) return false;
+    if (this.#hooks === undefined || read.query instanceof Inspection) return false;
     try {
       if (read.query instanceof EncodedQuery) read.query = read.query.decode() as Query;
     } catch (error) {
       read.failInQuery(error);
       return true;
     }
-    const prepared = this.#defined.prepareQuery(read.query);
+    const prepared = this.#hooks.prepare(read.query);
     if (prepared === undefined) return false;
     this.#answering.add(read);
     void prepared.then(() => {
@@ -535,10 +547,15 @@ export class ReadQueue<Query, Answer> {
     return true;
   }
 
+  /** Runs a query on the state as it is. The caller has made sure that this is readable. */
+  run(query: Query): Answer | Promise<Answer> {
+    return this.#stateMachine.query(query);
+  }
+
   #query(read: QueuedRead<Query, Answer>): Answer | Promise<Answer> {
     if (read.query instanceof Inspection) return read.query.work() as Answer;
     const query = read.query instanceof EncodedQuery ? (read.query.decode() as Query) : read.query;
-    if (!this.#passesContext) return this.#stateMachine.query(query);
+    if (!this.#passesContext) return this.run(query);
     read.queryContext = new LazyQueryContext();
     return this.#stateMachine.query(query, read.queryContext);
   }

@@ -39,7 +39,7 @@ export function whyProposalsWait(replica: WaitingReplica): string | null {
   const { running } = replica;
   const isDecided = running !== null && running.state.leader !== null && quorumOf(running.state).reachable;
   if (!isDecided) return whyReadsWait(replica);
-  return running.agreement?.whyProposalsAreHeld ?? (running.gate?.isClosed ? FAR_BEHIND : null);
+  return running.agreement?.whyProposalsArePaused ?? (running.gate?.isClosed ? FAR_BEHIND : null);
 }
 
 /**

@@ -335,7 +335,7 @@ export class EffectRunner implements BootService {
   #replaceOrphan(): void {
     const { persistent } = this.#applier;
     if (persistent?.isOrphaned === true)
-      this.#applier.holdUntil(persistent.replaceOrphan().catch(this.#actions.stop));
+      this.#applier.pauseUntil(persistent.replaceOrphan().catch(this.#actions.stop));
   }
 
   async #applyFromStorage(from: number, to: number): Promise<void> {

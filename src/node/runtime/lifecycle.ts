@@ -12,13 +12,13 @@ import { unsettledAfter } from '../base/unsettled.ts';
 import { startupProblems } from '../cluster/address-checks.ts';
 import type { LoneVoter } from '../cluster/lone-voter.ts';
 import { otherGroupProblems } from '../cluster/other-group.ts';
+import { ReceivedEntries } from '../requests/proposals/received-entries.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import { LostDirectory } from '../storage/lost-directory.ts';
 import { RecurringDamage } from '../storage/recurring-damage.ts';
 import { StorageReopening } from '../storage/storage-reopening.ts';
 import { type FreshStart, openBoot } from './open-boot.ts';
 import { quiescentReplica } from './quiescent-replica.ts';
-import { ReceivedEntries } from './received-entries.ts';
 import type { Replica, ReplicaParts, ReplicaSettings } from './replica.ts';
 import { RunningBoot } from './running-boot.ts';
 

@@ -1,50 +1,102 @@
-// The way in which one of Kontiki's own state machines takes part in the node's work. It is not public,
-// because it exposes the node's components.
+// The one way in which Kontiki's own state machines take part in the node's work: definitions, SQL and coordination. It is not
+// public, because it exposes the node's components. Each optional part is declared beside the component that calls it.
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
+import { InvalidOptions } from '../../common/errors.ts';
+import type { MemoryHooks } from '../../common/memory-hooks.ts';
+import type { WeightLimit } from '../../common/requests/weight-limit.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
 import type { PluginMetrics } from '../../metrics/plugin-metrics.ts';
 import type { Clock } from '../../platform/clock.ts';
+import type { Heap } from '../../platform/heap.ts';
+import { PREVIOUS_RELEASE, RELEASE } from '../../platform/release.ts';
+import type { Index } from '../../raft/log/entry.ts';
+import type { Envelope } from '../../raft/message.ts';
+import type { RaftOptions } from '../../raft/options.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import type { Emit } from '../base/events.ts';
-import type { MigrationHooks } from '../base/migrations.ts';
+import type { Instruments } from '../base/instruments.ts';
+import type { OperatorHooks } from '../base/operator.ts';
 import type { BootService } from '../base/service.ts';
 import type { StateMachineHooks } from '../base/state-machine.ts';
+import type { MemoryGuard } from '../peers/memory/memory-guard.ts';
+import type { ReplicaMemory } from '../peers/memory/replica-memory.ts';
 import type { Negotiation } from '../peers/negotiation/negotiation.ts';
+import type { ReleaseCheck } from '../peers/negotiation/release-check.ts';
 import type { VersionAgreement } from '../peers/versions/version-agreement.ts';
-import type { AdmissionStage } from '../requests/proposals/admission-stage.ts';
+import type { LeaderStage } from '../requests/proposals/leader-stage.ts';
+import type { ProposalQueue } from '../requests/proposals/proposal-queue.ts';
 import type { StampKeeper } from '../requests/proposals/stamp-keeper.ts';
+import type { QueryHooks, ReadQueue } from '../requests/read-queue.ts';
+import type { HubParts, SubscriptionHub } from '../serving/subscriptions/subscription-hub.ts';
+import type { WatchHooks } from '../serving/watch-hooks.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
-import type { AppliedVersions } from '../state/applied-versions.ts';
-import type { UpcomingEntries } from '../state/applier.ts';
-import type { SnapshotGuard } from '../state/snapshots/snapshot-taker.ts';
+import type { AppliedVersions, VersionHooks } from '../state/applied-versions.ts';
+import type { Applier, SplitEntry } from '../state/applier.ts';
+import type { SnapshotGuard, SnapshotTaker } from '../state/snapshots/snapshot-taker.ts';
 import type { StampSource } from '../state/time/stamp-table.ts';
+import type { TimedState, TimerHooks } from '../state/time/timed-state.ts';
 
-/** The key of the `NodePlugin` among a state machine's hooks. */
+/** The key of the `NodePlugin` among a state machine's hooks. It is registered, because they may come from another copy of Kontiki. */
 export const pluginHook: unique symbol = Symbol.for('kontiki.plugin');
+/** Every release marks a definition, and the hooks of its state machine, with this key. */
+export const definitionMark: unique symbol = Symbol.for('kontiki.defined');
 
 export function pluginOf(hooks: StateMachineHooks | undefined): NodePlugin | undefined {
   return Reflect.get(hooks ?? {}, pluginHook);
 }
 
+/** @throws InvalidOptions if the state machine comes from another release, with which this contract differs. */
+export function checkRelease(hooks: StateMachineHooks = {}): void {
+  if (!(pluginHook in hooks || definitionMark in hooks)) return;
+  const release = pluginOf(hooks)?.release ?? `${PREVIOUS_RELEASE} or earlier`;
+  if (release !== RELEASE) throw otherRelease(release, RELEASE);
+}
+
+export function otherRelease(ofStateMachine: string, ofNode: string): InvalidOptions {
+  return new InvalidOptions([
+    `stateMachine: comes from Kontiki ${ofStateMachine}, but the node from ${ofNode}. Install one release; \`npm ls kontiki\` lists them`,
+  ]);
+}
+
 /** The parts that a state machine adds to its node. `Running` holds those that live for one boot. */
-export interface NodePlugin<Running extends RunningPlugin = RunningPlugin> {
-  /** Called once, before the state machine opens. */
+export interface NodePlugin<Running extends RunningPlugin = RunningPlugin> extends VersionHooks {
+  readonly release: string;
+  /** @throws InvalidOptions if the options of `open` do not suit the state machine. */
+  checkOptions?(options: { readonly stateMachine: object }): void;
+  /** Called once the node's components exist, and before the state machine opens. */
   attach?(node: PluginNode<Running>): void;
   /** Called for each boot, before any of its services begins. */
-  start(boot: PluginBoot): Running;
-  /** @param isRunning - Whether the replica has an open storage, and has not stopped. */
-  metrics?(isRunning: boolean): PluginMetrics;
-  /** Whether the admission stage of any leader may have put this command in the place of another. */
-  readonly isSubstitute?: (command: unknown) => boolean;
-  readonly migrations?: MigrationHooks;
+  start?(boot: PluginBoot): Running;
+
+  /** Whether no result or answer is a part of the state, so that a local caller needs no copy. */
+  readonly sharesNoState?: boolean;
+  /** Whether the stage of any leader may have appended `logged` in the place of `command`. */
+  isSubstitute?(logged: unknown, command: unknown): boolean;
+  /** Returns null if an entry must be decoded as a whole. */
+  split?(entry: Uint8Array): SplitEntry | null;
   readonly process?: CommandProcess;
+  readonly timers?: TimerHooks;
+  readonly queries?: QueryHooks;
+  readonly watches?: WatchHooks | undefined;
+  readonly operator?: OperatorHooks | undefined;
   readonly snapshots?: SnapshotGuard;
+  /** @param heap - Null in a simulation that has no heap. */
+  memory?(heap: Heap | null): MemoryHooks | undefined;
+
+  /** Returns a sentence for the operator of replicas that have diverged, or null. */
+  whyDiverged?(): string | null;
+  status?(snapshotIndex: Index): Pick<NodeStatus, 'definition'>;
+  /** @param isRunning - Whether the replica has an open storage, and has not stopped. */
+  metrics?(isRunning: boolean): Partial<PluginMetrics>;
 }
 
 export interface RunningPlugin {
   /** The services run in this order, at the plugin's place in the list of `RunningBoot`. */
   readonly services: readonly BootService[];
-  readonly admission?: AdmissionStage | null;
+  /** One that has `propose` passes the batch to `PluginBoot.stamps`, or to the core. */
+  readonly stage?: LeaderStage | null;
+  onSent?(envelope: Envelope): void;
   /** Returns a reason for the status's `notReady`, or null if the plugin has none. */
   whyNotReady?(): string | null;
 }
@@ -63,29 +115,34 @@ export interface CommandProcess {
 }
 
 /** The parts of the node that a plugin may use at any time. */
-export interface PluginNode<Running> {
+export interface PluginNode<Running = RunningPlugin>
+  extends Pick<HubParts, 'clock' | 'whyUnserved' | 'standstill'> {
   readonly emit: Emit;
-  readonly requestTimeoutMs: number;
   readonly codec: CommandCodec<unknown>;
+  readonly instruments: Instruments;
+  readonly settings: StampSource & {
+    readonly id: string;
+    readonly raft: RaftOptions;
+    readonly clock: Pick<Clock, 'now'>;
+  };
+  readonly replica: HubParts['replica'] & {
+    /** Null if there is no boot. */
+    readonly running: { readonly plugin: Running | undefined } | null;
+    /** Null unless the log's files were deleted, so that the state machine may hold the last copy and must stay open. */
+    readonly lost: object | null;
+    input: BootActions['input'];
+  };
+  readonly queue: ProposalQueue<unknown, unknown>;
+  readonly reads: Pick<ReadQueue<unknown, unknown>, 'inspect' | 'uncountedBarrier' | 'whenReadable' | 'run'>;
+  readonly applier: Applier<unknown, unknown>;
   readonly versions: AppliedVersions;
+  readonly timed: TimedState;
   readonly sessions: { readonly applied: AppliedSessions };
-  readonly settings: StampSource & { readonly clock: Pick<Clock, 'now'> };
+  readonly subscriptions: SubscriptionHub;
+  readonly taker: Pick<SnapshotTaker, 'isWriting' | 'inProgress'>;
   readonly disk: { readonly last: StorageSpace | null };
-  readonly taker: { readonly isWriting: boolean };
-  /** Returns the result of `start` for the current boot, or null if there is no boot. */
-  running(): Running | null;
-  /**
-   * Whether the log's files were deleted, so that the state machine may hold the last copy and must stay
-   * open.
-   */
-  hasLostDirectory(): boolean;
-  /** See `Applier.upcoming`. */
-  upcoming(): UpcomingEntries;
-  /**
-   * Makes a leader tell its followers at once what is committed, because a caller on one of them may be
-   * waiting.
-   */
-  announceCommit(): void;
+  readonly memory: ReplicaMemory | null;
+  readonly weights: WeightLimit;
 }
 
 /** The parts of one boot that a plugin's services may use. */
@@ -94,7 +151,11 @@ export interface PluginBoot extends Pick<Boot, 'core' | 'snapshots'> {
   readonly clock: Clock;
   readonly actions: BootActions;
   readonly negotiation: Negotiation;
+  readonly releases: ReleaseCheck;
   readonly agreement: VersionAgreement;
+  readonly memory: MemoryGuard | null;
   /** Null unless the state machine supports stamps. */
   readonly stamps: StampKeeper | null;
+  /** Makes `TimeKeeper` look whether the plugin's stage needs a time record. */
+  recordTime(): void;
 }

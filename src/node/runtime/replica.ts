@@ -30,7 +30,7 @@ import { AddressBook } from '../cluster/address-book.ts';
 import type { ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { LeadershipRequests } from '../requests/leadership-requests.ts';
 import type { MembershipRequests } from '../requests/membership-requests.ts';
-import type { WaitingBatch } from '../requests/proposals/admission-stage.ts';
+import type { WaitingBatch } from '../requests/proposals/leader-stage.ts';
 import { mayBeProposed } from '../requests/proposals/proposal-refusal.ts';
 import type { ReadQueue } from '../requests/read-queue.ts';
 import { whyNotAnswered } from '../requests/why-no-leader.ts';
@@ -405,8 +405,8 @@ export class Replica implements ReplicaHandle {
       if (
         this.#parts.queue.queued.length > 0 &&
         mayBeProposed(core.state) &&
-        !running.forwarding.holdsProposals &&
-        !running.stages.areBusy
+        !running.forwarding.pausesProposals &&
+        running.stages.makeReady()
       )
         this.wake();
     } catch (error) {
@@ -469,13 +469,13 @@ export class Replica implements ReplicaHandle {
       this.#parts.queue.rejectQueued(new NotLeader(role === 'leader' ? null : this.leader));
       return;
     }
-    if (forwarding.holdsProposals) return;
+    if (forwarding.pausesProposals) return;
     running.gate.beforeAppend();
     this.#parts.queue.refuseTooHeavy();
     if (stages.offer(core.state.self.id, this.#parts.queue.queued.all, this.#ownBatch(running)) !== 'passed')
       return;
     this.#parts.queue.flush(
-      (proposals, isHighPriority) => stages.append(this.#now(core), core, proposals, isHighPriority),
+      (proposals, isHighPriority) => stages.append(this.#now(core), proposals, isHighPriority),
       () => leaderOf(core.state),
     );
     if (role !== 'leader') services.schedule(forwarding);
@@ -493,7 +493,7 @@ export class Replica implements ReplicaHandle {
         if (core.state.role !== 'leader' || core.state.stall.isolated) return queue.putBack();
         queue.flushTaken(
           proposals.length,
-          () => stages.append(this.#now(core), core, proposals, false),
+          () => stages.append(this.#now(core), proposals, false),
           () => leaderOf(core.state),
         );
       },
@@ -519,7 +519,7 @@ export class Replica implements ReplicaHandle {
 
   send(envelope: Envelope): void {
     this.#settings.observer?.({ kind: 'sent', envelope });
-    this.#running?.announcer?.onSent(envelope);
+    this.#running?.plugin?.onSent?.(envelope);
     this.#settings.transport.send(envelope);
   }
 }

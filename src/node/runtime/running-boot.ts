@@ -5,7 +5,6 @@ import { BootClock } from '../base/boot-clock.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
-import { CommitAnnouncer } from '../peers/commit-announcer.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import { FitnessReports } from '../peers/fitness/fitness-reports.ts';
 import { followMemberHeaps } from '../peers/memory/member-heaps.ts';
@@ -16,9 +15,8 @@ import { ReleaseCheck } from '../peers/negotiation/release-check.ts';
 import { SharedBoots } from '../peers/shared-boots.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
-import { DefinitionWarnings } from '../requests/evaluation/definition-warnings.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
-import type { LeaderStages } from '../requests/proposals/leader-stages.ts';
+import { LeaderStages } from '../requests/proposals/leader-stages.ts';
 import { ProposalGate } from '../requests/proposals/proposal-gate.ts';
 import type { ProposalQueue } from '../requests/proposals/proposal-queue.ts';
 import { StampKeeper } from '../requests/proposals/stamp-keeper.ts';
@@ -30,7 +28,6 @@ import { QuarantineList } from '../storage/quarantine-list.ts';
 import type { RecurringDamage } from '../storage/recurring-damage.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
-import { buildLeaderPath } from './leader-path.ts';
 import type { RunningPlugin } from './plugin.ts';
 import { Services } from './services.ts';
 
@@ -41,6 +38,7 @@ import { Services } from './services.ts';
 export interface RunningBootParts extends EffectRunnerParts, VersionAgreementParts, VersionAdmissionParts {
   readonly settings: ClusterStartupSettings & StallLimits & VersionAgreementParts['settings'];
   readonly applier: EffectRunnerParts['applier'];
+  readonly taker: EffectRunnerParts['taker'];
   readonly disk: BootService;
   readonly leaderTasks: BootService;
   readonly standstill: BootService;
@@ -72,8 +70,6 @@ export class RunningBoot {
   readonly quarantines: QuarantineList;
   readonly forwarding: Forwarding;
   readonly effects: EffectRunner;
-  /** Null unless the state machine is a definition, because no other has watches. */
-  readonly announcer: CommitAnnouncer | null;
   readonly services: Services;
   readonly #clock: BootClock;
 
@@ -103,30 +99,26 @@ export class RunningBoot {
     this.quarantines = new QuarantineList(boot, persistent, clock);
     this.boots = new SharedBoots(state, clock, negotiation, actions);
     this.gate = new ProposalGate(state, clock, parts, actions);
-    this.plugin = parts.plugin?.start({
-      core: boot.core,
-      snapshots: boot.snapshots,
-      clock,
-      actions,
-      negotiation,
-      agreement,
-      stamps: stampKeeper,
-    });
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
     followMemberHeaps(state, negotiation, parts.weights);
-    const { defined } = parts.versions;
-    defined?.watchReleases(() => this.releases.mayRunPrevious());
-    const path = buildLeaderPath(parts, {
-      core: boot.core,
-      clock,
-      actions,
-      agreement,
-      memory: this.memory,
+    const shared = { core: boot.core, clock, actions, agreement };
+    this.plugin = parts.plugin?.start?.({
+      ...shared,
+      snapshots: boot.snapshots,
+      negotiation,
       releases: this.releases,
-      stampKeeper,
-      pluginAdmission: this.plugin?.admission,
+      memory: this.memory,
+      stamps: stampKeeper,
+      recordTime: () => {
+        actions.schedule(this.stages.time);
+        actions.wake();
+      },
     });
-    this.stages = path.stages;
+    this.stages = new LeaderStages(parts, {
+      ...shared,
+      plugin: this.plugin?.stage,
+      last: stampKeeper ?? boot.core,
+    });
     const forwardingParts = {
       negotiation,
       gate: this.gate,
@@ -135,7 +127,6 @@ export class RunningBoot {
     };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
-    this.announcer = defined === undefined ? null : new CommitAnnouncer(state, clock, actions.input);
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
     // Negotiation must precede the repair, because it also uses its kinds of message.
     const services = [
@@ -163,16 +154,13 @@ export class RunningBoot {
       agreement,
       this.memory,
       this.plugin?.services,
-      path.evaluationServices,
-      defined && new DefinitionWarnings(defined, clock, parts.applier, actions.emit),
-      timed.isDeclared ? path.time : null,
+      timed.isDeclared ? this.stages.time : null,
       parts.disk,
       this.quarantines,
       state.options.checkQuorum ? null : parts.leaderTasks,
       stamps,
       parts.reads,
-      this.announcer,
-      timed.isDeclared || defined !== undefined ? parts.standstill : null,
+      timed.isDeclared ? parts.standstill : null,
     ];
     this.services = new Services(
       state,

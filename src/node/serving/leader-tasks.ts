@@ -1,3 +1,4 @@
+import type { ReplicaHandle } from '../base/replica-handle.ts';
 import { Closed } from '../../common/errors.ts';
 import { validateSignal } from '../../common/requests/abort-signal.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -11,7 +12,6 @@ import { isInContact } from '../../raft/replication/presence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { type BootService, Change } from '../base/service.ts';
 import type { ReadQueue } from '../requests/read-queue.ts';
-import type { Replica } from '../runtime/replica.ts';
 
 /** The argument of the function that `whileLeader` runs. */
 export interface Leadership {
@@ -33,7 +33,7 @@ export interface WhileLeaderOptions {
 interface LeaderTaskParts {
   readonly whyUnserved: string | null;
   readonly clock: Clock;
-  readonly replica: Pick<Replica, 'running' | 'stopped' | 'isClosing' | 'refuseWhenStopped'>;
+  readonly replica: Pick<ReplicaHandle, 'running' | 'stopped' | 'isClosing' | 'refuseWhenStopped'>;
   readonly reads: Pick<ReadQueue<unknown, unknown>, 'barrier'>;
 }
 

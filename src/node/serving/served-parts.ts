@@ -4,7 +4,7 @@ import type { NodeSessions } from '../requests/sessions/node-sessions.ts';
 import type { ObservedStorage } from '../runtime/observed-storage.ts';
 import type { Replica, ReplicaParts } from '../runtime/replica.ts';
 import type { SubscriptionHub } from './subscriptions/subscription-hub.ts';
-import type { NodeWatches } from './watches/node-watches.ts';
+import type { WatchHooks } from './watch-hooks.ts';
 
 /** The parts of any node, as seen by those that serve or report it, whatever its command and query types. */
 export interface AnyNodeParts extends ReplicaParts {
@@ -14,6 +14,6 @@ export interface AnyNodeParts extends ReplicaParts {
   readonly storage: ObservedStorage;
   readonly sessions: NodeSessions<unknown, unknown>;
   readonly subscriptions: SubscriptionHub;
-  readonly watches: NodeWatches;
+  readonly watches: WatchHooks;
   readonly whyUnserved: string | null;
 }

@@ -20,7 +20,7 @@ export interface SessionStampsActions {
    * Whether commands are held back. They already have their timestamps, so the time that they wait is discarded,
    * and neither recorded nor deferred.
    */
-  isHeld?(): boolean;
+  isPaused?(): boolean;
 }
 
 /**
@@ -116,7 +116,7 @@ export class SessionStamps implements BootService {
     const recordedMs = this.#recordedMs;
     const { size, timeStepMaxMs } = this.#actions.table();
     if (estimateMs - recordedMs < timeStepMaxMs / 2) return estimateMs;
-    const isRecorded = size > 0 && this.#actions.isHeld?.() !== true;
+    const isRecorded = size > 0 && this.#actions.isPaused?.() !== true;
     if (isRecorded && this.#actions.append(stepsBetween(recordedMs, estimateMs, timeStepMaxMs))) {
       this.#appendedMs = estimateMs;
       return estimateMs;
@@ -135,7 +135,7 @@ export class SessionStamps implements BootService {
       this.#arm(isEarly ? this.#intervalMs - lagMs : this.#intervalMs);
       const { nextExpiryMs, timeStepMaxMs } = this.#actions.table();
       const isOverdue = lagMs >= DEFERRED_STEPS_MAX * timeStepMaxMs;
-      if (!this.#defers || estimateMs > nextExpiryMs || isOverdue || this.#actions.isHeld?.() === true)
+      if (!this.#defers || estimateMs > nextExpiryMs || isOverdue || this.#actions.isPaused?.() === true)
         this.#recordUpTo(estimateMs);
     });
   }

@@ -49,10 +49,10 @@ interface Session {
    * so every stored result has `lowestUnanswered <= sequence < lowestUnanswered + window`.
    */
   lowestUnanswered: number;
-  readonly results: RenewedMap<number, HeldResult>;
+  readonly results: RenewedMap<number, StoredResult>;
 }
 
-interface HeldResult extends KeptResult {
+interface StoredResult extends KeptResult {
   /** The index of the entry that opened the result's session. */
   readonly session: Index;
   bytes: KeptAnswer['bytes'];
@@ -61,7 +61,7 @@ interface HeldResult extends KeptResult {
    * This result's node in the table's eviction list, which holds the results whose encoded bytes are still
    * stored. Null once the bytes are dropped.
    */
-  listNode: ListNode<HeldResult> | null;
+  listNode: ListNode<StoredResult> | null;
 }
 
 /**
@@ -102,7 +102,7 @@ export class SessionTable {
    * The results whose encoded bytes are still stored, in log order. The oldest are dropped first when the
    * byte limit is exceeded.
    */
-  readonly #kept = new LinkedList<HeldResult>();
+  readonly #kept = new LinkedList<StoredResult>();
   #resultBytes = 0;
   #timeMs = 0;
   #timeStepMaxMs = 0;
@@ -122,7 +122,7 @@ export class SessionTable {
     table.#timeMs = content.timeMs;
     table.#timeStepMaxMs = content.timeStepMaxMs;
     table.#resultBytesMax = content.resultBytesMax;
-    const all: HeldResult[] = [];
+    const all: StoredResult[] = [];
     for (const { results, ...one } of content.sessions) {
       const session: Session = { ...one, results: new RenewedMap() };
       table.#sessions.set(one.id.index, session);
@@ -405,7 +405,7 @@ export class SessionTable {
    * Stores a command's result for retries. If that result alone exceeds `resultBytesMax`, the limit for all
    * stored results, its bytes are dropped instead of evicting the others.
    */
-  #keep(session: Session, result: HeldResult): void {
+  #keep(session: Session, result: StoredResult): void {
     session.results.set(result.sequence, result);
     this.changes?.resultChanged(result);
     this.#track(result);
@@ -413,7 +413,7 @@ export class SessionTable {
     this.#enforceResultLimit();
   }
 
-  #track(result: HeldResult): void {
+  #track(result: StoredResult): void {
     if (result.bytes === null) return;
     result.listNode = this.#kept.append(result);
     this.#resultBytes += result.bytes.length;
@@ -428,7 +428,7 @@ export class SessionTable {
    * Drops only a result's bytes. The record that the command was executed stays, as does the order of the
    * session's results.
    */
-  #dropBytes(result: HeldResult): void {
+  #dropBytes(result: StoredResult): void {
     if (result.listNode !== null) this.#kept.remove(result.listNode);
     this.#resultBytes -= result.bytes?.length ?? 0;
     result.listNode = null;
@@ -444,7 +444,7 @@ export class SessionTable {
     this.changes?.sessionRemoved(session.id.index);
   }
 
-  #deleteResult(session: Session, result: HeldResult): void {
+  #deleteResult(session: Session, result: StoredResult): void {
     session.results.delete(result.sequence);
     this.#dropBytes(result);
     this.changes?.resultRemoved(result.index);

@@ -14,8 +14,9 @@ import {
   TIME_FORMAT,
   type Versions,
 } from '../../storage/library-format.ts';
-import { type DefinedHooks, definedHooksOf, remedyOf } from '../base/defined-hooks.ts';
+import type { ManifestHooks, MigrationPermit } from '../base/manifests.ts';
 import type { MigrationHooks, MigrationPlan } from '../base/migrations.ts';
+import { remedyOf } from '../base/remedy.ts';
 import type { ApplyMeta, RestoreMeta, StampHooks, StateMachineHooks } from '../base/state-machine.ts';
 import { supportOf, whyUnsupported } from './support.ts';
 import { StampTable } from './time/stamp-table.ts';
@@ -24,6 +25,16 @@ import { StampTable } from './time/stamp-table.ts';
 export interface Activated {
   readonly kind: 'activated';
   readonly versions: ActiveVersions;
+}
+
+/** The part of a `NodePlugin` that concerns versions. */
+export interface VersionHooks {
+  readonly migrations?: MigrationHooks;
+  readonly manifests?: ManifestHooks;
+  /** Whether a command's stamp is computed only if the state machine reads it. */
+  readonly hasLazyStamps?: boolean;
+  /** Whether a migration calls `Applier.pauseInEntry`, so that one that hangs can be told from a long one. */
+  readonly reportsMigrationSteps?: boolean;
 }
 
 /**
@@ -45,8 +56,8 @@ export class AppliedVersions {
   passedTrial = { version: 0, tookMs: 0 };
   /** Present if the versions count migrations. */
   readonly migrations: MigrationHooks | undefined;
-  /** Present if the state machine comes from `defineStateMachine`. */
-  readonly defined: DefinedHooks | undefined;
+  readonly manifests: ManifestHooks | undefined;
+  readonly reportsMigrationSteps: boolean;
   readonly #hooks: StateMachineHooks;
   readonly #support: Support;
   readonly #supportWithStamps: Support;
@@ -55,15 +66,20 @@ export class AppliedVersions {
   #isSupported: boolean;
   #announced = initialVersions;
 
-  constructor(hooks: StateMachineHooks = {}, migrations?: MigrationHooks) {
+  constructor(hooks: StateMachineHooks = {}, plugin: VersionHooks = {}) {
     this.#hooks = hooks;
-    this.migrations = migrations;
-    this.defined = definedHooksOf(hooks);
-    this.stamps = new StampTable({ isLazy: this.defined !== undefined });
+    this.migrations = plugin.migrations;
+    this.manifests = plugin.manifests;
+    this.reportsMigrationSteps = plugin.reportsMigrationSteps === true;
+    this.stamps = new StampTable({ isLazy: plugin.hasLazyStamps === true });
     this.#isDeclared = hooks.versions !== undefined;
     this.#support = supportOf(hooks);
     this.#supportWithStamps = { ...this.#support, stamps: true };
     this.#isSupported = this.#whyUnsupported(this.#active) === null;
+  }
+
+  get slot(): MigrationPermit | null {
+    return this.manifests?.slot ?? null;
   }
 
   get support(): Support {
@@ -199,7 +215,7 @@ export class AppliedVersions {
       isTrial: true,
       ...(stamp && { stamp }),
     });
-    return this.defined?.evaluation?.takeMigration();
+    return this.manifests?.logged?.takeMigration();
   }
 
   /** A fresh state machine has the state of its lowest version, and has applied no command below that version. */
@@ -244,10 +260,10 @@ export class AppliedVersions {
     return { kind: 'activated', versions };
   }
 
-  /** Returns the function that gives a defined state machine its new manifest. @throws StateMachineFailed */
+  /** Returns the function that gives the state machine its new manifest. @throws StateMachineFailed */
   #recorderOf(index: Index, version: number, manifest: string | undefined): (() => void) | undefined {
     try {
-      if (this.defined !== undefined) return this.defined.prepare(version, manifest, index);
+      if (this.manifests !== undefined) return this.manifests.accept(version, manifest, index);
       if (manifest === undefined) return undefined;
       throw new Error('it was written for a state machine from defineStateMachine');
     } catch (cause) {
@@ -257,8 +273,8 @@ export class AppliedVersions {
 
   /** Stores a part of the next activation's content. @throws StateMachineFailed, as a rejection. */
   async store({ index }: Position, part: ContentPart): Promise<undefined> {
-    if (this.defined?.evaluation !== undefined) return void this.defined.evaluation.storePart(part);
-    const owner = this.defined === undefined ? 'sqlDatabase' : "a definition with `replicate: 'writes'`";
+    if (this.manifests?.logged !== undefined) return void this.manifests.logged.storePart(part);
+    const owner = this.manifests === undefined ? 'sqlDatabase' : "a definition with `replicate: 'writes'`";
     if (this.migrations === undefined) throw unsupported(`entry ${index} holds a migration of ${owner}`);
     try {
       await this.migrations.store(part);

@@ -8,12 +8,11 @@ import { isPromiseLike } from '../../platform/promise-like.ts';
 import { type SliceClock, Slices } from '../../platform/slices.ts';
 import type { Steps } from '../../platform/steps.ts';
 import { isInstance } from '../../platform/thrown-value.ts';
-import { sleep } from '../../platform/timer.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { CONTENT_TABLE, isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
 import { channels } from '../base/channels.ts';
-import { remedyOf } from '../base/defined-hooks.ts';
+import { remedyOf } from '../base/remedy.ts';
 import type { StateMachine } from '../base/state-machine.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import { EncodedResult } from '../sessions/encoded-result.ts';
@@ -33,6 +32,15 @@ type Outcome = ApplyOutcome | SessionOutcome | RecordOutcome | undefined;
 
 /** The applier's place in a batch: the entry being applied, and its position in the batch. */
 type ApplyCursor = { entries: readonly Entry[]; position: number; entry: Entry };
+
+/** The entry of an accepted command, whose result stays encoded. */
+export interface SplitEntry {
+  /** `apply` takes this in the place of the decoded entry, and never refuses it. The value that `apply` returns is ignored. */
+  readonly command: unknown;
+  /** The part of the entry that is its result, as the default codec encodes it. The end is exclusive. */
+  readonly resultFrom: number;
+  readonly resultTo: number;
+}
 
 /** The entries of a batch from the position `from` on. */
 export interface UpcomingEntries {
@@ -55,8 +63,8 @@ export class Applier<Command, Result> {
   readonly library: LibraryState;
   /** Set before the first entry is applied, if the state machine keeps its state on disk. */
   persistent: PersistentState | null = null;
-  /** Set before the first entry is applied, if migrations share a heap with those of other groups. See `MigrationSlot`. */
-  migrationSlot: { take(): Promise<void> | undefined; onStep(): void } | null = null;
+  /** See `NodePlugin.split`. */
+  splitter: { split?(entry: Uint8Array): SplitEntry | null } | undefined;
   /** Counts the steps of long work that leaves `appliedIndex` unchanged, such as a restore. */
   steps = 0;
   readonly #stateMachine: ApplyingStateMachine<Command, Result>;
@@ -81,7 +89,7 @@ export class Applier<Command, Result> {
    * A promise that pauses the applier: no entry is applied until it resolves. It never rejects. Null while
    * applying is not paused.
    */
-  #held: Promise<void> | null = null;
+  #paused: Promise<void> | null = null;
   #midCommand = false;
   #isTorn = false;
   #stopped = false;
@@ -99,14 +107,7 @@ export class Applier<Command, Result> {
   ) {
     this.library = new LibraryState(sessions, versions, [timed.timers, timed.events, versions.stamps]);
     this.#timed = timed;
-    this.#records = recordHandlers(versions, timed, () => this.#pauseInEntry());
-    versions.defined?.attach({
-      pause: () => {
-        this.migrationSlot?.onStep();
-        return this.#pauseInEntry();
-      },
-      sleep: (delayMs, signal) => sleep(clock, delayMs, signal),
-    });
+    this.#records = recordHandlers(versions, timed, () => this.pauseInEntry());
     this.#stateMachine = stateMachine;
     this.#codec = codec;
     this.#pending = pending;
@@ -177,7 +178,7 @@ export class Applier<Command, Result> {
   /** Resolves once no call to the user's state machine is in progress, or once the applier is stopped. */
   async idle(): Promise<void> {
     await unlessAborted(this.#running, this.#stopping.signal);
-    while (this.#held !== null) await this.#held;
+    while (this.#paused !== null) await this.#paused;
   }
 
   /** Like `idle`, but waits for the entry that is being applied even if the applier was stopped. */
@@ -195,19 +196,19 @@ export class Applier<Command, Result> {
   }
 
   /** Pauses applying until the given promise settles and any earlier pause ends, or until the node stops. */
-  holdUntil(promise: PromiseLike<unknown>): void {
+  pauseUntil(promise: PromiseLike<unknown>): void {
     const release = (): void => {
-      if (this.#held === held) this.#held = null;
+      if (this.#paused === held) this.#paused = null;
     };
-    const held = unlessAborted(Promise.allSettled([promise, this.#held]), this.#stopping.signal).then(
+    const held = unlessAborted(Promise.allSettled([promise, this.#paused]), this.#stopping.signal).then(
       release,
     );
-    this.#held = held;
+    this.#paused = held;
   }
 
   /** Whether no call to the state machine is pending, and applying is not paused. */
   get isIdle(): boolean {
-    return this.#held === null && !this.midCommand && !this.#stopped;
+    return this.#paused === null && !this.midCommand && !this.#stopped;
   }
 
   /** Runs `work`, which may change the state for a while. No entry is applied and nothing is read until it settles. */
@@ -220,7 +221,7 @@ export class Applier<Command, Result> {
       () => {},
       () => {},
     );
-    this.holdUntil(outcome);
+    this.pauseUntil(outcome);
     return outcome;
   }
 
@@ -329,8 +330,8 @@ export class Applier<Command, Result> {
     for (let position = start; position < entries.length; position += 1) {
       const entry = entries[position];
       if (entry === undefined || this.#stopped) break;
-      const held = this.#holdBefore(entry);
-      if (held !== undefined) return this.#afterHold(held, entries, position);
+      const held = this.#pauseBefore(entry);
+      if (held !== undefined) return this.#afterPause(held, entries, position);
       if (entry.index !== this.#appliedIndex + 1) {
         throw new Error(
           `entry ${entry.index} is out of order: the last applied entry is ${this.#appliedIndex}`,
@@ -348,13 +349,13 @@ export class Applier<Command, Result> {
   }
 
   /** Returns a promise if the entry must wait, because applying is paused or other groups are migrating. */
-  #holdBefore(entry: Entry): Promise<void> | undefined {
-    if (this.#held !== null) return this.#held;
+  #pauseBefore(entry: Entry): Promise<void> | undefined {
+    if (this.#paused !== null) return this.#paused;
     if (entry.kind !== 'session' || !isLibraryRecord(entry)) return undefined;
     const table = entry.payload[1];
     if (table !== CONTENT_TABLE && table !== VERSIONS_TABLE) return undefined;
     this.#migrationIndex = entry.index;
-    return this.migrationSlot === null ? undefined : this.migrationSlot.take();
+    return this.#versions.slot?.take();
   }
 
   /** The applier yields only after a commit, so that a persistent state can be read in the meantime. */
@@ -367,7 +368,7 @@ export class Applier<Command, Result> {
    * reads or copies the state meanwhile. A persistent state machine is exempt, because a synchronous one may rely on
    * its transaction ending within the turn. The promise never resolves once the applier is stopped.
    */
-  #pauseInEntry(): Promise<void> | undefined {
+  pauseInEntry(): Promise<void> | undefined {
     this.steps += 1;
     if (this.persistent !== null || !this.#slices.isOver()) return undefined;
     return new Promise((resolve) => this.#slices.later(() => this.#stopped || resolve()));
@@ -396,7 +397,7 @@ export class Applier<Command, Result> {
    * `#applyInNextSlice` are kept outside the loop in `#applyFrom`, because a closure written inside the loop
    * would allocate memory on every iteration, even on those that never create the closure.
    */
-  #afterHold(held: Promise<void>, entries: readonly Entry[], position: number): Promise<void> {
+  #afterPause(held: Promise<void>, entries: readonly Entry[], position: number): Promise<void> {
     return held.then(() => {
       this.#slices.begin();
       return this.#applyFrom(entries, position);
@@ -458,7 +459,7 @@ export class Applier<Command, Result> {
 
   readonly #sweep = (steps: Steps): Promise<void> | undefined => {
     while (steps.next().done !== true) {
-      const pause = this.#pauseInEntry();
+      const pause = this.pauseInEntry();
       if (pause !== undefined) return pause.then(() => this.#sweep(steps));
     }
   };
@@ -472,10 +473,10 @@ export class Applier<Command, Result> {
     }
   };
 
-  /** Leaves the result in a definition's entry encoded, unless the subscriber of a tracing channel would get it. */
+  /** Leaves the result in a plugin's entry encoded, unless the subscriber of a tracing channel would get it. */
   readonly #applyInSession = (command: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> => {
     const isTraced = channels.apply.hasSubscribers || channels.propose.hasSubscribers;
-    const split = isTraced ? null : this.#versions.defined?.evaluation?.split?.(command);
+    const split = isTraced ? null : this.splitter?.split?.(command);
     if (!split) return this.#applyCommand(command, entry);
     const result = new EncodedResult(command, split.resultFrom, split.resultTo);
     const applying = this.#timed.apply(this.#stateMachine, split.command as Command, entry);

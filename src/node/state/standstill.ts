@@ -5,14 +5,10 @@ import { currentWithinMs } from '../../raft/reads/keeping-up.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
 import type { BootService } from '../base/service.ts';
-import type { Applier } from './applier.ts';
+import { CatchingUp, type CatchUpParts } from './catching-up.ts';
 
-interface StandstillParts {
+interface StandstillParts extends CatchUpParts {
   readonly settings: { readonly applyStallMs: number; readonly clock: Clock };
-  readonly versions: { readonly defined: object | undefined };
-  readonly memory: { readonly slot: { readonly isWaiting: boolean } | null } | null;
-  readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'steps' | 'isIdle' | 'isMigrating'>;
-  readonly reads: { readonly grants: number };
   readonly replica: Pick<ReplicaHandle, 'withCore'> & {
     readonly running: { readonly agreement: { readonly notices: { readonly isObeying: boolean } } } | null;
   };
@@ -26,9 +22,6 @@ interface StandstillParts {
  * A replica is current while it gets new freshness proofs (raft/reads/freshness.ts), which heartbeats bring in an idle cluster too.
  * Staleness alone would not do, because it also grows under overload, during a snapshot's transfer and during a migration.
  *
- * A definition's migration makes progress while it takes steps, or waits for its slot. That of another state machine reports no
- * steps, so it always counts as progress.
- *
  * Heartbeats cause the checks. A replica that knows a leader sends or receives them, unless it is quiescent, is the sole voter or
  * awaits the trial of a migration, and then no other replica has a later state. The migration of a sole voter is an exception,
  * because it holds up new watches. Only that needs a timer.
@@ -39,22 +32,18 @@ export class Standstill implements BootService {
   isMigrating = false;
   readonly #parts: StandstillParts;
   readonly #onChange: () => void;
+  readonly #catchingUp: CatchingUp;
   /** The time since the replica was last current or made progress. */
   #forMs = 0;
   /** The time of the last check, or null if the time since then does not count. */
   #checkedAt: number | null = null;
   #provenAt: number | undefined;
-  #applied = 0;
-  #stored = 0;
-  /** Whether the replica has advanced since `#forMs` was last reset. */
-  #hasProgress = false;
-  /** The value of `reads.grants` when `#forMs` was last reset. */
-  #grants = 0;
   #timer: Timer | null = null;
 
   constructor(parts: StandstillParts, onChange: () => void) {
     this.#parts = parts;
     this.#onChange = onChange;
+    this.#catchingUp = new CatchingUp(parts);
   }
 
   afterDrain(state: RaftState): boolean {
@@ -66,11 +55,10 @@ export class Standstill implements BootService {
     // Without a leader, the timeouts run anyway.
     this.#checkedAt = leader === null || rests || awaitsTrial ? null : now;
     this.#followMigration(state);
-    const isCatchingUp = this.#isCatchingUp(state);
-    if (this.#isCurrent(state) || isCatchingUp) {
+    const isCatchingUp = this.#catchingUp.check(state);
+    if (this.#takeProof(state) || isCatchingUp) {
       this.#forMs = 0;
-      this.#hasProgress = false;
-      this.#grants = this.#parts.reads.grants;
+      this.#catchingUp.reset();
       this.#setStuck(false);
     } else {
       this.#forMs += Math.max(0, elapsedMs);
@@ -85,7 +73,7 @@ export class Standstill implements BootService {
 
   #followMigration({ role, progress, options }: RaftState): void {
     const { applier, versions, settings, replica } = this.#parts;
-    const isMigrating = applier.isMigrating && versions.defined !== undefined;
+    const isMigrating = applier.isMigrating && versions.reportsMigrationSteps;
     if (isMigrating && role === 'leader' && progress.length === 0) {
       this.#timer ??= new Timer(settings.clock);
       this.#timer.startIfIdle(options.heartbeatIntervalMs, () =>
@@ -97,36 +85,11 @@ export class Standstill implements BootService {
     this.#onChange();
   }
 
-  #isCurrent(state: RaftState): boolean {
+  #takeProof(state: RaftState): boolean {
     const provenAt = state.freshness.proven?.at;
     const isNew = provenAt !== undefined && provenAt !== this.#provenAt;
     this.#provenAt = provenAt;
     return isNew || state.rests || (state.role === 'leader' && canLeadAlone(state) && !this.isMigrating);
-  }
-
-  #hasAdvanced({ commitIndex, appliedIndex, durable, receiving }: RaftState): boolean {
-    const { applier, versions, memory } = this.#parts;
-    const applied = applier.appliedIndex + applier.steps;
-    const stored = durable.index + (receiving?.writtenOffset ?? 0);
-    // The log of a replica whose state machine hangs keeps growing, and so does that of a leader that cannot commit.
-    const awaitsStorage = commitIndex <= appliedIndex && durable.index <= commitIndex;
-    const hasAdvanced =
-      applied > this.#applied || (stored > this.#stored && (awaitsStorage || receiving !== null));
-    this.#applied = applied;
-    this.#stored = stored;
-    const reportsSteps = versions.defined !== undefined && memory?.slot?.isWaiting !== true;
-    return hasAdvanced || (applier.isMigrating && !reportsSteps);
-  }
-
-  /**
-   * A replica that its leader cannot hear still gets entries for a while. They do not reach a watch that waits for a read, so
-   * progress during a read counts only once the leader has granted one.
-   */
-  #isCatchingUp(state: RaftState): boolean {
-    const hasAdvanced = this.#hasAdvanced(state);
-    this.#hasProgress ||= hasAdvanced;
-    const isHeard = this.#parts.reads.grants > this.#grants;
-    return isHeard ? this.#hasProgress : hasAdvanced && state.reads.length === 0;
   }
 
   /** One command, a slow disk's operation or the wait for a snapshot's next chunk can take much longer than a heartbeat. */

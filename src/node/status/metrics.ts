@@ -133,11 +133,6 @@ export function metricsOf(
     raft_subscriptions_compacted_total: parts.subscriptions.compactions,
     raft_subscription_events_total: parts.subscriptions.delivered,
 
-    raft_watches: parts.watches.counts.size,
-    raft_watch_bytes: parts.watches.counts.bytes,
-    raft_watch_runs_total: parts.watches.counts.runs,
-    raft_watch_run_seconds_total: parts.watches.counts.runMs / 1000,
-
     raft_short_of_memory: bit(memory?.shortage !== undefined),
     raft_memory_used_bytes: memory?.usedBytes ?? null,
     raft_memory_capacity_bytes: memory?.capacityBytes ?? null,
@@ -145,7 +140,8 @@ export function metricsOf(
       labels: { handler },
       value,
     })),
-    ...(parts.plugin?.metrics?.(running) ?? pluginMetricDefaults),
+    ...pluginMetricDefaults,
+    ...parts.plugin?.metrics?.(running),
     raft_state_machine_version: parts.versions.active.stateMachine,
     raft_state_machine_version_max: parts.versions.support.stateMachine.max,
     raft_sessions: sessions.table.size,

@@ -1,9 +1,4 @@
-import type {
-  DefinitionStatus,
-  NewcomerStatus,
-  NodeStatus,
-  PeerStatus,
-} from '../../common/status/node-status.ts';
+import type { NewcomerStatus, NodeStatus, PeerStatus } from '../../common/status/node-status.ts';
 import { sameMember } from '../../raft/identity.ts';
 import { progressOfChange } from '../../raft/membership/active-change.ts';
 import { emptyConfiguration, isMember, members } from '../../raft/membership/configuration.ts';
@@ -11,7 +6,6 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isFreshnessSuspended } from '../../raft/quiescence.ts';
 import { currentWithinMs, isKeepingUp } from '../../raft/reads/keeping-up.ts';
 import type { RaftState } from '../../raft/state.ts';
-import type { DefinedHooks } from '../base/defined-hooks.ts';
 import { latestConfiguration, leaderOf } from '../base/leader.ts';
 import { noQuorum, quorumOf } from '../requests/quorum-status.ts';
 import { whyNoLeader } from '../requests/why-no-leader.ts';
@@ -30,6 +24,7 @@ export function statusOf({
   whyUnserved,
   settings,
   weights,
+  plugin,
 }: AnyNodeParts): NodeStatus {
   // Call `staleness()` first, because it also brings the Raft core's clock up to date, and other status
   // fields depend on that clock. On an idle replica nothing else would update it.
@@ -88,7 +83,7 @@ export function statusOf({
     ...(quarantined.length > 0 && { quarantined }),
     ...(environment === undefined ? {} : { environment }),
     ...(timed.isDeclared ? { timers: timed.status } : {}),
-    ...(versions.defined && { definition: definitionOf(versions.defined, last) }),
+    ...plugin?.status?.(last?.snapshot?.index ?? 0),
     ...(memory && { memory }),
     ...(Number.isFinite(requestWeightMax) && { requestWeightMax }),
     ...(bootstrap === null ? {} : { bootstrap }),
@@ -96,24 +91,6 @@ export function statusOf({
     ...(plain && { plain }),
     ...(settings.transport.listensEverywhere === true && { listensEverywhere: true }),
     timing: { heartbeatIntervalMs, electionTimeoutMinMs },
-  };
-}
-
-function definitionOf(defined: DefinedHooks, state: RaftState | null): DefinitionStatus {
-  const { evaluation } = defined;
-  const warnings = defined.warnings();
-  const replayed = { replicate: 'commands', handlersMayChange: false, warnings } as const;
-  if (evaluation === undefined) return replayed;
-  if (!evaluation.isActive()) return { ...replayed, awaitsActivation: true };
-  const changeoverIndex = evaluation.changeoverIndex();
-  const handlersMayChange = (state?.snapshot?.index ?? 0) >= changeoverIndex;
-  const failingTimers = evaluation.failingTimers();
-  return {
-    replicate: 'writes',
-    ...(changeoverIndex > 0 && { changeoverIndex }),
-    handlersMayChange,
-    warnings,
-    ...(failingTimers && { failingTimers }),
   };
 }
 

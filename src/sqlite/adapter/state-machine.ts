@@ -2,8 +2,8 @@ import { resolve } from 'node:path';
 import { types } from 'node:util';
 import { CommandRefused, StateDamaged, StateMachineFailed } from '../../common/errors.ts';
 import { assertOptions } from '../../common/option-checks.ts';
-import { remedyOf, withRemedy } from '../../node/base/defined-hooks.ts';
 import type { StateCommit, StoredState } from '../../node/base/persistence.ts';
+import { remedyOf, withRemedy } from '../../node/base/remedy.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -150,9 +150,9 @@ export class Sqlite<Command, Result, Query, Answer>
           return checkpoint;
         },
         stage: (commit) => this.#state.stage(commit),
-        sync: () => this.#inTurn(() => this.#state.database.sync()),
-        discard: () => this.#inTurn(() => this.#createEmpty()),
-        quarantine: () => this.#inTurn(() => this.#quarantine()),
+        sync: () => this.#inOrder(() => this.#state.database.sync()),
+        discard: () => this.#inOrder(() => this.#createEmpty()),
+        quarantine: () => this.#inOrder(() => this.#quarantine()),
         quarantined: () => this.#directory.quarantined(),
         close: () => this.#close(),
       },
@@ -187,7 +187,7 @@ export class Sqlite<Command, Result, Query, Answer>
 
   /** @param isRestart - True if the member has opened the database before, in a process that has died since. */
   open(isRestart: boolean): Promise<StoredState | null> {
-    return this.#inTurn(() => this.#open(isRestart)).finally(() => {
+    return this.#inOrder(() => this.#open(isRestart)).finally(() => {
       this.#hasOpened = true;
     });
   }
@@ -233,7 +233,7 @@ export class Sqlite<Command, Result, Query, Answer>
   /** Replaces the database with the staged one. After a crash it can be repeated, without the length of the WAL. */
   install(state: StateCommit, walBytes: number | undefined): Promise<void> {
     const directory = this.#directory;
-    return this.#inTurn(async () => {
+    return this.#inOrder(async () => {
       if (walBytes === undefined && fileSizeOf(directory.stagedPath) === 0) return;
       const staged = await WalDatabase.open(directory.stagedPath, this.#platform, walBytes);
       try {
@@ -417,7 +417,7 @@ export class Sqlite<Command, Result, Query, Answer>
       .finally(() => this.#pin?.release());
   }
 
-  #inTurn<T>(operation: () => Promise<T>): Promise<T> {
+  #inOrder<T>(operation: () => Promise<T>): Promise<T> {
     if (this.#isClosed)
       return Promise.reject(new Error('the SQLite state machine is closed: create a new one'));
     const result = this.#turn.then(operation);

@@ -2,11 +2,7 @@ import { encodeSessionRecord, parseSessionRecord } from '../../common/sessions/s
 import type { BootActions } from '../../node/base/boot.ts';
 import type { BootService } from '../../node/base/service.ts';
 import type { VersionAgreement } from '../../node/peers/versions/version-agreement.ts';
-import type {
-  AdmissionStage,
-  Proposed,
-  WaitingBatch,
-} from '../../node/requests/proposals/admission-stage.ts';
+import type { LeaderStage, Proposed, WaitingBatch } from '../../node/requests/proposals/leader-stage.ts';
 import type { StampKeeper } from '../../node/requests/proposals/stamp-keeper.ts';
 import { newStamp, type StampSource } from '../../node/state/time/stamp-table.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -57,7 +53,7 @@ interface Collaborators {
  * **Why every backlog drains.** A trial is bounded by time, and passes or refuses at least its first statement. What has
  * passed is appended even if its caller has left. A member that has had its turn goes behind the others.
  */
-export class CommandTrials implements BootService, AdmissionStage {
+export class CommandTrials implements BootService, LeaderStage {
   readonly #state: RaftState;
   readonly #parts: CommandTrialParts;
   readonly #with: Collaborators;
@@ -78,21 +74,25 @@ export class CommandTrials implements BootService, AdmissionStage {
     return this.#state.role === 'leader' && (this.#waiting.size > 0 || this.#phase !== 'idle');
   }
 
-  holds(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): boolean {
-    if (this.#state.role !== 'leader' || this.#phase === 'releasing') return false;
-    if (!this.isBusy && this.#areHarmless(proposals)) return false;
+  makeReady(): boolean {
+    return !this.isBusy;
+  }
+
+  offer(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): 'waiting' | 'passed' {
+    if (this.#state.role !== 'leader' || this.#phase === 'releasing') return 'passed';
+    if (!this.isBusy && this.#areHarmless(proposals)) return 'passed';
     // A follower repeats a request that gets no answer.
     if (!this.#waiting.has(source))
       this.#waiting.set(source, { source, batch, arrivedAt: this.#parts.settings.clock.now() });
     this.#with.actions.schedule(this);
     if (source !== this.#state.self.id) this.#with.actions.wake();
-    return true;
+    return 'waiting';
   }
 
   afterDrain(): boolean {
     const { role, appliedIndex, log, leadershipTransfer } = this.#state;
     const mustWait =
-      this.#phase !== 'idle' || this.#with.agreement.holdsProposals || leadershipTransfer !== null;
+      this.#phase !== 'idle' || this.#with.agreement.pausesProposals || leadershipTransfer !== null;
     if (role !== 'leader')
       for (const place of this.#waiting.values()) this.#release(place, place.batch.take(), null);
     else if (!mustWait && appliedIndex >= log.lastIndex) this.#admit();
@@ -148,7 +148,7 @@ export class CommandTrials implements BootService, AdmissionStage {
     if (!turns.every(({ place }) => this.#waiting.get(place.source) === place)) return;
     for (const [at, substitute] of verdict.substitutes)
       this.#replace(candidates[at] as OfferedCandidate, substitute);
-    const isSameState = agreement.foreignIndex <= lastIndex && !agreement.holdsProposals;
+    const isSameState = agreement.foreignIndex <= lastIndex && !agreement.pausesProposals;
     const isSameSeed = !verdict.usesSeed || state.log.lastIndex === lastIndex;
     if (isSameState && isSameSeed) this.#appendUpTo(candidates[verdict.passed], turns, stamp);
     for (const { place } of turns) place.batch.putBack?.();

@@ -10,6 +10,7 @@ import type {
   RunningPlugin,
 } from '../../node/runtime/plugin.ts';
 import type { SnapshotGuard } from '../../node/state/snapshots/snapshot-taker.ts';
+import { RELEASE } from '../../platform/release.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
 import { groupSpaceOf } from '../../storage/local-files.ts';
 import { CommandTrials } from './command-trials.ts';
@@ -29,11 +30,13 @@ const PAUSED = 'the disk has no room for the SQL database, so the replica applie
 
 /** Connects the writer of a `sqlDatabase` to its node, and runs the services that the writer needs there. */
 export class DatabasePlugin implements NodePlugin<RunningDatabase> {
+  readonly release = RELEASE;
+  readonly sharesNoState = true;
   readonly migrations: MigrationHooks;
   readonly writer: WriterHooks;
   readonly process: CommandProcess;
   readonly snapshots: SnapshotGuard;
-  readonly isSubstitute: (command: unknown) => boolean;
+  readonly isSubstitute: (logged: unknown) => boolean;
   #node: PluginNode<RunningDatabase> | null = null;
   #counts = { writesRefused: 0, writerRestarts: 0 };
 
@@ -52,18 +55,19 @@ export class DatabasePlugin implements NodePlugin<RunningDatabase> {
   attach(node: PluginNode<RunningDatabase>): void {
     this.#node = node;
     this.#counts = { writesRefused: 0, writerRestarts: 0 };
+    const running = (): RunningDatabase | undefined => node.replica.running?.plugin;
     this.writer.attach({
       emit: this.#counting(node.emit),
-      requestTimeoutMs: node.requestTimeoutMs,
-      hasLostDirectory: node.hasLostDirectory,
-      announceCommit: node.announceCommit,
-      upcoming: () => upcomingCommands(node.upcoming(), node.versions, node.codec),
-      room: () => node.running()?.budget.room() ?? null,
+      requestTimeoutMs: node.queue.limits.timeoutMs,
+      hasLostDirectory: () => node.replica.lost !== null,
+      announceCommit: () => node.replica.input((_now, core) => core.announceCommit()),
+      upcoming: () => upcomingCommands(node.applier.upcoming(), node.versions, node.codec),
+      room: () => running()?.budget.room() ?? null,
       storageSpace: () => node.disk.last,
-      spareSnapshotBytes: () => node.running()?.budget.spareSnapshotBytes ?? 0,
-      admitsUntried: (bytes) => node.running()?.budget.admitsUntried(bytes) ?? true,
-      lackingFunctions: () => node.running()?.functions.lacking() ?? new Map(),
-      hasUnappliedCommands: () => node.running()?.hasUnappliedCommands() ?? false,
+      spareSnapshotBytes: () => running()?.budget.spareSnapshotBytes ?? 0,
+      admitsUntried: (bytes) => running()?.budget.admitsUntried(bytes) ?? true,
+      lackingFunctions: () => running()?.functions.lacking() ?? new Map(),
+      hasUnappliedCommands: () => running()?.hasUnappliedCommands() ?? false,
       wallTime: () => node.settings.clock.wall(),
     });
   }
@@ -80,14 +84,14 @@ export class DatabasePlugin implements NodePlugin<RunningDatabase> {
       functions,
       budget,
       hasUnappliedCommands: () => trials?.isBusy === true || state.appliedIndex < state.log.lastIndex,
-      admission: trials,
+      stage: trials,
       services: [warnings, functions, budget, ...(trials ? [trials] : [])],
       whyNotReady: () => (budget.isPaused ? PAUSED : null),
     };
   }
 
-  metrics(isRunning: boolean): PluginMetrics {
-    const budget = this.#node?.running()?.budget;
+  metrics(isRunning: boolean): Partial<PluginMetrics> {
+    const budget = this.#node?.replica.running?.plugin?.budget;
     return {
       raft_sql_writes_refused_total: this.#counts.writesRefused,
       raft_sql_writer_restarts_total: this.#counts.writerRestarts,

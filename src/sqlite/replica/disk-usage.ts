@@ -2,7 +2,7 @@
 import type { SnapshotGuard } from '../../node/state/snapshots/snapshot-taker.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
 
-export interface SpaceHooks extends Pick<SnapshotGuard, 'whileFitting'> {
+export interface SpaceHooks extends Required<Pick<SnapshotGuard, 'whileFitting'>> {
   /** Whether the writer applies nothing until its disk has more space. */
   readonly isPaused: boolean;
   /**

@@ -1,6 +1,6 @@
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import type { SessionCommand } from '../../common/sessions/session-record.ts';
-import type { Proposed } from '../../node/requests/proposals/admission-stage.ts';
+import type { Proposed } from '../../node/requests/proposals/leader-stage.ts';
 import type { AppliedSessions } from '../../node/sessions/applied-sessions.ts';
 import type { AppliedVersions } from '../../node/state/applied-versions.ts';
 import { stampOfCall } from '../../node/state/time/stamp-table.ts';

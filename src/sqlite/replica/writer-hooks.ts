@@ -1,7 +1,8 @@
 // The contract between `DatabasePlugin` and the writer, which runs the commands in a process that can be killed.
 
+import type { Emit } from '../../node/base/events.ts';
 import type { ApplyMeta } from '../../node/base/state-machine.ts';
-import type { CommandProcess, PluginNode } from '../../node/runtime/plugin.ts';
+import type { CommandProcess } from '../../node/runtime/plugin.ts';
 import type { RoomSource, SpaceHooks } from './disk-usage.ts';
 
 /** The `code` of an error that says only that the writer has ended during the work, which can therefore be repeated. */
@@ -26,9 +27,13 @@ export interface WriterHooks extends CommandProcess {
   };
 }
 
-export interface WriterHost
-  extends RoomSource,
-    Pick<PluginNode<unknown>, 'emit' | 'requestTimeoutMs' | 'hasLostDirectory' | 'announceCommit'> {
+export interface WriterHost extends RoomSource {
+  readonly emit: Emit;
+  readonly requestTimeoutMs: number;
+  /** See `PluginNode.replica.lost`. */
+  hasLostDirectory(): boolean;
+  /** Makes a leader tell its followers at once what is committed, because a caller on one of them may be waiting. */
+  announceCommit(): void;
   /** During `apply`, yields the commands that probably follow at once. A session may yet find one to be a duplicate. */
   upcoming(): Iterable<PlacedCommand>;
   /** Maps each function that a command must not call to a member that has not reported it. */

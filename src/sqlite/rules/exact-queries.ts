@@ -14,7 +14,7 @@ export interface ArrayStatement {
   run(values: DriverValue[]): ReturnType<DriverStatement['run']>;
   rows(values: DriverValue[], isFirstEnough: boolean): DriverValue[][];
   /** Runs the statement to its end without fetching rows. Unlike `rows`, it fails with a result code on every driver. */
-  drain(values: DriverValue[]): void;
+  exhaust(values: DriverValue[]): void;
   /** With a driver that cannot describe a statement, these are the columns of the latest row. */
   columns(): readonly SqlColumn[];
 }
@@ -35,7 +35,7 @@ export function plainStatement(
   }));
   return {
     run: (values) => statement.run(...values),
-    drain(values) {
+    exhaust(values) {
       // `run` stops at the first row. A write has done all its work by then, and so has a materialized query.
       const whole = `WITH kontiki_all AS MATERIALIZED (${sql}\n/**/) SELECT 1 FROM kontiki_all`;
       (kind === 'read' ? prepare(connection, whole) : statement).run(...values);
@@ -110,9 +110,9 @@ export class ExactQueries {
         const [statement, values] = bound(given);
         return statement.run(values);
       },
-      drain(given) {
+      exhaust(given) {
         const [statement, values] = bound(given);
-        statement.drain(values);
+        statement.exhaust(values);
       },
       rows(given, isFirstEnough) {
         const [statement, values] = bound(given);

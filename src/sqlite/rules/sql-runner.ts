@@ -226,7 +226,7 @@ export class SqlRunner {
       return;
     if (isWrite) this.#connection.exec('SAVEPOINT kontiki_repeat');
     try {
-      statement.drain(values);
+      statement.exhaust(values);
     } catch (again) {
       if (messageOf(again) === messageOf(error) || classifyError(again) !== 'statement') throw again;
     } finally {

@@ -88,14 +88,14 @@ export function snapshotCases(it: InPlace): void {
     const meta = await snapshots.write(positionAt(4), [stateBytes]);
     await writer.write({ floor: positionAt(4) });
     deepStrictEqual(await snapshots.latest(), meta);
-    let openGate = (): void => {};
-    const gate = new Promise<void>((resolve) => {
-      openGate = resolve;
+    let openLatch = (): void => {};
+    const latch = new Promise<void>((resolve) => {
+      openLatch = resolve;
     });
-    const pendingWrite = snapshots.write(positionAt(6), halves(gate));
+    const pendingWrite = snapshots.write(positionAt(6), halves(latch));
     const failed = rejects(pendingWrite, StorageFailed);
     await instance.close();
-    openGate();
+    openLatch();
     await failed;
     await rejects(snapshots.write(positionAt(5), [stateBytes]), StorageFailed);
     await rejects(snapshots.latest(), StorageFailed);
@@ -139,9 +139,9 @@ export function snapshotCases(it: InPlace): void {
   });
 }
 
-async function* halves(gate: Promise<void>): AsyncGenerator<Uint8Array> {
+async function* halves(latch: Promise<void>): AsyncGenerator<Uint8Array> {
   yield Buffer.from('half');
-  await gate;
+  await latch;
   yield Buffer.from('half');
 }
 

@@ -99,7 +99,7 @@ export class DialledConnection {
     this.#socket = new FramedSocket(socket, newCounters(), {
       onFrame: (body) => this.#onFrame(body),
       onBytes: () => this.#onBytes(),
-      onDrain: () => this.#multiplexer.flush(),
+      onWritable: () => this.#multiplexer.flush(),
       onMalformed: (reason) => this.#socket.destroy(`the server is not a kontiki replica: ${reason}`),
       onClosed: (reason) => {
         this.#timer.stop();

@@ -14,7 +14,7 @@ export interface SocketOwner {
   /** Called after bytes have arrived, whether or not they completed a frame. */
   onBytes?(): void;
   /** Called when `isCongested` may have become false. */
-  onDrain?(): void;
+  onWritable?(): void;
   /** Called when the incoming stream is invalid. The owner must destroy the connection. */
   onMalformed(reason: string): void;
   onClosed(reason: string): void;
@@ -49,7 +49,7 @@ export class FramedSocket {
     socket.on('close', () => this.#finish());
     socket.on('drain', () => {
       this.#flush();
-      if (!this.#closed) owner.onDrain?.();
+      if (!this.#closed) owner.onWritable?.();
     });
   }
 

@@ -77,7 +77,7 @@ export class TcpInbound {
       onBytes: () => {
         if (this.#isWelcomed) this.#receipts.onBytes();
       },
-      onDrain: () => this.client?.onDrain(),
+      onWritable: () => this.client?.onWritable(),
       onMalformed: (reason) => this.#onMalformed(reason),
       onClosed: (reason) => this.#onClosed(reason),
     });

@@ -65,7 +65,7 @@ export class ServedConnection {
     this.#multiplexer.receive(body);
   }
 
-  onDrain(): void {
+  onWritable(): void {
     this.#multiplexer.flush();
   }
 

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { MigrationSlot } from '../../../src/node/peers/memory/migration-slot.ts';
+import { MigrationSlot } from '../../../src/definition/replica/memory/migration-slot.ts';
+import { slotQueueOf } from '../../../src/definition/replica/memory/slot-queue.ts';
 import { ThreadMemory } from '../../../src/node/peers/memory/thread-memory.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
@@ -15,7 +16,7 @@ function withGroups(sizesMib: number[], script): Promise<void> {
         thread.set(group, { size: mib * MIB, doubled: group.slot.stalledBytes });
         return mib * MIB;
       };
-      group.slot = new MigrationSlot(thread.slots, {
+      group.slot = new MigrationSlot(slotQueueOf(thread), {
         clock: cluster.clock,
         electionTimeoutMs: 1000,
         measure,
@@ -79,11 +80,11 @@ it('parts without an activation lose their slot, count as state, and need a new 
     first.partsMib = 6;
     second.slot.take();
     await sleep(10_500);
-    expect([waiting(), thread.heldBytes / MIB]).toEqual([[], 26]);
+    expect([waiting(), thread.usedBytes / MIB]).toEqual([[], 26]);
     first.slot.take();
     expect(waiting()).toEqual([0]);
     second.slot.leave();
-    expect([waiting(), thread.heldBytes / MIB]).toEqual([[], 20]);
+    expect([waiting(), thread.usedBytes / MIB]).toEqual([[], 20]);
   }));
 
 it.each([

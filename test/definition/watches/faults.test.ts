@@ -1,7 +1,7 @@
 import { snapshotPolicy } from 'kontiki';
 import { expect, it } from 'vitest';
+import { definedHooksOf } from '../../../src/definition/internals.ts';
 import { hooks } from '../../../src/index.ts';
-import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
 import { VirtualClient } from '../../client/virtual-client.ts';
 import { SimulatedHosts } from '../../support/simulated-hosts.ts';
 import { defineBoard, Viewer, withBoard } from './board.ts';

@@ -4,8 +4,8 @@ import { defineStateMachine, hooks, stream, table } from 'kontiki';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { copyData } from '../../../src/definition/data.ts';
+import { definedHooksOf } from '../../../src/definition/internals.ts';
 import { splitEntry } from '../../../src/definition/writes/split-entry.ts';
-import { definedHooksOf } from '../../../src/node/base/defined-hooks.ts';
 import { EncodedResult } from '../../../src/node/sessions/encoded-result.ts';
 import { withCluster } from '../cluster.ts';
 

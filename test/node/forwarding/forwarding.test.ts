@@ -386,7 +386,7 @@ it('a request that is repeated while it waits in the admission stage keeps its p
   const answers: unknown[] = [];
   const rooms = [1, 0];
   let release = (): void => {};
-  let isHeld = true;
+  let isPaused = true;
   const forwarded = new ForwardedProposals(n1.state, {
     weights: null,
     propose: (proposals, by) => n1.core.propose(n1.now, proposals, by),
@@ -396,7 +396,7 @@ it('a request that is repeated while it waits in the admission stage keeps its p
     stages: {
       offer(_source, proposals, batch) {
         release = () => batch.release(proposals);
-        return isHeld ? 'waiting' : 'passed';
+        return isPaused ? 'waiting' : 'passed';
       },
     },
   });
@@ -409,7 +409,7 @@ it('a request that is repeated while it waits in the admission stage keeps its p
   } as const;
   forwarded.receive(replica('n2', 1), request);
   forwarded.receive(replica('n2', 1), request);
-  isHeld = false;
+  isPaused = false;
   release();
   expect(answers).toMatchObject([{ accepted: true, count: 1 }]);
 });

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { ForwardedProposals } from '../../../src/node/requests/forwarding/forwarded-proposals.ts';
 import { LeaderStages } from '../../../src/node/requests/proposals/leader-stages.ts';
-import { ReceivedEntries } from '../../../src/node/runtime/received-entries.ts';
+import { cachedEntry } from '../../../src/raft/log/log.ts';
 import { replica } from '../../raft/sample-log.ts';
 import { Single } from '../../raft/single.ts';
 
@@ -9,21 +9,19 @@ import { Single } from '../../raft/single.ts';
 function setUp(room: number) {
   const { core, state, now } = new Single().lead();
   const parts = {
-    agreement: { holdsProposals: false },
-    admission: { holds: vi.fn(() => false) },
-    stamps: { catchUp: vi.fn() },
-    reserves: { propose: vi.fn((_now, _core, proposals) => core.propose(now, proposals)) },
-    received: new ReceivedEntries(),
+    agreement: { pausesProposals: false },
+    plugin: { offer: vi.fn(() => 'passed') },
+    sessions: { stamps: { catchUp: vi.fn() } },
     instruments: { appended: vi.fn() },
   };
-  const stages = new LeaderStages(parts);
+  const stages = new LeaderStages(parts, { ...parts, core, clock: { now: () => now }, last: core });
   const gate = { admit: vi.fn(() => room) };
   const answers: unknown[] = [];
   const forwarded = new ForwardedProposals(state, {
     weights: null,
     gate,
     stages,
-    propose: (proposals, from, isHighPriority) => stages.append(now, core, proposals, isHighPriority, from),
+    propose: (proposals, from, isHighPriority) => stages.append(now, proposals, isHighPriority, from),
     send: (_to, answer) => answers.push(answer.reason ?? answer.count ?? 'all'),
     takesPartialAnswers: () => true,
   });
@@ -33,7 +31,7 @@ function setUp(room: number) {
     const request = { requestId: { boot: 1, sequence: 1 }, leaderTerm: state.hardState.term, proposals };
     forwarded.receive(replica('n2'), request, isHighPriority);
   };
-  return { ...parts, stages, gate, answers, payload, forward };
+  return { ...parts, state, stages, gate, answers, payload, forward };
 }
 
 it.each([
@@ -54,7 +52,7 @@ it.each([
 
 it('a request is deferred during an activation', () => {
   const { agreement, answers, forward } = setUp(3);
-  agreement.holdsProposals = true;
+  agreement.pausesProposals = true;
   forward();
   expect(answers).toEqual(['transferring-leadership']);
 });
@@ -65,12 +63,12 @@ it.each([
 ])(
   'a request that waits for its admission passes the gate once, and is answered when %i are released',
   (count, answer) => {
-    const { admission, gate, answers, forward } = setUp(3);
-    admission.holds.mockReturnValue(true);
+    const { plugin, gate, answers, forward } = setUp(3);
+    plugin.offer.mockReturnValue('waiting');
     forward();
     forward();
     expect(answers).toEqual([]);
-    const [, , batch] = admission.holds.mockReturnValue(false).mock.lastCall;
+    const [, , batch] = plugin.offer.mockReturnValue('passed').mock.lastCall;
     batch.release(batch.take().slice(0, count));
     expect(answers).toEqual([answer]);
     expect(gate.admit).toHaveBeenCalledOnce();
@@ -78,17 +76,17 @@ it.each([
 );
 
 it.each(['command', 'session'])('a forwarded %s is copied, and appended without a timestamp', (kind) => {
-  const { stamps, reserves, payload, forward } = setUp(3);
+  const { sessions, state, payload, forward } = setUp(3);
   forward({ kind });
-  expect(stamps.catchUp).not.toHaveBeenCalled();
-  expect(reserves.propose.mock.lastCall[2][0].payload.buffer).not.toBe(payload.buffer);
+  expect(sessions.stamps.catchUp).not.toHaveBeenCalled();
+  expect(cachedEntry(state.log, state.log.lastIndex).payload.buffer).not.toBe(payload.buffer);
 });
 
 it.each([
   ['command', 0],
   ['session', 1],
 ])("`stampBefore` a forwarded %s updates the sessions' time %i times", (kind, times) => {
-  const { stages, stamps, payload } = setUp(3);
+  const { stages, sessions, payload } = setUp(3);
   stages.stampBefore([{ kind, payload }]);
-  expect(stamps.catchUp).toHaveBeenCalledTimes(times);
+  expect(sessions.stamps.catchUp).toHaveBeenCalledTimes(times);
 });

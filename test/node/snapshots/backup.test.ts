@@ -277,10 +277,10 @@ function countingHolds(storage: Storage): {
             hold: async (meta) => {
               const release = await snapshots.hold(meta);
               counted.held += 1;
-              let isHeld = true;
+              let isPaused = true;
               return () => {
-                if (isHeld) counted.held -= 1;
-                isHeld = false;
+                if (isPaused) counted.held -= 1;
+                isPaused = false;
                 release();
               };
             },

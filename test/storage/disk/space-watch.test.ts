@@ -131,9 +131,9 @@ describe("the free space on a storage's disk", () => {
 
   it('is checked without delaying writes', async () => {
     const { disk, clock, write, told: reports, instance } = await opened({ reserveBytes: 10 * MIB });
-    let openGate = (): void => {};
+    let openLatch = (): void => {};
     disk.gate = new Promise((resolve) => {
-      openGate = resolve;
+      openLatch = resolve;
     });
     clock.advance(1_000);
     for (let count = 0; count < 5; count += 1) {
@@ -141,7 +141,7 @@ describe("the free space on a storage's disk", () => {
       clock.advance(1_000);
     }
     expect([disk.polls, reports.length]).toEqual([2, 1]);
-    openGate();
+    openLatch();
     await nextTurn();
     expect(reports).toHaveLength(2);
     await close(instance);

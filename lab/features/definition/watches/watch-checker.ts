@@ -1,4 +1,5 @@
-import { type DefinedHooks, definedHooksOf, definedKey } from '../../../../src/node/base/defined-hooks.ts';
+import { type DefinedHooks, definedHooksOf } from '../../../../src/definition/internals.ts';
+import { internalHooks } from '../../../../src/definition/replica/plugin.ts';
 import { hooks } from '../../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import type { Checker } from '../../../checkers/checker.ts';
@@ -70,7 +71,7 @@ export class WatchChecker implements Checker {
       return { memoryBytes: reads.memoryBytes, release };
     };
     this.#currentRuns.set(ledger, runs);
-    Object.assign(ledger[hooks], { [definedKey]: { ...inner, track } });
+    Object.assign(ledger[hooks], internalHooks({ ...inner, track }));
   }
 
   onApplied(replica: string, ledger: CheckedLedger, index: Index): void {

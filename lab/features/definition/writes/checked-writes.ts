@@ -1,8 +1,8 @@
 import type { VersionRange } from '../../../../src/common/status/node-status.ts';
 import { type DefinedCall, type Envelope, FORMAT } from '../../../../src/definition/envelope.ts';
 import { EXPIRY_TIMER } from '../../../../src/definition/idempotency.ts';
-import { definedKey } from '../../../../src/node/base/defined-hooks.ts';
-import type { EvaluationHooks } from '../../../../src/node/base/evaluation.ts';
+import { internalHooks } from '../../../../src/definition/replica/plugin.ts';
+import type { EvaluationHooks } from '../../../../src/definition/writes/evaluation.ts';
 import { type ApplyMeta, hooks, type TimedMeta } from '../../../../src/node/base/state-machine.ts';
 import { CheckedLedger, type LedgerChecker, whenSettled } from '../checked-ledger.ts';
 import { commandsOf, ledgerOptions, type Transfer } from '../ledger.ts';
@@ -50,7 +50,7 @@ export class CheckedWrites extends CheckedLedger {
     this.#ofModel = ofModel;
     const evaluation = runs.recording(this.internals.evaluation as EvaluationHooks, isEdited, ofMachine);
     this.internals.watchReleases(() => runs.hasOldRelease);
-    Object.assign(this[hooks], { [definedKey]: { ...this.internals, evaluation, watchReleases: () => {} } });
+    Object.assign(this[hooks], internalHooks({ ...this.internals, evaluation, watchReleases: () => {} }));
   }
 
   override apply(command: DefinedCall, meta: ApplyMeta): unknown {

@@ -15,15 +15,15 @@ export const writesFeature: Feature = {
   isVariant: true,
   companions: ['sessions', 'clients', 'membership', 'hosts', 'consistency', 'watches'],
   situations: {
-    'src/node/requests/evaluation/evaluator.js': {
+    'src/definition/replica/writes/evaluator.js': {
       'a draft is copied in several slices': 'this.#isCopying = true;',
       'a draft reaches its size limit': ['if (this.#isCopying ||', 'this.#draft !== null'],
     },
-    'src/node/requests/evaluation/draft-state.js': {
+    'src/definition/replica/writes/draft-state.js': {
       'a date is over a second late': ['return { name: dates.nextDatedTimer()', 'lateMs > 1000'],
       'a draft skips a command of a session': ["if (verdict.kind !== 'execute'", "record.kind === 'command'"],
     },
-    'src/node/requests/evaluation/member-turns.js': {
+    'src/definition/replica/writes/member-shares.js': {
       'a forwarded batch takes more than two slices': 'if (hasMore)',
     },
     'src/definition/writes/draft.js': {

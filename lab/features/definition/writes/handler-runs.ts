@@ -1,14 +1,14 @@
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import { type Envelope, ORIGINAL_FORMAT } from '../../../../src/definition/envelope.ts';
-import { splitEntry } from '../../../../src/definition/writes/split-entry.ts';
 import type {
   Draft,
   DraftContext,
   Evaluated,
   EvaluationHooks,
-  Releases,
-  SplitEntry,
-} from '../../../../src/node/base/evaluation.ts';
+} from '../../../../src/definition/writes/evaluation.ts';
+import { splitEntry } from '../../../../src/definition/writes/split-entry.ts';
+import type { Releases } from '../../../../src/node/peers/negotiation/release-check.ts';
+import type { SplitEntry } from '../../../../src/node/state/applier.ts';
 import type { Index, Term } from '../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../src/storage/library-format.ts';
 import { pick } from '../../../generators/families.ts';

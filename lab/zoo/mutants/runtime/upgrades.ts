@@ -144,7 +144,7 @@ export const upgradeMutants: readonly Mutant[] = [
     description: 'A trial begins while the leader has entries that it has not applied.',
     source: 'docs/reference/state-machines.md#versions',
     file: 'src/node/peers/versions/migration-trial.js',
-    edits: [{ find: 'appliedIndex < this.#heldFrom', plant: 'false' }],
+    edits: [{ find: 'appliedIndex < this.#pausedFrom', plant: 'false' }],
   },
   {
     name: 'followers-ignore-the-trial',

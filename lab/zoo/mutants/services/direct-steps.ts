@@ -8,14 +8,14 @@ export const directStepMutants: readonly Mutant[] = [
     ...common,
     name: 'direct-step-outlasts-its-permit',
     description: 'The writer goes on running direct steps after its permit has ended.',
-    file: 'src/sqlite/database/writer/direct-gate.js',
+    file: 'src/sqlite/database/writer/direct-admission.js',
     edits: [{ find: 'this.#open?.onEnded();\n        this.#open = null;', plant: 'this.#open?.onEnded();' }],
   },
   {
     ...common,
     name: 'direct-step-has-another-ticket',
     description: 'The writer runs a late direct step under the permit of a later ticket.',
-    file: 'src/sqlite/database/writer/direct-gate.js',
+    file: 'src/sqlite/database/writer/direct-admission.js',
     edits: [{ find: ' || permit.ticket !== step.ticket', plant: '' }],
   },
   {
@@ -50,7 +50,7 @@ export const directStepMutants: readonly Mutant[] = [
     ...common,
     name: 'direct-step-escapes-the-disk-budget',
     description: 'A direct step runs with the limits on time and memory, but without the disk budget.',
-    file: 'src/sqlite/database/writer/direct-gate.js',
+    file: 'src/sqlite/database/writer/direct-admission.js',
     edits: [{ find: 'permit.limits', plant: '{ ...permit.limits, room: undefined }' }],
   },
   {

@@ -22,7 +22,7 @@ export const guidePathMutants: readonly Mutant[] = [
     ...ofTimers,
     name: 'dates-wait-for-delays',
     description: 'A timer with a date fires only once no timer with a delay is pending.',
-    file: 'src/node/requests/evaluation/draft-state.js',
+    file: 'src/definition/replica/writes/draft-state.js',
     edits: [{ find: '(delayed !== undefined && delayed.dueAt <= dueAt)', plant: 'this.#timers.size > 0' }],
   },
   {
@@ -47,8 +47,8 @@ export const guidePathMutants: readonly Mutant[] = [
     file: 'src/node/peers/memory/thread-memory.js',
     edits: [
       {
-        find: 'heldBytesOf(memory) - heldBytesOf(before)',
-        plant: 'Math.max(0, heldBytesOf(memory) - heldBytesOf(before))',
+        find: 'usedBytesOf(memory) - usedBytesOf(before)',
+        plant: 'Math.max(0, usedBytesOf(memory) - usedBytesOf(before))',
       },
     ],
   },
@@ -65,7 +65,7 @@ export const guidePathMutants: readonly Mutant[] = [
     name: 'stalled-migration-keeps-its-slot',
     description:
       'A migration that has stalled never returns its slot, so the other large groups wait for ever.',
-    file: 'src/node/peers/memory/migration-slot.js',
+    file: 'src/definition/replica/memory/migration-slot.js',
     edits: [{ find: 'if (claim !== null)', plant: 'if (claim !== null && !isStalled)' }],
   },
 ];

@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutant.ts';
 
-const EVALUATOR = 'src/node/requests/evaluation/evaluator.js';
-const DRAFT_STATE = 'src/node/requests/evaluation/draft-state.js';
+const EVALUATOR = 'src/definition/replica/writes/evaluator.js';
+const DRAFT_STATE = 'src/definition/replica/writes/draft-state.js';
 const IMPORTS = 'src/definition/admin/imports.js';
 const FOREIGN_ENTRIES = 'state.appliedIndex < this.#boot.agreement.foreignIndex';
 /** A general campaign needs more than the zoo's default time for some of these. */

@@ -1,7 +1,8 @@
 import type { MemberId, NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type Configuration, members } from '../../../raft/membership/configuration.ts';
-import { type Dispute, Disputes, keyOf, type MemberKey, sideOf, type Testimony } from './disputes.ts';
+import { type Dispute, Disputes, sideOf, type Testimony } from './disputes.ts';
+import { keyOf, type MemberKey } from '../../../raft/identity.ts';
 import { Evidence, type EvidenceSummary, type Run } from './evidence.ts';
 import { describeAgreement, describeDivergence, divergenceOf, type Finding } from './verdict.ts';
 

@@ -7,10 +7,8 @@ import type {
 } from '../../../common/status/consistency.ts';
 import { type MemberId, type ReplicaId, sameMember } from '../../../raft/identity.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
-import { definedHooksOf } from '../../base/defined-hooks.ts';
 import type { Observer } from '../../base/observation.ts';
 import type { BootService } from '../../base/service.ts';
-import { hooks } from '../../base/state-machine.ts';
 import { Checks } from './checks.ts';
 import { withOtherBytes } from './comparison.ts';
 import type { AnyStateMachine, FingerprinterParts } from './fingerprinter.ts';
@@ -21,7 +19,9 @@ import { StateRepair, type StateRepairParts } from './state-repair.ts';
 import { StateSource } from './state-source.ts';
 import type { Finding } from './verdict.ts';
 
-type ConsistencyParts = PeerChannelParts &
+type ConsistencyParts = {
+  readonly plugin?: { whyDiverged?(): string | null } | undefined;
+} & PeerChannelParts &
   FingerprinterParts &
   StateRepairParts & {
     readonly settings: { readonly observer: Observer | null };
@@ -192,14 +192,9 @@ export class Consistency {
     emit('consistency-changed', this.status);
   }
 
-  /** The majority may be the members with the new code, and a repair from them would destroy the last correct state. */
   #withLikelyCause(finding: Finding): Finding {
-    const defined = definedHooksOf(this.#stateMachine[hooks]);
-    if (finding.verdict !== 'diverged' || defined === undefined || defined.evaluation?.isActive())
-      return finding;
-    const cause =
-      'A likely cause is a changed handler, because a restart runs old commands with the current code. If so, go back to the earlier code first';
-    return { ...finding, reason: `${finding.reason}. ${cause}` };
+    const cause = finding.verdict === 'diverged' && this.#parts.plugin?.whyDiverged?.();
+    return cause ? { ...finding, reason: `${finding.reason}. ${cause}` } : finding;
   }
 
   #suspectOnce(): void {

@@ -1,12 +1,7 @@
-import type { MemberId } from '../../../raft/identity.ts';
+import { keyOf, type MemberKey } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type Configuration, members } from '../../../raft/membership/configuration.ts';
 import { isQuorum } from '../../../raft/membership/quorum.ts';
-
-/** Identifies a member together with its incarnation. */
-export type MemberKey = string;
-
-export const keyOf = ({ id, incarnation }: MemberId): MemberKey => `${id}/${incarnation}`;
 
 /** The side that one member takes in a dispute. */
 export interface Testimony {

@@ -16,7 +16,7 @@ export type AnyStateMachine = StateMachine<never, unknown, never, unknown>;
 export interface FingerprinterParts {
   readonly applier: Pick<
     Applier<unknown, unknown>,
-    'holdUntil' | 'unfinishedReplay' | 'isTorn' | 'isStopped'
+    'pauseUntil' | 'unfinishedReplay' | 'isTorn' | 'isStopped'
   >;
   readonly taker: Pick<SnapshotTaker, 'take'>;
   readonly versions: { readonly isSupported: boolean };
@@ -101,7 +101,7 @@ export class Fingerprinter {
       if (isPromiseLike(digest)) {
         const later = Promise.resolve(digest).then(hashOf).catch(failed);
         // Unless it is concurrent, the hook may read the state until it settles.
-        if (this.#stateMachine[hooks]?.digestIsConcurrent !== true) this.#parts.applier.holdUntil(later);
+        if (this.#stateMachine[hooks]?.digestIsConcurrent !== true) this.#parts.applier.pauseUntil(later);
         this.#addLater(own, index, later);
         return;
       }

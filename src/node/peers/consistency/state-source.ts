@@ -3,9 +3,9 @@ import { messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { MemberId } from '../../../raft/identity.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
-import { type BackupParts, type HeldSnapshot, holdSnapshot } from '../../state/snapshots/backup.ts';
+import { type BackupParts, type PinnedSnapshot, pinSnapshot } from '../../state/snapshots/backup.ts';
 import type { SnapshotTaker } from '../../state/snapshots/snapshot-taker.ts';
-import { keyOf, type MemberKey } from './disputes.ts';
+import { keyOf, type MemberKey } from '../../../raft/identity.ts';
 import type { StateAnswer, StateRequest } from './messages.ts';
 import type { PeerChannel } from './peer-channel.ts';
 
@@ -19,7 +19,7 @@ export interface StateSourceParts extends BackupParts {
 interface Offer {
   readonly id: string;
   /** Null while the snapshot is being written. */
-  held: HeldSnapshot | null;
+  held: PinnedSnapshot | null;
   /** The reason why the offer has failed, or null. */
   failure: string | null;
   isReading: boolean;
@@ -95,7 +95,7 @@ export class StateSource {
       expiry: new Timer(this.#parts.clock),
     };
     this.#offers.set(key, offer);
-    holdSnapshot(this.#parts, () => this.#parts.taker.takeFresh()).then(
+    pinSnapshot(this.#parts, () => this.#parts.taker.takeFresh()).then(
       (held) => {
         if (this.#offers.get(key) === offer) offer.held = held;
         else held.release();

@@ -2,7 +2,8 @@ import type { ConsistencyStatus, Divergence } from '../../../common/status/consi
 import type { NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type Configuration, members } from '../../../raft/membership/configuration.ts';
-import { type Dispute, keyOf, sideOf } from './disputes.ts';
+import { type Dispute, sideOf } from './disputes.ts';
+import { keyOf } from '../../../raft/identity.ts';
 
 /** The part of the status that follows from the evidence alone. */
 export interface Finding extends Omit<ConsistencyStatus, 'agreedMsAgo' | 'isolated'> {

@@ -8,11 +8,9 @@ import type { MemberId, NodeId } from '../../../raft/identity.ts';
 import { members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import type { Shortage } from '../../base/evaluation.ts';
 import type { Emit } from '../../base/events.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
-import { mibOf } from './definition-remedy.ts';
 import type { ReplicaMemory } from './replica-memory.ts';
 
 const QUERY = 'capacity-query';
@@ -22,6 +20,12 @@ const MIB = 2 ** 20;
 const RENEW_EVERY_MS = 500;
 /** A member that has left this many queries unanswered is described as silent. */
 const SILENT_QUERIES = 3;
+
+export interface Shortage {
+  readonly message: string;
+  /** Whether the state has outgrown the capacity by so much that even timers must not enlarge it. */
+  readonly isSevere: boolean;
+}
 
 /**
  * Refuses commands that grow the state while it is larger than some member can hold. That member would run out of memory,
@@ -84,15 +88,15 @@ export class MemoryGuard implements BootService {
   }
 
   afterDrain(): boolean {
-    const isShort = this.isShort();
+    const isShort = this.checkShortage();
     if (isShort && !this.#wasShort)
       this.#emit('short-of-memory', { member: this.#smallest().id, message: this.#description() });
     this.#wasShort = isShort;
     return false;
   }
 
-  /** Also renews the capacities, so that a refused call or a scrape finds out when a member has been given more. */
-  isShort(): boolean {
+  /** Returns whether a member is short of memory. It also renews the capacities, so that a refused call or a scrape finds out when a member has been given more. */
+  checkShortage(): boolean {
     this.#size = this.#memory.measure();
     const isLarge = Math.max(this.#size, this.#memory.threadBytes) >= SIZE_MIN;
     if (!isLarge && this.#capacities.size === 0) return false;
@@ -109,7 +113,7 @@ export class MemoryGuard implements BootService {
     const usedBytes = Math.ceil(this.#memory.measure());
     const { sharedCapacity } = this.#memory;
     const mayBeShort = usedBytes >= Math.min(SIZE_MIN, sharedCapacity) || this.#capacities.size > 0;
-    const isShort = mayBeShort && this.isShort();
+    const isShort = mayBeShort && this.checkShortage();
     const { id, capacity } = mayBeShort
       ? this.#smallest()
       : { id: '', capacity: Math.min(Math.max(this.#memory.recentCapacity, SIZE_MIN), sharedCapacity) };
@@ -119,7 +123,7 @@ export class MemoryGuard implements BootService {
   }
 
   shortage(): Shortage | null {
-    if (!this.isShort()) return null;
+    if (!this.checkShortage()) return null;
     const { capacity } = this.#smallest();
     const margin = Math.max(DOUBLED_MARGIN * capacity, MARGIN * (capacity - this.#doubledSize));
     return { message: this.#description(), isSevere: this.#size >= capacity + margin };
@@ -127,7 +131,7 @@ export class MemoryGuard implements BootService {
 
   refusalOf(command: unknown): ProposalDropped | null {
     const { hooks } = this.#memory;
-    if (hooks.grows === undefined || !this.isShort() || !hooks.grows(command)) return null;
+    if (hooks.grows === undefined || !this.checkShortage() || !hooks.grows(command)) return null;
     return new ProposalDropped(this.#description(), { reason: 'short-of-memory' });
   }
 
@@ -195,4 +199,8 @@ export class MemoryGuard implements BootService {
       `${Math.floor(capacity / MIB)} MiB${beside}. ${remedy}, or restart ${id} with a larger heap (--max-old-space-size)${silence}`
     );
   }
+}
+
+export function mibOf(bytes: number): string {
+  return `${Math.ceil(bytes / MIB)} MiB`;
 }

@@ -8,7 +8,6 @@ import {
   WATCHES_SHARE,
 } from '../../../common/memory-factors.ts';
 import type { Heap } from '../../../platform/heap.ts';
-import { SlotQueue } from './slot-queue.ts';
 
 /** The memory of one group's state, in bytes. */
 export interface GroupMemory {
@@ -24,11 +23,10 @@ const EMPTY: GroupMemory = { size: 0, doubled: 0 };
  * needs that copy only while it migrates a group, and only one large group has a migration slot at a time.
  */
 export class ThreadMemory {
-  readonly slots: SlotQueue = new SlotQueue(this);
   readonly #heapBytes: () => number;
   readonly #groups = new Map<object, GroupMemory>();
   /** The sum of the sizes, with their doubled parts. */
-  #heldBytes = 0;
+  #usedBytes = 0;
   #watchedBytes = 0;
   /** The group that needs the largest reserve. It is undefined if that group has shrunk, until it is next needed. */
   #largest: object | undefined;
@@ -40,8 +38,8 @@ export class ThreadMemory {
     this.#heapBytes = heapBytes;
   }
 
-  get heldBytes(): number {
-    return this.#heldBytes;
+  get usedBytes(): number {
+    return this.#usedBytes;
   }
 
   get roomBytes(): number {
@@ -58,7 +56,7 @@ export class ThreadMemory {
     return Math.max(share / Math.max(1, this.#groups.size), share - othersBytes);
   }
 
-  holdForWatches(bytes: number): boolean {
+  reserveForWatches(bytes: number): boolean {
     this.#watchedBytes += bytes;
     return this.#watchedBytes <= WATCHES_SHARE * this.roomBytes;
   }
@@ -66,7 +64,7 @@ export class ThreadMemory {
   /** @param group - Any object that stands for the group. */
   set(group: object, memory: GroupMemory): void {
     const before = this.#groups.get(group) ?? EMPTY;
-    this.#heldBytes += heldBytesOf(memory) - heldBytesOf(before);
+    this.#usedBytes += usedBytesOf(memory) - usedBytesOf(before);
     this.#groups.set(group, memory);
     if (this.#largest === group && reserveOf(memory) < reserveOf(before)) this.#largest = undefined;
     else if (this.#largest !== undefined && reserveOf(memory) > this.#reserveOf(this.#largest))
@@ -74,7 +72,7 @@ export class ThreadMemory {
   }
 
   delete(group: object): void {
-    this.#heldBytes -= heldBytesOf(this.#groups.get(group) ?? EMPTY);
+    this.#usedBytes -= usedBytesOf(this.#groups.get(group) ?? EMPTY);
     this.#groups.delete(group);
     this.limitDraft(group, 0);
     if (this.#largest === group) this.#largest = undefined;
@@ -84,7 +82,7 @@ export class ThreadMemory {
   capacityOf(group: object): number {
     if (this.#groups.size <= 1) return Number.POSITIVE_INFINITY;
     const own = this.#groups.get(group) ?? EMPTY;
-    const othersBytes = this.#heldBytes - heldBytesOf(own) + GROUP_BYTES * (this.#groups.size - 1);
+    const othersBytes = this.#usedBytes - usedBytesOf(own) + GROUP_BYTES * (this.#groups.size - 1);
     const room = this.roomBytes;
     const free = STATES_SHARE * room - othersBytes;
     this.#largest ??= this.#findLargest();
@@ -111,7 +109,7 @@ export class ThreadMemory {
   }
 }
 
-function heldBytesOf({ size, doubled }: GroupMemory): number {
+function usedBytesOf({ size, doubled }: GroupMemory): number {
   return size + doubled;
 }
 

@@ -5,7 +5,6 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { FEATURE_OF_EVERY_MEMBER } from '../../../transport/previous-release.ts';
-import type { Releases } from '../../base/evaluation.ts';
 import type { Emit } from '../../base/events.ts';
 import type { BootService } from '../../base/service.ts';
 import type { Features } from './feature-report.ts';
@@ -13,6 +12,9 @@ import { isFeatureQuery, type Negotiation, type PeerReport } from './negotiation
 
 /** The range of this feature goes from the oldest release that a member works with to its own. */
 const FEATURE = 'release';
+
+/** The releases that the members have reported in their current boots. They are unknown if one has not reported, and no other runs the previous release. */
+export type Releases = 'all-current' | 'some-previous' | 'unknown';
 
 /** The result of the check for one boot of a peer. */
 interface Verdict {
@@ -51,8 +53,8 @@ export class ReleaseCheck implements BootService {
     return this.#verdicts.get(id)?.refusal ?? null;
   }
 
-  /** Whether a member may be running the previous release. One that stays silent for an election timeout counts as down. */
-  mayRunPrevious(): boolean {
+  /** Asks the members that have not reported, and returns whether any may be running the previous release. One that stays silent for an election timeout counts as down. */
+  pollForPrevious(): boolean {
     const { now, options } = this.#state;
     for (const member of members(currentConfiguration(this.#state))) {
       const report = this.#negotiation.reportOf(member);
@@ -66,7 +68,7 @@ export class ReleaseCheck implements BootService {
     return false;
   }
 
-  /** Unlike `mayRunPrevious`, this assumes nothing about a silent member, so it suits a change of the replicated state. */
+  /** Unlike `pollForPrevious`, this assumes nothing about a silent member, so it suits a change of the replicated state. */
   reported(): Releases {
     let releases: Releases = 'all-current';
     // This runs in every drain of a leader, for which `members` would allocate too much.

@@ -1,38 +1,11 @@
-import { ActivationRefused } from '../../../common/errors.ts';
 import type { Versions } from '../../../storage/library-format.ts';
 import { type MigrationPlan, stepsUpTo } from '../../base/migrations.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Features } from '../negotiation/feature-report.ts';
 import type { ActivationOptions, ActivationRequest } from './activation-request.ts';
-import { LACKS_WRITES, lacksStep, manifestFeature, supportIn, supportInFormat } from './reported-support.ts';
-
-/** An activation that a leader works toward. */
-export interface Target {
-  /** The target version is 0 for a journal without steps, although its active version is 1. */
-  readonly version: number;
-  readonly stamped: boolean;
-  /** Present if the versions count migrations. */
-  readonly plan: MigrationPlan | undefined;
-}
-
-export function sameTarget(a: Target | null | undefined, b: Target): boolean {
-  return a?.version === b.version && a.stamped === b.stamped && a.plan === b.plan;
-}
-
-/** Returns the beginning of a message about a target that was not reached. */
-export function notReached({ version, plan }: Target): string {
-  const [first, ...others] = plan === undefined ? [] : stepsUpTo(plan, version);
-  if (first === undefined && plan?.changesFormat)
-    return `command format ${plan.commandFormat} was not activated`;
-  if (first === undefined)
-    return plan?.hasUpdates
-      ? 'the journal of migrations was not written'
-      : `version ${version} was not activated`;
-  return others.length === 0
-    ? `migration ${first.name} was not applied`
-    : `migrations ${first.name} to ${others.at(-1)?.name} were not applied`;
-}
+import { lacksStep, supportIn, supportInFormat } from './reported-support.ts';
+import type { Target } from './target.ts';
 
 /** Decides what a leader should activate, from its own state and the members' latest reports. */
 export class ActivationTargets {
@@ -88,8 +61,7 @@ export class ActivationTargets {
   }
 
   get #wouldChangeOver(): boolean {
-    const { defined, active } = this.#versions;
-    return defined?.evaluation?.isActive() === false && active.index > 0;
+    return this.#versions.manifests?.wouldChangeOver() === true;
   }
 
   /** A cheap test of whether `unasked` can return a target. */
@@ -129,67 +101,7 @@ export class ActivationTargets {
     const missing = steps.find((step) => lacksStep(features, step));
     if (missing !== undefined) return `lacks migration ${missing.name}, or has another text for it`;
     const why = whyUnsupported(support, this.versionsOf(target), plan !== undefined);
-    const { defined } = this.#versions;
-    if (why !== null || defined === undefined || features.has(manifestFeature(defined, version))) return why;
-    if (defined.evaluation !== undefined) return LACKS_WRITES;
-    return `has other commands in version ${version} than the leader, so deploy the same code to every member`;
-  }
-
-  /** Whether a call asks for nothing that is not active already. */
-  isMet(call: ActivationRequest): boolean {
-    const { active } = this.#versions;
-    const { plan, version } = this.of(call);
-    if (version !== active.stateMachine || (call.options.stamps === true && !active.stamped)) return false;
-    return (
-      plan === undefined || (!plan.hasUpdates && !plan.changesFormat && stepsUpTo(plan, version).length === 0)
-    );
-  }
-
-  /** Returns the error of a call that this leader refuses without asking the members, or null. */
-  refusalOf(call: ActivationRequest, leader: string): ActivationRefused | null {
-    const target = this.of(call);
-    const { version, plan } = target;
-    const active = this.#versions.active.stateMachine;
-    const refusal = (
-      reason: NonNullable<ActivationRefused['reason']>,
-      why: string,
-      members: string[] = [],
-    ): ActivationRefused => new ActivationRefused(`${notReached(target)}: ${why}`, members, { reason });
-    if (version < active)
-      return refusal('older-version', `version ${active} is active, and versions never decrease`);
-    const whyNoJournal = call.options.journal === true ? this.#whyNoJournal(version) : null;
-    const whyNoFormat = whyNoJournal ?? this.#whyNoFormat(call.options.commandFormat, plan);
-    if (whyNoFormat !== null) return refusal('unsupported-version', whyNoFormat);
-    if (plan === undefined) return null;
-    const highest = Math.max(1, plan.applied + plan.pending.length);
-    if (version > highest && plan.commandFormat > 1)
-      return refusal('unsupported-version', `${leader} lacks migration ${highest + 1}`, [leader]);
-    if (plan.obstacle !== null && version > plan.applied) return refusal('migration-failed', plan.obstacle);
-    // The caller has counted its files, and would take a success to mean that all of them are applied.
-    if (version !== plan.listed || version >= highest || call.options.journal || call.options.commandFormat)
-      return null;
-    const why = `the journal also counts migrations whose files were removed, so the pending ones end at version ${highest}`;
-    return refusal('migration-failed', plan.obstacle ?? why);
-  }
-
-  #whyNoJournal(version: number): string | null {
-    const view = this.#versions.migrations?.view();
-    if (view === undefined || view.status.journal === 'unsupported')
-      return 'only sqlDatabase has a journal of migrations';
-    if (view.status.journal === 'active' || view.prefersNext) return null;
-    if (view.next === null)
-      return "the leader's files must include all applied migrations, because the journal begins with them";
-    const active = this.#versions.active.stateMachine;
-    return version === active ? null : `the journal must begin at the active version, which is ${active}`;
-  }
-
-  #whyNoFormat(wanted: number | undefined, plan: MigrationPlan | undefined): string | null {
-    if (wanted === undefined || wanted <= (plan?.commandFormat ?? 1)) return null;
-    const journal = this.#versions.migrations?.view().status.journal ?? 'unsupported';
-    if (journal === 'unsupported') return 'only sqlDatabase has a command format to activate';
-    return journal === 'inactive'
-      ? `command format ${wanted} needs the journal: run \`kontiki upgrade --journal\` first`
-      : `the leader does not support command format ${wanted}`;
+    return why ?? this.#versions.manifests?.whyLacking(features, version) ?? null;
   }
 
   /** A new cluster gets the latest command format that all its members have. */

@@ -6,15 +6,12 @@ import type { RaftState } from '../../../raft/state.ts';
 import type { Stamp } from '../../../storage/library-format.ts';
 import type { MigrationPlan } from '../../base/migrations.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
-import type { Applier } from '../../state/applier.ts';
-import type { ReplicaMemory } from '../memory/replica-memory.ts';
 import type { TrialNotices } from './trial-notices.ts';
 
 export interface TrialParts {
   readonly versions: AppliedVersions;
-  readonly applier: Pick<Applier<unknown, unknown>, 'isIdle' | 'exclusively'>;
+  readonly applier: { readonly isIdle: boolean; exclusively<T>(work: () => T | Promise<T>): Promise<T> };
   readonly reads: { answerReady(): void };
-  readonly memory: Pick<ReplicaMemory, 'slot'> | null;
 }
 
 export interface TrialSettings {
@@ -53,7 +50,7 @@ export class MigrationTrial {
   readonly #notices: TrialNotices;
   readonly #parts: TrialParts;
   readonly #settings: TrialSettings;
-  readonly #heldFrom: Index;
+  readonly #pausedFrom: Index;
   readonly #createdAt: number;
   readonly #confirmed = new Set<NodeId>();
   #notified: readonly NodeId[] = [];
@@ -77,7 +74,7 @@ export class MigrationTrial {
     this.#notices = notices;
     this.#parts = parts;
     this.#settings = settings;
-    this.#heldFrom = state.log.lastIndex;
+    this.#pausedFrom = state.log.lastIndex;
     this.#createdAt = clock.now();
     notices.onConfirmed = (from, trial) => {
       if (trial === settings.id) this.#confirmed.add(from);
@@ -99,13 +96,13 @@ export class MigrationTrial {
     this.#hasEnded = true;
     this.#noticeTimer.stop();
     this.#startTimer.stop();
-    if (!this.isRunning) this.#parts.memory?.slot?.leave();
+    if (!this.isRunning) this.#parts.versions.slot?.leave();
     this.#notices.send(this.#settings.members(), this.#settings.id, 0);
   }
 
   #isReady(): boolean {
     const { appliedIndex, options } = this.#state;
-    if (this.isRunning || this.#hasEnded || appliedIndex < this.#heldFrom || !this.#parts.applier.isIdle)
+    if (this.isRunning || this.#hasEnded || appliedIndex < this.#pausedFrom || !this.#parts.applier.isIdle)
       return false;
     if (this.#settings.isDeferred()) return false;
     const isOverdue = this.#clock.now() - this.#createdAt >= options.electionTimeoutMaxMs;
@@ -120,7 +117,7 @@ export class MigrationTrial {
   }
 
   #runInSlot(): void {
-    const waiting = this.#parts.memory?.slot?.take();
+    const waiting = this.#parts.versions.slot?.take();
     this.#awaitsSlot = waiting !== undefined;
     if (!this.#awaitsSlot) this.#run();
     void waiting?.then(() => {
@@ -130,14 +127,14 @@ export class MigrationTrial {
   }
 
   #run(): void {
-    const { versions, applier, reads, memory } = this.#parts;
+    const { versions, applier, reads } = this.#parts;
     const { log, hardState } = this.#state;
     const { lastIndex } = log;
     const beganAt = this.#clock.now();
     const finish = (failure: TrialOutcome['failure'], content?: TrialOutcome['content']): void => {
       if (!this.#hasEnded) this.#settings.onEnded({ failure, content, tookMs: this.#clock.now() - beganAt });
       // An activation that was appended keeps the migration slot until it is applied.
-      if (log.lastIndex === lastIndex) memory?.slot?.leave();
+      if (log.lastIndex === lastIndex) versions.slot?.leave();
       reads.answerReady();
     };
     this.isRunning = true;

@@ -1,12 +1,12 @@
+import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { BootActions } from '../../base/boot.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
-import type { SnapshotTaker } from '../../state/snapshots/snapshot-taker.ts';
 
 export interface OldEntriesParts {
   readonly versions: AppliedVersions;
-  readonly taker: SnapshotTaker;
+  readonly taker: { takeFresh(): Promise<SnapshotMeta | null> };
   readonly membership: { reconsider(): void };
 }
 
@@ -32,9 +32,9 @@ export class OldEntries {
 
   /** Starts to remove the commands of versions below `min`, if the log may have any, and returns how far that is. */
   dropBelow(min: number): 'done' | 'pending' | 'impossible' {
-    const { active, isNew, firstCommandVersion, defined } = this.#parts.versions;
+    const { active, isNew, firstCommandVersion, manifests } = this.#parts.versions;
     // The new server may have changed handlers, so it must not replay the commands from before `replicate: 'writes'`.
-    const hasReplayedCommands = this.#state.log.floorIndex < (defined?.evaluation?.changeoverIndex() ?? 0);
+    const hasReplayedCommands = this.#state.log.floorIndex < (manifests?.changeoverIndex() ?? 0);
     if (isNew || (min <= firstCommandVersion && !hasReplayedCommands)) return 'done';
     if (min <= active.stateMachine && this.#state.log.floorIndex >= active.index) return 'done';
     if (this.#lacksSnapshots) return 'impossible';

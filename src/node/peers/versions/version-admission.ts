@@ -10,13 +10,7 @@ import { type BootService, Change } from '../../base/service.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
 import { OldEntries, type OldEntriesParts } from './old-entries.ts';
-import {
-  LACKS_WRITES,
-  manifestFeature,
-  supportIn,
-  supportInFormat,
-  whyCannotReplay,
-} from './reported-support.ts';
+import { supportInFormat } from './reported-support.ts';
 import type { VersionAgreement } from './version-agreement.ts';
 
 /** Why a server cannot be added now. */
@@ -140,24 +134,11 @@ export class VersionAdmission implements BootService {
     const support = supportInFormat(report.features, required.commandFormat);
     const countsMigrations = this.#parts.versions.migrations !== undefined;
     const why =
-      this.#whyOtherMode(report, required.stateMachine) ??
+      this.#parts.versions.manifests?.whyCannotJoin(report.features, required.stateMachine) ??
       (whyUnsupported(support, next) && whyUnsupported(support, required, countsMigrations));
     return why === null
       ? this.#obstacleInLog(server, support?.stateMachine.min)
       : { kind: 'unsupported', why: `${server.id} ${why}` };
-  }
-
-  /** An activation that this leader has appended has its mode, even before it is applied. */
-  #whyOtherMode({ features }: PeerReport, version: number): string | null {
-    const { defined, active } = this.#parts.versions;
-    if (defined === undefined) return null;
-    const { evaluation } = defined;
-    const hasWrites = evaluation !== undefined && (evaluation.isActive() || version > active.stateMachine);
-    const isNew = evaluation !== undefined && active.index === 0;
-    if (!hasWrites) return isNew ? null : whyCannotReplay(features, version);
-    // All versions of such code have the same manifest.
-    const hasMode = features.has(manifestFeature(defined, supportIn(features).stateMachine.max));
-    return hasMode ? null : LACKS_WRITES;
   }
 
   #obstacleInLog({ id }: MemberId, min = 1): AdmissionObstacle | null {

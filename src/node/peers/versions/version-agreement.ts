@@ -17,10 +17,12 @@ import type { PendingRequests } from '../../state/pending-requests.ts';
 import { newStamp, type StampSource } from '../../state/time/stamp-table.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
+import { isMet, refusalOfCall } from './activation-checks.ts';
 import { type ActivationOptions, ActivationRequest } from './activation-request.ts';
-import { ActivationTargets, notReached, sameTarget, type Target } from './activation-targets.ts';
+import { ActivationTargets } from './activation-targets.ts';
 import { MigrationTrial, type TrialOutcome, type TrialParts } from './migration-trial.ts';
-import { offerManifests, offerSupport, supportIn } from './reported-support.ts';
+import { offerSupport, supportIn } from './reported-support.ts';
+import { notReached, sameTarget, type Target } from './target.ts';
 import { TrialNotices } from './trial-notices.ts';
 
 const RETRY_MS_MIN = 3000;
@@ -143,7 +145,8 @@ export class VersionAgreement implements BootService {
       () => this.#isRestored,
     );
     offerSupport(negotiation, parts.versions.support, parts.versions.migrations?.view());
-    if (parts.versions.defined) offerManifests(negotiation, parts.versions.support, parts.versions.defined);
+    for (const [feature, range] of parts.versions.manifests?.features(parts.versions.support) ?? [])
+      negotiation.offer(feature, range);
     negotiation.onReport(() => this.#advance());
   }
 
@@ -160,7 +163,7 @@ export class VersionAgreement implements BootService {
    *
    * Proposals also wait while they may need a time record, but the format does not allow one yet, and during a trial.
    */
-  get holdsProposals(): boolean {
+  get pausesProposals(): boolean {
     const { versions } = this.#parts;
     if (this.#state.role !== 'leader') return false;
     if (!versions.isSupported || this.#trial !== null) return true;
@@ -223,11 +226,11 @@ export class VersionAgreement implements BootService {
   }
 
   /** Explains, for error messages, that commands wait for a trial or for the format with time. Null if they do not. */
-  get whyProposalsAreHeld(): string | null {
+  get whyProposalsArePaused(): string | null {
     const { versions } = this.#parts;
     if (this.#trial !== null) return `the leader is trying the migration to version ${this.#trial.version}`;
     if (this.#targets.awaitsChangeover) return this.#describeChangeover();
-    if (versions.wantsStamps && versions.defined !== undefined)
+    if (versions.wantsStamps && versions.manifests !== undefined)
       return `a new cluster takes commands once all members run, and have the same commands${this.#absentMembers()}`;
     if (versions.wantsStamps && versions.stampMode === 'required')
       return 'the state machine requires stamps, so commands wait until every member has reported support for them';
@@ -271,8 +274,8 @@ export class VersionAgreement implements BootService {
   afterDrain(): boolean {
     this.#advance();
     const { versions } = this.#parts;
-    // A definition's trial holds all writes of its migration, so an idle group must not keep that of a dry run.
-    const isUnwanted = this.#poll === null && versions.defined?.evaluation !== undefined;
+    // The trial of a logged migration holds all its writes, so an idle group must not keep that of a dry run.
+    const isUnwanted = this.#poll === null && versions.manifests?.logged !== undefined;
     if (isUnwanted || this.#passed?.lastIndex !== this.#state.log.lastIndex) this.#passed = null;
     const before = versions.takeChange();
     if (before !== null) this.#actions.emit('version-activated', { before, active: versions.active });
@@ -317,9 +320,9 @@ export class VersionAgreement implements BootService {
 
   /** @returns true if the call has ended. */
   #settleIfDecided(call: ActivationRequest): boolean {
-    const refusal = this.#targets.refusalOf(call, this.#state.self.id);
+    const refusal = refusalOfCall(call, this.#targets.of(call), this.#parts.versions, this.#state.self.id);
     if (refusal !== null) call.fail(refusal);
-    else if (this.#targets.isMet(call)) call.succeed();
+    else if (isMet(call, this.#targets.of(call), this.#parts.versions)) call.succeed();
     else if (!call.settled && this.#poll !== null && sameTarget(this.#poll, this.#targets.of(call))) {
       const lacking = this.#membersLacking(this.#poll);
       const why = `${notReached(this.#poll)}: ${lacking.map(({ id, why }) => `${id} ${why}`).join('; ')}`;
@@ -458,7 +461,7 @@ export class VersionAgreement implements BootService {
   #askSilentMembers(poll: Poll): void {
     for (const member of this.#silentMembers()) this.#negotiation.ask(member);
     this.#limitStart();
-    const isAwaited = this.#requests.length > 0 || this.holdsProposals;
+    const isAwaited = this.#requests.length > 0 || this.pausesProposals;
     const fromMs = this.#state.options.heartbeatIntervalMs;
     const delayMs = backoffMs({ fromMs, toMs: BACKOFF_MAX * fromMs }, isAwaited ? 0 : poll.queries);
     poll.queries += 1;
@@ -475,15 +478,15 @@ export class VersionAgreement implements BootService {
     const now = this.#clock.now();
     this.#startedAt ??= now;
     if (now - this.#startedAt < START_TIMEOUTS_MAX * this.#state.options.electionTimeoutMaxMs) return;
-    const wasHolding = this.holdsProposals;
+    const wasPausing = this.pausesProposals;
     this.#isStartOverdue = true;
-    if (wasHolding) this.#actions.input(() => {});
+    if (wasPausing) this.#actions.input(() => {});
   }
 
   #append(poll: Poll, stamp: Stamp | undefined, parts: readonly Uint8Array[] = []): void {
     if (this.#isRefused) return;
     const versions = this.#targets.versionsOf(poll);
-    const manifest = this.#parts.versions.defined?.manifestOf(versions.stateMachine);
+    const manifest = this.#parts.versions.manifests?.manifestOf(versions.stateMachine);
     const payload = encodeActivation({ ...versions, ...(stamp && { stamp }), ...(manifest && { manifest }) });
     this.#actions.input((now, core) => {
       const records = [...parts, payload].map((record) => ({ kind: 'session', payload: record }) as const);

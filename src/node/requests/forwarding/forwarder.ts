@@ -8,7 +8,7 @@ import type { Message, ProposalsRefused, ProposeAnswer } from '../../../raft/mes
 import type { RaftState } from '../../../raft/state.ts';
 import { leaderOf } from '../../base/leader.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
-import { OFFER_AGAIN } from '../proposals/appender.ts';
+import { OFFER_AGAIN } from '../proposals/leader-stage.ts';
 import type { OutgoingProposals } from '../proposals/outgoing-proposals.ts';
 import { overloadedAt } from '../proposals/proposal-refusal.ts';
 import type { QueuedProposal } from '../proposals/queued-proposal.ts';

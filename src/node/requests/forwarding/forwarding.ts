@@ -67,8 +67,8 @@ export class Forwarding implements BootService {
       propose: (proposals, forwardedBy, isHighPriority) => {
         stages.stampBefore(proposals);
         let result: ReturnType<Raft['propose']> | null = null;
-        actions.input((now, core) => {
-          result = stages.append(now, core, proposals, isHighPriority, forwardedBy);
+        actions.input((now) => {
+          result = stages.append(now, proposals, isHighPriority, forwardedBy);
         });
         return result;
       },
@@ -91,7 +91,7 @@ export class Forwarding implements BootService {
    * Whether a new leader must not append its own proposals yet. It has forwarded earlier ones to its predecessor, which may
    * return them, and they must keep their place.
    */
-  get holdsProposals(): boolean {
+  get pausesProposals(): boolean {
     return this.#boot.core.state.role === 'leader' && this.#forwarder.hasWork;
   }
 

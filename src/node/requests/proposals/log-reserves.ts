@@ -3,9 +3,8 @@ import type { Index, Term } from '../../../raft/log/entry.ts';
 import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
-import type { Raft } from '../../../raft/raft.ts';
-import type { Appended } from './appender.ts';
-import type { TimeKeeper } from './time-keeper.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import type { Appended, Appender } from './leader-stage.ts';
 
 /** The batches of one source that are not both committed and durable yet, oldest first. */
 interface Share {
@@ -35,24 +34,24 @@ export function reserveBytes(options: RaftOptions, isHighPriority: boolean): num
  * The reserve counts all of a source's outstanding commands, however they were admitted. A source that has filled
  * the limits itself thus gains nothing, and the limits are exceeded by at most one reserve per source.
  */
-export class LogReserves {
-  readonly #time: Pick<TimeKeeper, 'propose'>;
+export class LogReserves implements Appender {
+  readonly #state: RaftState;
+  readonly #next: Appender;
   readonly #shares = new Map<NodeId, Share>();
   #term: Term = 0;
 
-  constructor(time: Pick<TimeKeeper, 'propose'>) {
-    this.#time = time;
+  constructor(state: RaftState, next: Appender) {
+    this.#state = state;
+    this.#next = next;
   }
 
-  /** Like `core.propose`. */
   propose(
     now: number,
-    core: Raft,
     proposals: readonly CommandProposal[],
-    isHighPriority: boolean,
-    forwardedBy?: ReplicaId,
+    forwardedBy?: ReplicaId | null,
+    isHighPriority = false,
   ): Appended {
-    const { self, hardState, options, commitIndex, durable } = core.state;
+    const { self, hardState, options, commitIndex, durable } = this.#state;
     // The entries of an earlier term may have been truncated, and do not count toward a leader's limits.
     if (hardState.term !== this.#term) this.#shares.clear();
     this.#term = hardState.term;
@@ -70,7 +69,7 @@ export class LogReserves {
     let bytes = 0;
     for (const { payload } of proposals) bytes += commandMemoryBytes(payload);
     const isReserved = share.bytes === 0 || share.bytes + bytes <= reserveBytes(options, isHighPriority);
-    const result = this.#time.propose(now, core, proposals, forwardedBy, isReserved);
+    const result = this.#next.propose(now, proposals, forwardedBy, isReserved);
     if (!result.accepted) return result;
     share.batches.push({ lastIndex: result.from + proposals.length - (result.left ?? 0) - 1, bytes });
     share.bytes += bytes;

@@ -5,13 +5,12 @@ import { refusalError, type SessionOutcome } from '../../../common/sessions/sess
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Instruments } from '../../base/instruments.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
-import type { Applier } from '../../state/applier.ts';
 import { whyProposalsWait } from '../why-no-leader.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
 
 export interface TallyParts {
   readonly instruments: Instruments;
-  readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'midCommand'>;
+  readonly applier: { readonly appliedIndex: number; readonly midCommand: boolean };
   readonly replica: Pick<ReplicaHandle, 'running' | 'refuseWhenStopped' | 'wake'>;
 }
 

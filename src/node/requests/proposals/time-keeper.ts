@@ -3,7 +3,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { ReplicaId } from '../../../raft/identity.ts';
 import type { Entry, Index, Term } from '../../../raft/log/entry.ts';
 import { cachedEntry, lastTerm, termAt } from '../../../raft/log/log.ts';
-import type { Proposal, Raft } from '../../../raft/raft.ts';
+import type { Proposal } from '../../../raft/log/proposal.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { CONTENT_TABLE, isLibraryRecord, VERSIONS_TABLE } from '../../../storage/library-format.ts';
 import { encodeTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
@@ -11,7 +11,7 @@ import type { BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import { WakeTimer } from '../../base/wake-timer.ts';
 import type { TimedState } from '../../state/time/timed-state.ts';
-import type { Appended, Appender } from './appender.ts';
+import type { Appended, Appender } from './leader-stage.ts';
 
 interface Agreement {
   readonly recordsTime: boolean;
@@ -51,7 +51,7 @@ const DATE_CHECK_MS = 1000;
  * restarted replica leads before it has received another. While timers are pending, the leader therefore appends
  * a record at intervals. Without pending timers it appends none, and the group can become quiescent.
  */
-export class TimeKeeper implements BootService {
+export class TimeKeeper implements BootService, Appender {
   readonly watches = Change.cluster | Change.log | Change.records | Change.deadline;
   readonly #state: RaftState;
   readonly #clock: Clock;
@@ -59,7 +59,7 @@ export class TimeKeeper implements BootService {
   readonly #agreement: Agreement;
   readonly #actions: BootActions;
   readonly #timer: WakeTimer;
-  readonly #appender: Appender | null;
+  readonly #next: Appender;
   /** The monotonic time from which the next record counts. */
   #countsFrom: number;
   /** The end of the log when `#countsFrom` was last brought up to date. */
@@ -73,19 +73,16 @@ export class TimeKeeper implements BootService {
   #firstRecordAt = 0;
   #refusedAt = Number.NEGATIVE_INFINITY;
 
-  /**
-   * @param clock - The clock of the boot.
-   * @param appender - Receives the proposals instead of the core, if the state machine supports stamps.
-   */
+  /** @param clock - The clock of the boot. */
   constructor(
     state: RaftState,
     clock: Clock,
     timed: TimedState,
     agreement: Agreement,
     actions: BootActions,
-    appender: Appender | null = null,
+    next: Appender,
   ) {
-    this.#appender = appender;
+    this.#next = next;
     this.#state = state;
     this.#clock = clock;
     this.#timed = timed;
@@ -101,23 +98,21 @@ export class TimeKeeper implements BootService {
   /** Like `core.propose`, but puts a time record before the proposals if they need one. */
   propose(
     now: number,
-    raft: Raft,
     proposals: readonly Proposal[],
-    forwardedBy?: ReplicaId,
+    forwardedBy?: ReplicaId | null,
     isReserved?: boolean,
   ): Appended {
-    const core = this.#appender ?? raft;
-    if (!this.#agreement.recordsTime) return core.propose(now, proposals, forwardedBy, isReserved);
+    if (!this.#agreement.recordsTime) return this.#next.propose(now, proposals, forwardedBy, isReserved);
     this.#followLog(now);
     const { clusterId, hardState, log } = this.#state;
     const isFirst = this.#recordTerm !== hardState.term;
     const elapsedMs = Math.floor(now - this.#countsFrom);
     const needsRecord = isFirst || elapsedMs >= TIME_STEP_MS || elapsedMs < 0 || proposals.length === 0;
     let result: Appended;
-    if ((needsRecord || this.#appender?.wantsRecord?.(now)) && !this.#appender?.isExtending) {
+    if ((needsRecord || this.#next.wantsRecord?.(now)) && !this.#next.isExtending) {
       const settings = isFirst ? { cluster: clusterId ?? '', streams: this.#timed.events.declared } : null;
       const payload = encodeTimeRecord({ elapsedMs: Math.max(0, elapsedMs), settings });
-      result = core.propose(now, [{ kind: 'session', payload }, ...proposals], forwardedBy, isReserved);
+      result = this.#next.propose(now, [{ kind: 'session', payload }, ...proposals], forwardedBy, isReserved);
       if (!result.accepted) return result;
       // The fraction of a millisecond is left for the next record.
       this.#countsFrom += elapsedMs;
@@ -125,7 +120,7 @@ export class TimeKeeper implements BootService {
       this.#recordTerm = result.term;
       if (isFirst || elapsedMs < 0) this.#firstRecordAt = now;
       result = { ...result, from: result.from + 1 };
-    } else result = core.propose(now, proposals, forwardedBy, isReserved);
+    } else result = this.#next.propose(now, proposals, forwardedBy, isReserved);
     this.#commandIndex = log.lastIndex;
     this.#seenIndex = log.lastIndex;
     this.#seenTerm = lastTerm(log);
@@ -171,7 +166,7 @@ export class TimeKeeper implements BootService {
       return null;
     const isPaused = now >= this.#refusedAt && now < this.#refusedAt + RETRY_MS;
     const earliest = isPaused ? this.#refusedAt + RETRY_MS : now;
-    if (this.#untilDateMs() <= 0 || this.#appender?.needsRecord) return earliest;
+    if (this.#untilDateMs() <= 0 || this.#next.needsRecord) return earliest;
     const isFirst = this.#recordTerm !== hardState.term;
     const remainingMs = this.#timed.timers.untilNextMs;
     if (
@@ -218,8 +213,8 @@ export class TimeKeeper implements BootService {
     const at = this.#nextRecordAt(now);
     if (at === null || at > now) this.#arm(at);
     else
-      this.#actions.input((inputAt, core) => {
-        if (!this.propose(inputAt, core, []).accepted) this.#refusedAt = inputAt;
+      this.#actions.input((inputAt) => {
+        if (!this.propose(inputAt, []).accepted) this.#refusedAt = inputAt;
       });
   }
 }

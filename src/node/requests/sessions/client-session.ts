@@ -2,13 +2,13 @@ import { RenewedMap } from '../../../common/collections/renewed-map.ts';
 import {
   KontikiError,
   messageOf,
-  OutcomeUnknown,
   Overloaded,
   ProposalDropped,
   SessionExpired,
 } from '../../../common/errors.ts';
 import { copyPlain } from '../../../common/plain-copy.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
+import { failureOfRetry } from '../../../common/sessions/retry-failure.ts';
 import { refusalError, type SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { SessionId, Unstamped } from '../../../common/sessions/session-record.ts';
 import { formatSessionId, parseSessionToken, type SessionToken } from './session-token.ts';
@@ -215,7 +215,7 @@ export class ClientSession<Command, Result> {
         (error) => {
           if (error instanceof KontikiError && error.outcomeKnown) this.#adjustAttempts(sequence, -1);
           if (!(error instanceof ProposalDropped) || error.reason !== 'too-large') throw error;
-          if ((this.#unanswered.get(sequence) ?? 0) > 0) throw refusalOfRetry(error);
+          if ((this.#unanswered.get(sequence) ?? 0) > 0) throw failureOfRetry(error);
           // The number is not used again, so that a late answer to this attempt cannot settle a later command.
           this.#unanswered.delete(sequence);
           throw error;
@@ -261,12 +261,6 @@ export class ClientSession<Command, Result> {
     const attempts = this.#unanswered.get(sequence);
     if (attempts !== undefined) this.#unanswered.set(sequence, attempts + by);
   }
-}
-
-/** A leader refuses a retry above its weight limit, but that says nothing about the earlier attempts. */
-function refusalOfRetry(error: ProposalDropped): OutcomeUnknown {
-  const why = `an earlier attempt may have been applied; the retry was not: ${error.message}`;
-  return new OutcomeUnknown(why, { reason: 'retry-failed', cause: error });
 }
 
 /** Returns the token of a newly opened session that has sent no commands. */

@@ -19,13 +19,12 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { Random } from '../../../platform/random.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Allocate } from '../../../transport/wire/byte-writer.ts';
-import type { DefinedHooks } from '../../base/defined-hooks.ts';
 import type { Emit } from '../../base/events.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
 import { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { resolveSessionLimits, type SessionSettings } from '../../sessions/session-limits.ts';
 import { SessionStamps } from '../../sessions/session-stamps.ts';
-import type { AdmissionStage } from '../proposals/admission-stage.ts';
+import type { LeaderStage } from '../proposals/leader-stage.ts';
 import type { ProposalQueue } from '../proposals/proposal-queue.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
 import { FirstAttempts } from './first-attempt.ts';
@@ -50,12 +49,11 @@ interface NodeSessionsParts<Command, Result> {
   readonly replica: ReplicaHandle & {
     readonly running: {
       readonly agreement: { readonly isTrying: boolean };
-      readonly plugin: { readonly admission?: AdmissionStage | null } | undefined;
+      readonly plugin: { readonly stage?: LeaderStage | null } | undefined;
     } | null;
   };
   readonly commandWeights?: WeightLimit | null | undefined;
-  readonly plugin?: { readonly isSubstitute?: (command: unknown) => boolean } | undefined;
-  readonly versions?: { readonly defined: DefinedHooks | undefined };
+  readonly plugin?: { isSubstitute?(logged: unknown, command: unknown): boolean } | undefined;
   readonly emit: Emit;
 }
 
@@ -77,16 +75,7 @@ export class NodeSessions<Command, Result> {
   readonly #port: SessionPort<Command, Result>;
 
   constructor(
-    {
-      clock,
-      settings,
-      queue,
-      replica,
-      emit,
-      plugin,
-      versions,
-      commandWeights,
-    }: NodeSessionsParts<Command, Result>,
+    { clock, settings, queue, replica, emit, plugin, commandWeights }: NodeSessionsParts<Command, Result>,
     options: NodeSessionsOptions<Result>,
     codec: CommandCodec<Command>,
   ) {
@@ -105,7 +94,7 @@ export class NodeSessions<Command, Result> {
       clock,
       codec,
       { replica, weights: commandWeights ?? null },
-      plugin?.isSubstitute ?? versions?.defined?.evaluation?.isEntryOf,
+      plugin?.isSubstitute?.bind(plugin),
     );
     this.applied = new AppliedSessions(
       results,
@@ -123,8 +112,9 @@ export class NodeSessions<Command, Result> {
       {
         table: () => this.applied.table,
         append,
-        isHeld: () =>
-          replica.running?.agreement.isTrying === true || replica.running?.plugin?.admission?.isBusy === true,
+        isPaused: () =>
+          replica.running?.agreement.isTrying === true ||
+          replica.running?.plugin?.stage?.makeReady?.() === false,
       },
       { defers: settings.isHosted },
     );

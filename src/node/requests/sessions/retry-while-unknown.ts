@@ -1,5 +1,6 @@
-import { KontikiError, OutcomeUnknown } from '../../../common/errors.ts';
+import { OutcomeUnknown } from '../../../common/errors.ts';
 import { type ProposeOptions, withTimeout } from '../../../common/requests/request.ts';
+import { failureOfRetry } from '../../../common/sessions/retry-failure.ts';
 import type { Clock } from '../../../platform/clock.ts';
 
 /**
@@ -18,20 +19,14 @@ export async function retryWhileUnknown<T>(
   onLost: () => void,
 ): Promise<T> {
   const deadline = clock.now() + options.timeoutMs;
-  let lost: OutcomeUnknown | null = null;
+  let hasLost = false;
   for (let timeoutMs = options.timeoutMs; ; timeoutMs = deadline - clock.now()) {
     try {
       return await attempt(withTimeout(options, timeoutMs));
     } catch (error) {
-      const isLost = error instanceof OutcomeUnknown;
-      if (!isLost && lost !== null && error instanceof KontikiError && error.outcomeKnown) {
-        throw new OutcomeUnknown(`${lost.message}; the retry could not be proposed: ${error.message}`, {
-          reason: 'retry-failed',
-          cause: error,
-        });
-      }
-      if (!isLost || options.signal?.aborted === true || clock.now() >= deadline) throw error;
-      lost = error;
+      if (!(error instanceof OutcomeUnknown)) throw hasLost ? failureOfRetry(error) : error;
+      if (options.signal?.aborted === true || clock.now() >= deadline) throw error;
+      hasLost = true;
       onLost();
     }
   }

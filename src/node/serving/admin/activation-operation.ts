@@ -26,20 +26,20 @@ export async function activateVersion(
   target: AdminTarget,
   call: AdminCall,
 ): Promise<TrialReport | undefined> {
-  const { versions, clock, memory } = target.parts;
-  const evaluation = versions.defined?.evaluation;
+  const { versions, clock } = target.parts;
+  const logged = versions.manifests?.logged;
   const { version, dryRun, watch } = call.arguments;
-  if (watch === undefined || evaluation === undefined) return void (await activate(target, call, {}));
+  if (watch === undefined || logged === undefined) return void (await activate(target, call, {}));
 
   const timer = new Timer(clock);
   const report = (): void => {
-    const progress = memory?.slot?.isWaiting ? NOT_BEGUN : evaluation.migrationProgress();
+    const progress = versions.slot?.isWaiting ? NOT_BEGUN : logged.migrationProgress();
     if (progress !== null) call.progress(progress);
     timer.start(REPORT_EVERY_MS, report);
   };
   // A leader waits for a migration slot only while the migration of another group makes progress.
   const mark = (): string | undefined =>
-    JSON.stringify(memory?.slot?.isWaiting ? clock.now() : (evaluation.migrationProgress() ?? undefined));
+    JSON.stringify(versions.slot?.isWaiting ? clock.now() : (logged.migrationProgress() ?? undefined));
   report();
   await activate(target, call, {
     mark: (Object(watch) as MigrationWatch).waits ? mark : undefined,
@@ -49,7 +49,7 @@ export async function activateVersion(
 
   const { passedTrial, active } = versions;
   const wasTried = dryRun === true && passedTrial.version === version && version > active.stateMachine;
-  return wasTried ? { ...evaluation.triedRows(), trialMs: Math.round(passedTrial.tookMs) } : undefined;
+  return wasTried ? { ...logged.triedRows(), trialMs: Math.round(passedTrial.tookMs) } : undefined;
 }
 
 /**
@@ -69,7 +69,7 @@ async function activate(
   const { version, dryRun, stamps, journal, commandFormat, retryOf } = call.arguments;
   const abortWithCall = (controller: AbortController): void =>
     call.signal.addEventListener('abort', () => {
-      const isLogged = parts.versions.defined?.evaluation !== undefined;
+      const isLogged = parts.versions.manifests?.logged !== undefined;
       const awaitsRetry =
         isLogged && call.isDisconnected && latestTrials.get(node)?.controller === controller;
       if (!awaitsRetry) controller.abort(call.signal.reason);

@@ -37,7 +37,7 @@ export class AdminCall {
   isDisconnected = false;
   #unacknowledged = 0;
   /** The latest progress report that had no room in the window. */
-  #heldProgress: { readonly value: unknown } | null = null;
+  #unsentProgress: { readonly value: unknown } | null = null;
   #awaitedAck: AwaitedRequest<void> | null = null;
 
   constructor(
@@ -68,7 +68,7 @@ export class AdminCall {
   /** Reports progress. If the client is slow to read, it gets only the latest report. */
   progress(value: unknown): void {
     if (this.#unacknowledged < DATA_WINDOW) this.#sendData(value);
-    else this.#heldProgress = { value };
+    else this.#unsentProgress = { value };
   }
 
   /** Sends a value, and resolves once the window has room for the next one. */
@@ -92,8 +92,8 @@ export class AdminCall {
   onAck(): void {
     if (this.#unacknowledged === 0) return;
     this.#unacknowledged -= 1;
-    const held = this.#heldProgress;
-    this.#heldProgress = null;
+    const held = this.#unsentProgress;
+    this.#unsentProgress = null;
     if (held !== null) this.#sendData(held.value);
     this.#awaitedAck?.succeed();
   }

@@ -10,7 +10,7 @@ export interface AnswerQueueOwner {
   /** Returns the outcome to send instead of one that the client could not receive. */
   tooLarge(outcome: RequestOutcome, why: string): RequestOutcome;
   /** Called when the queue is no longer congested. */
-  onDrained(): void;
+  onUncongested(): void;
 }
 
 interface Answer {
@@ -109,7 +109,7 @@ export class AnswerQueue {
     this.highPriorityLength = Math.max(0, this.highPriorityLength - sent);
     this.#isCongested = false;
     if (this.#channel.queuedBytes >= sizes.queuedAnswerBytesMax) this.#checkLater(0);
-    else this.#owner.onDrained();
+    else this.#owner.onUncongested();
   }
 }
 

@@ -17,13 +17,13 @@ import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import type { ChannelOwner, ClientChannel } from '../../../transport/client-channel.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
 import { parseSessionToken } from '../../requests/sessions/session-token.ts';
+import type { ChannelWatches } from '../watch-hooks.ts';
 import { AnswerQueue } from './answer-queue.ts';
 import { queryFailure } from './query-failure.ts';
 import { QueryPacer } from './query-pacer.ts';
 import { type AcceptedRequest, ServedCommand } from './served-command.ts';
 import { ServedRead } from './served-read.ts';
 import { ServedSubscriptions } from './served-subscriptions.ts';
-import { ServedWatches } from './served-watches.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** The maximum number of requests per client that are in flight, or whose answers wait to be sent. */
@@ -66,7 +66,7 @@ export class ServedClient implements ChannelOwner {
   /** The commands that arrived while answers were waiting to be sent. */
   readonly #deferred: DeferredCommand[] = [];
   #subscriptions: ServedSubscriptions | null = null;
-  #watches: ServedWatches | null = null;
+  #watches: ChannelWatches | null = null;
   #isDisconnected = false;
   #inFlight = 0;
   #highPriorityInFlight = 0;
@@ -78,8 +78,11 @@ export class ServedClient implements ChannelOwner {
   constructor(node: ServingNode, channel: ClientChannel) {
     this.#node = node;
     this.#channel = channel;
-    this.#answers = new AnswerQueue(node.clock, channel, { tooLarge, onDrained: () => this.#onDrained() });
-    this.pacer = new QueryPacer(node.clock, () => node.reads.resumeHeld());
+    this.#answers = new AnswerQueue(node.clock, channel, {
+      tooLarge,
+      onUncongested: () => this.#onUncongested(),
+    });
+    this.pacer = new QueryPacer(node.clock, () => node.reads.resumePostponed());
     // Register this listener before any request registers its own, so that `#isDisconnected` is already
     // set when a disconnect aborts the requests. It also keeps the signal's event listener
     // installed, which would otherwise be added and removed with each request.
@@ -89,7 +92,7 @@ export class ServedClient implements ChannelOwner {
   }
 
   /** Whether the client's queries must wait. */
-  get holdsQueries(): boolean {
+  get postponesQueries(): boolean {
     return this.#answers.isCongested || this.pacer.isExhausted;
   }
 
@@ -167,9 +170,9 @@ export class ServedClient implements ChannelOwner {
     this.#node.channels.delete(this.#channel);
     this.#answers.close();
     this.#subscriptions?.close();
-    this.#watches?.close();
+    this.#watches?.close?.();
     for (const { accepted } of this.#deferred.splice(0)) this.#countRequestBytes(-accepted.bytes);
-    this.#node.reads.resumeHeld();
+    this.#node.reads.resumePostponed();
   }
 
   /** Subscriptions and watches do not count as in-flight requests, because `subscriptionsMax` limits them. */
@@ -183,17 +186,18 @@ export class ServedClient implements ChannelOwner {
       );
       this.#subscriptions.subscribe(id, request);
     } else if (request.kind === 'watch') {
-      this.#watches ??= new ServedWatches(this.#node, this.#answers, (of, outcome) =>
-        this.#sendOrDisconnect(of, outcome),
-      );
+      this.#watches ??= this.#node.watches.serve({
+        answers: this.#answers,
+        send: (of, outcome) => this.#sendOrDisconnect(of, outcome),
+      });
       this.#watches.watch(id, request);
     } else if (request.kind === 'credit') {
       this.#subscriptions?.grant(id, request.credit);
-      this.#watches?.grant(id);
+      this.#watches?.grant?.(id);
     } else if (request.kind === 'withdraw') this.abortableReads.get(id)?.withdraw();
     else {
       this.#subscriptions?.cancel(id);
-      this.#watches?.cancel(id);
+      this.#watches?.cancel?.(id);
       this.abortableReads.get(id)?.cancel();
     }
   }
@@ -214,11 +218,11 @@ export class ServedClient implements ChannelOwner {
     this.#sharedBytes = shared;
   }
 
-  #onDrained(): void {
+  #onUncongested(): void {
     this.#countRequestBytes();
     this.pacer.reset();
-    this.#node.reads.resumeHeld();
-    this.#watches?.resumeHeld();
+    this.#node.reads.resumePostponed();
+    this.#watches?.resumePostponed?.();
     const now = this.#node.clock.now();
     for (const { request, accepted, deadline } of this.#deferred.splice(0)) {
       const timeoutMs = Math.ceil(deadline - now);
@@ -282,7 +286,7 @@ export class ServedClient implements ChannelOwner {
       if (request.kind === 'short-read' && recipient.isLong(opened)) recipient.finish({ kind: 'long' });
       else this.#node.api.read(opened, options).catch((error: unknown) => recipient.onFailed(error));
     } catch (error) {
-      if (isRefusalOfWeight(error) || isInstance(error, Overloaded)) this.#node.countRefusal('read', error);
+      if (isRefusalOfWeight(error) || isInstance(error, Overloaded)) this.#node.countRefusedRead(error);
       recipient.finish(queryFailure(error));
     }
   }
@@ -292,7 +296,7 @@ export class ServedClient implements ChannelOwner {
     const node = this.#node;
     let command: Uint8Array;
     try {
-      command = node.admit(request.command);
+      command = node.commands.admit(request.command);
     } catch (error) {
       this.finish(accepted, failed(notProposed(error)));
       return;
@@ -313,7 +317,7 @@ const tooLarge = ({ kind }: RequestOutcome, why: string): RequestOutcome =>
     ? { kind: 'refused', reason: 'result-dropped', why }
     : failed(new ReadFailed(why, { reason: 'too-large' }));
 
-/** Converts an error of `ServingNode.admit`. A custom codec can throw anything, and a client must not retry after that. */
+/** Converts an error of `ClientCommands.admit`. A custom codec can throw anything, and a client must not retry after that. */
 function notProposed(error: unknown): Error {
   const why = `the command was not proposed: ${messageOf(error)}`;
   return new ProposalDropped(why, {

@@ -14,7 +14,7 @@ import type { ServingNode } from './serving-node.ts';
 interface ReadingClient {
   readonly pacer: QueryPacer;
   readonly abortableReads: { set(id: number, read: ServedRead): unknown };
-  readonly holdsQueries: boolean;
+  readonly postponesQueries: boolean;
   answered(answer: unknown): RequestOutcome;
   finish(accepted: AcceptedRequest, outcome: RequestOutcome): void;
 }
@@ -30,8 +30,8 @@ export class ServedRead implements ReadRecipient {
   readonly #accepted: AcceptedRequest;
   #request: SignalWatcher | null = null;
   #state: 'waiting' | 'withdrawn' | 'running' | 'thrown' = 'waiting';
-  /** See `WeightLimit.hold`. */
-  #heldWeight = 0;
+  /** See `WeightLimit.reserve`. */
+  #reservedWeight = 0;
 
   constructor(client: ReadingClient, node: ServingNode, accepted: AcceptedRequest) {
     this.#client = client;
@@ -41,7 +41,7 @@ export class ServedRead implements ReadRecipient {
   }
 
   get isBusy(): boolean {
-    return this.#client.holdsQueries;
+    return this.#client.postponesQueries;
   }
 
   /**
@@ -54,7 +54,8 @@ export class ServedRead implements ReadRecipient {
     const limit = this.#node.queryWeights;
     if (limit === null) return this.#node.queries.decode(query);
     const weight = weightOfEncoded(query);
-    if (limit.heldWeight + weight <= EARLY_SHARE * limit.maxOf('query')) return this.#decode(query, weight);
+    if (limit.reservedWeight + weight <= EARLY_SHARE * limit.maxOf('query'))
+      return this.#decode(query, weight);
     const refusal = limit.refusalOf('query', weight);
     if (refusal !== null) throw refusal;
     const kept = ownCopy(query);
@@ -110,13 +111,13 @@ export class ServedRead implements ReadRecipient {
   }
 
   #decode(query: Uint8Array, weight: number): unknown {
-    this.#node.queryWeights?.hold(weight);
-    this.#heldWeight = weight;
+    this.#node.queryWeights?.reserve(weight);
+    this.#reservedWeight = weight;
     return this.#node.queries.decode(query);
   }
 
   #release(): void {
-    this.#node.queryWeights?.release(this.#heldWeight);
-    this.#heldWeight = 0;
+    this.#node.queryWeights?.release(this.#reservedWeight);
+    this.#reservedWeight = 0;
   }
 }

@@ -1,13 +1,12 @@
 import type { LongQueries } from '../../../common/client-protocol/notice.ts';
 import { type CommandCodec, remoteCodec } from '../../../common/codec/command-codec.ts';
-import { isPackedBytes } from '../../../common/codec/value-packer.ts';
 import type { WeightLimit } from '../../../common/requests/weight-limit.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
 import { hooks, type StateMachineHooks } from '../../base/state-machine.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
 import type { AnyNodeParts } from '../served-parts.ts';
-import type { WatchHub } from '../watches/watch-hub.ts';
+import { ClientCommands } from './client-commands.ts';
 
 /** The public methods of `RaftNode` that serve clients. Importing the class would form a cycle. */
 interface NodeApi extends Pick<AnyNodeParts['sessions'], 'session'> {
@@ -26,9 +25,11 @@ interface ServingOptions {
 export class ServingNode {
   readonly api: NodeApi;
   readonly clock: AnyNodeParts['clock'];
-  readonly reads: Pick<AnyNodeParts['reads'], 'resumeHeld' | 'tryBarrier'>;
+  readonly reads: Pick<AnyNodeParts['reads'], 'resumePostponed' | 'tryBarrier'>;
   readonly sessions: AnyNodeParts['sessions'];
   readonly subscriptions: AnyNodeParts['subscriptions'];
+  readonly watches: AnyNodeParts['watches'];
+  readonly commands: ClientCommands;
   readonly queries: CommandCodec<unknown>;
   readonly answers: CommandCodec<unknown>;
   /** Null with a custom codec, whose queries cannot be weighed. */
@@ -40,8 +41,6 @@ export class ServingNode {
   /** The total size of the in-flight requests of all clients, except those whose answers are waiting. */
   requestBytes = 0;
   readonly #parts: AnyNodeParts;
-  readonly #commands: CommandCodec<unknown>;
-  readonly #usesDefaultCodec: boolean;
 
   constructor(api: NodeApi, parts: AnyNodeParts, options: ServingOptions) {
     this.api = api;
@@ -49,6 +48,7 @@ export class ServingNode {
     this.reads = parts.reads;
     this.sessions = parts.sessions;
     this.subscriptions = parts.subscriptions;
+    this.watches = parts.watches;
     this.queries = remoteCodec('queryCodec', options.queryCodec);
     this.answers = remoteCodec('answerCodec', options.answerCodec);
     this.queryWeights = options.queryCodec === undefined ? parts.weights : null;
@@ -58,12 +58,7 @@ export class ServingNode {
     this.isLong = typeof declared === 'function' ? declared.bind(given) : () => declared;
     this.takesBarriers = (options.readConsistency ?? 'linearizable') === 'linearizable';
     this.#parts = parts;
-    this.#commands = remoteCodec('codec', options.codec);
-    this.#usesDefaultCodec = options.codec === undefined;
-  }
-
-  get watches(): WatchHub {
-    return this.#parts.watches.hub;
+    this.commands = new ClientCommands(parts, options.codec);
   }
 
   /** The highest log index that an answer completed by now can reflect. */
@@ -81,30 +76,8 @@ export class ServingNode {
     return Math.max(this.answeredIndex, applier.appliedIndex + (applier.midCommand ? 1 : 0));
   }
 
-  /**
-   * Validates a client's encoded command, and returns the bytes to append to the log. Every replica must be
-   * able to decode every log entry, so only bytes that this node's codec would produce are appended.
-   *
-   * @throws if the codec cannot decode or re-encode the command, or the command is too large or too heavy.
-   */
-  admit(command: Uint8Array): Uint8Array {
-    const { queue, commandWeights } = this.#parts;
-    // A custom codec may shorten a command, so only the default one knows the size in advance.
-    if (this.#usesDefaultCodec) {
-      queue.checkSize(command);
-      if (isPackedBytes(command)) return command;
-    }
-    try {
-      commandWeights?.check('command', command);
-    } catch (error) {
-      this.countRefusal('proposal', error);
-      throw error;
-    }
-    return queue.encode(this.#commands.decode(command));
-  }
-
-  /** Counts a request that has failed before it reached the node's queues. */
-  countRefusal(kind: 'proposal' | 'read', error: unknown): void {
-    this.#parts.instruments.requestRefused(kind, error);
+  /** Counts a read that has failed before it reached the node's queue. */
+  countRefusedRead(error: unknown): void {
+    this.#parts.instruments.requestRefused('read', error);
   }
 }

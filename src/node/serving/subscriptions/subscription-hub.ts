@@ -1,3 +1,4 @@
+import type { ReplicaHandle } from '../../base/replica-handle.ts';
 import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../../../common/errors.ts';
 import type { SubscriptionRequest } from '../../../common/subscriptions/buffered-subscription.ts';
 import { Compacted } from '../../../common/subscriptions/cursor-errors.ts';
@@ -5,21 +6,19 @@ import { describeStarting, describeStuck } from '../../../common/subscriptions/d
 import { ReaderTurns } from '../../../common/subscriptions/reader-turns.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Pacer, SLICE_MS, Slices } from '../../../platform/slices.ts';
-import type { ReadQueue } from '../../requests/read-queue.ts';
 import { whyNoLeader } from '../../requests/why-no-leader.ts';
-import type { Replica } from '../../runtime/replica.ts';
 import type { EventHistory } from '../../state/events/event-history.ts';
 import { catchUp } from './catch-up.ts';
 import { type FeedOwner, StreamFeed } from './stream-feed.ts';
 import { type Outlet, Subscriber } from './subscriber.ts';
 
 /** The default limit on the subscriptions that one node serves. */
-export const SUBSCRIPTIONS_MAX = 65_536;
+const SUBSCRIPTIONS_MAX = 65_536;
 
 export interface HubParts {
   readonly clock: Clock;
-  readonly replica: Pick<Replica, 'stopped' | 'isClosing' | 'leader' | 'running' | 'lastState'>;
-  readonly reads: Pick<ReadQueue<unknown, unknown>, 'barrier'>;
+  readonly replica: Pick<ReplicaHandle, 'stopped' | 'isClosing' | 'leader' | 'running' | 'lastState'>;
+  readonly reads: { barrier(signal: AbortSignal, timeoutMs?: number): Promise<unknown> };
   readonly whyUnserved: string | null;
   readonly standstill: { readonly isStuck: boolean; readonly isMigrating: boolean };
   readonly timed: { readonly events: { history(stream: string): EventHistory | null } };
@@ -39,7 +38,7 @@ export class SubscriptionHub {
   compactions = 0;
   /** Called when the replica becomes stuck or recovers, before the listeners. */
   onStandstill: ((isStuck: boolean) => void) | null = null;
-  readonly #subscriptionsMax: number;
+  readonly sizeMax: number;
   /** The value cancels the read that finds the starting position, and is null once the subscriber has started. */
   readonly #subscribers = new Map<Subscriber, AbortController | null>();
   readonly #feeds = new Map<EventHistory, StreamFeed>();
@@ -64,7 +63,7 @@ export class SubscriptionHub {
     this.turns = new ReaderTurns(parts.clock);
     this.#slices = new Slices(parts.clock);
     this.#pacer = new Pacer(parts.clock);
-    this.#subscriptionsMax = subscriptionsMax;
+    this.sizeMax = subscriptionsMax;
   }
 
   get size(): number {
@@ -88,7 +87,7 @@ export class SubscriptionHub {
     if (replica.leader === null) return whyNoLeader(replica);
     if (standstill.isStuck) return describeStuck('this replica');
     const agreement = replica.running?.agreement;
-    if (agreement?.isTrying || agreement?.notices.isObeying)
+    if (agreement?.isTrying || agreement?.notices?.isObeying)
       return 'the leader is trying a migration, and reads wait for that';
     return standstill.isMigrating
       ? 'this replica is applying a migration, and reads wait for that'
@@ -156,7 +155,7 @@ export class SubscriptionHub {
         `stream: the state machine declares no stream ${name} in its \`events\` hook`,
       ]);
     }
-    if (this.size >= this.#subscriptionsMax) {
+    if (this.size >= this.sizeMax) {
       const why = `this replica already serves ${this.size} subscriptions; close some, or raise subscriptionsMax`;
       throw new Overloaded('subscriptions', why);
     }

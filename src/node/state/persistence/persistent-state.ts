@@ -9,9 +9,9 @@ import type { RaftState } from '../../../raft/state.ts';
 import type { RecoveredLog, StorageInstance } from '../../../storage/contract.ts';
 import { initialVersions } from '../../../storage/library-format.ts';
 import type { QuarantinedCopy } from '../../../storage/local-files.ts';
-import { remedyOf } from '../../base/defined-hooks.ts';
 import type { Emit } from '../../base/events.ts';
 import type { Persistence, StateOrphaned, StatePosition, StateRebuilt } from '../../base/persistence.ts';
+import { remedyOf } from '../../base/remedy.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { RestoreMeta } from '../../base/state-machine.ts';
 import { unsettledAfter } from '../../base/unsettled.ts';
@@ -268,7 +268,7 @@ export class PersistentState {
   ): Promise<void> {
     const version = (head.versions ?? initialVersions).stateMachine;
     const records = await slices.complete(recordsOf(head));
-    await this.#inTurn(() => restore({ version, position: this.#positionOf(at), records }));
+    await this.#inOrder(() => restore({ version, position: this.#positionOf(at), records }));
   }
 
   /** Called when the state machine and the library state both hold the snapshot of entry `index`. */
@@ -346,13 +346,13 @@ export class PersistentState {
   }
 
   #call(name: 'sync' | 'discard' | 'quarantine'): Promise<unknown> {
-    return this.#inTurn<unknown>(() => this.#hooks[name]?.()).catch((cause: unknown) => {
+    return this.#inOrder<unknown>(() => this.#hooks[name]?.()).catch((cause: unknown) => {
       throw isInstance(cause, StateMachineFailed) ? cause : hookFailed(name, cause);
     });
   }
 
   /** Runs one call at a time, because a restore or a discard may replace the files that a sync is using. */
-  #inTurn<T>(call: () => T | Promise<T>): Promise<T | undefined> {
+  #inOrder<T>(call: () => T | Promise<T>): Promise<T | undefined> {
     const outcome = this.#queue.then(() => (this.#isClosed ? undefined : call()));
     this.#queue = outcome.catch(() => {});
     return outcome;

@@ -8,7 +8,6 @@ import { encodeBackupHead, encodeBackupTrailer } from '../../../storage/backup-f
 import type { SnapshotStorage } from '../../../storage/contract.ts';
 import { SnapshotMismatch } from '../../../storage/errors.ts';
 import type { Boot } from '../../base/boot.ts';
-import type { Applier } from '../applier.ts';
 
 const ATTEMPTS_MAX = 5;
 
@@ -18,7 +17,7 @@ interface BackedUpReplica {
 }
 
 export interface BackupParts {
-  readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex'>;
+  readonly applier: { readonly appliedIndex: number };
   readonly replica: BackedUpReplica;
   readonly settings: { readonly group: GroupId };
 }
@@ -37,7 +36,7 @@ export async function* streamBackup(
   parts: BackupParts,
   takeSnapshot: TakeSnapshot | null,
 ): AsyncGenerator<Uint8Array> {
-  const { meta, clusterId, snapshots, release } = await holdSnapshot(parts, takeSnapshot);
+  const { meta, clusterId, snapshots, release } = await pinSnapshot(parts, takeSnapshot);
   try {
     const digest = sha256();
     const head = encodeBackupHead({ ...meta, clusterId, group: parts.settings.group });
@@ -55,7 +54,7 @@ export async function* streamBackup(
   }
 }
 
-export interface HeldSnapshot {
+export interface PinnedSnapshot {
   readonly meta: SnapshotMeta;
   readonly clusterId: ClusterId;
   readonly snapshots: SnapshotStorage;
@@ -66,10 +65,10 @@ export interface HeldSnapshot {
  * Takes a snapshot and pins it. No bytes have been streamed yet, so if the snapshot is replaced before it can
  * be pinned, this simply tries again.
  */
-export async function holdSnapshot(
+export async function pinSnapshot(
   { applier, replica }: BackupParts,
   takeSnapshot: TakeSnapshot | null,
-): Promise<HeldSnapshot> {
+): Promise<PinnedSnapshot> {
   if (takeSnapshot === null) {
     throw new BackupFailed('cannot take a backup: the state machine has no snapshot()', {
       reason: 'no-snapshot-method',

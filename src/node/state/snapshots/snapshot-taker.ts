@@ -7,7 +7,6 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { SnapshotStorage } from '../../../storage/contract.ts';
 import { isDiskFull } from '../../../storage/disk/refusals.ts';
 import { SnapshotMismatch } from '../../../storage/errors.ts';
-import type { MigrationPause } from './migration-pause.ts';
 import { KEEP_ENTRIES, type SnapshotPolicy } from './snapshot-policy.ts';
 import { SnapshotSource } from './snapshot-source.ts';
 
@@ -22,16 +21,29 @@ export interface SnapshotTakerBoot {
   storageFailed(error: unknown): void;
 }
 
-/**
- * The part of a `NodePlugin` for a state machine that budgets its own disk space. Such a budget can admit a state that a
- * minority has no room to snapshot. So a snapshot that does not fit is retried like one that the state machine has failed
- * to produce. Reopening the storage would repeat it at once, and keep the disk full.
- */
+/** The part of a `NodePlugin` that concerns snapshots. */
 export interface SnapshotGuard {
-  /** Passes on the chunks of a snapshot that is being stored, and fails as soon as the rest would not fit. */
-  whileFitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
+  /** Whether the state can grow so large that the default policy must scale with it. */
+  readonly growsLarge?: boolean;
+  /** Returns the index of the last entry that other code could not replay, so that a snapshot must replace it, or 0. */
+  requiredIndex?(): Index;
+  /**
+   * Passes on the chunks of a snapshot that is being stored, and fails as soon as the rest would not fit. A budget of disk space can
+   * admit a state that a minority has no room to snapshot. Such a snapshot is retried like one that the state machine has failed to
+   * produce, because reopening the storage would repeat it at once, and keep the disk full.
+   */
+  whileFitting?(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
   /** Whether an error says only that the snapshot was interrupted, so that another can begin at once. */
-  isInterruption(error: unknown): boolean;
+  isInterruption?(error: unknown): boolean;
+  readonly pause?: SnapshotPause | undefined;
+}
+
+export interface SnapshotPause {
+  onApplied(entry: Entry): void;
+  /** Returns whether a snapshot of this index must wait. `retry` is called if no entry ends the wait. */
+  postpones(index: Index, retry: () => void): boolean;
+  onSnapshotBegun(index: Index, written: Promise<void>): void;
+  stop(): void;
 }
 
 /** A snapshot that was interrupted this often in a row may be the cause. */
@@ -59,7 +71,6 @@ interface Writing {
  */
 export class SnapshotTaker {
   guard: SnapshotGuard | undefined;
-  migrationPause: MigrationPause | undefined;
   /** The snapshots that have failed since the last one succeeded, or null if none has. */
   failures: FailedSnapshots | null = null;
   readonly #snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null;
@@ -149,7 +160,7 @@ export class SnapshotTaker {
    */
   end(): void {
     this.#boot = null;
-    this.migrationPause?.stop();
+    this.guard?.pause?.stop();
     if (this.#writing === null) return;
     const { source, isDue, waiters } = this.#writing;
     source.cancel();
@@ -167,7 +178,7 @@ export class SnapshotTaker {
   /** Called after each entry is applied and before the next one starts. */
   onApplied(entry: Entry): void {
     if (this.#snapshot === null) return;
-    this.migrationPause?.onApplied(entry);
+    this.guard?.pause?.onApplied(entry);
     if (!this.#isCounted) this.#count(entry.index, entryBytes(entry));
     this.#isCounted = false;
     this.#takeIfPossible();
@@ -318,7 +329,7 @@ export class SnapshotTaker {
     // After the storage is reopened, the log may not yet reach the applied index, or may have other entries
     // there. The term and configuration at that index are then unknown, so wait for the next applied entry.
     const term = index <= state.settledIndex && state.restoring === null ? boot.core.termAt(index) : null;
-    if (term === null || this.migrationPause?.postpones(index, () => this.#takeIfPossible())) return;
+    if (term === null || this.guard?.pause?.postpones(index, () => this.#takeIfPossible())) return;
 
     const isDue = this.#isDue || this.#retryAt !== null;
     this.#isDue = false;
@@ -344,7 +355,7 @@ export class SnapshotTaker {
       },
       (error: unknown) => this.#onNotWritten(boot, writing, error),
     );
-    this.migrationPause?.onSnapshotBegun(index, this.#written);
+    this.guard?.pause?.onSnapshotBegun(index, this.#written);
   }
 
   #onTaken(boot: SnapshotTakerBoot, waiters: readonly SnapshotWaiter[], meta: SnapshotMeta): void {
@@ -384,7 +395,7 @@ export class SnapshotTaker {
    * policy requested is retried automatically.
    */
   #onFailed({ index, isDue, waiters }: Omit<Writing, 'source'>, error: unknown): void {
-    if (this.guard?.isInterruption(error) && ++this.#interruptions < INTERRUPTIONS_MAX) {
+    if (this.guard?.isInterruption?.(error) && ++this.#interruptions < INTERRUPTIONS_MAX) {
       this.#isDue ||= isDue;
       this.#mustBeFresh = true;
       this.#waiters.unshift(...waiters);

@@ -3,7 +3,6 @@ import { sha256 } from '../../../platform/bytes/digest.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { encodeBackupHead, encodeBackupTrailer } from '../../../storage/backup-format.ts';
 import type { Boot } from '../../base/boot.ts';
-import type { Applier } from '../applier.ts';
 
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 const CHUNK_BYTES = 1024 * 1024;
@@ -15,7 +14,7 @@ const CHUNK_BYTES = 1024 * 1024;
  */
 export async function* streamUnstoredBackup(
   { core }: Boot,
-  applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'midCommand' | 'idle'>,
+  applier: { readonly appliedIndex: number; readonly midCommand: boolean; idle(): Promise<void> },
   snapshot: () => AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   await applier.idle();

@@ -8,11 +8,9 @@ import type { Index, Position } from '../../../raft/log/entry.ts';
 import { formatValue } from '../../../raft/option-validation.ts';
 import { TIME_FORMAT } from '../../../storage/library-format.ts';
 import { FIRINGS_MAX, type TimeRecord } from '../../../storage/time-record.ts';
-import { definedHooksOf, remedyOf } from '../../base/defined-hooks.ts';
-import type { EvaluationHooks } from '../../base/evaluation.ts';
+import { remedyOf } from '../../base/remedy.ts';
 import type { ApplyMeta, StateMachine, StateMachineHooks, TimedMeta } from '../../base/state-machine.ts';
 import type { EmitOptions, TimerRefused, Timers } from '../../base/timed-hooks.ts';
-import type { AppliedVersions } from '../applied-versions.ts';
 import type { EventHistory, StoredEvent } from '../events/event-history.ts';
 import { EventTable } from '../events/event-table.ts';
 import { hasTimedHooks } from './hook-validation.ts';
@@ -38,6 +36,27 @@ const TIME_ADVANCED: TimeAdvanced = Object.freeze({ kind: 'time-advanced' });
 const TIMER_REFUSED: TimeAdvanced = Object.freeze({ kind: 'time-advanced', isRefused: true });
 const NO_KEYS: readonly string[] = [];
 
+type VersionSource = { readonly active: { readonly format: number }; metaOf(position: Position): ApplyMeta };
+
+/** The part of a `NodePlugin` that concerns timers. */
+export interface TimerHooks {
+  /** Called for each pending timer of a snapshot. @throws StateMachineFailed if this code lacks its handler. */
+  readonly check?: (name: string) => void;
+  readonly onLeader?: LeaderTimers | undefined;
+}
+
+/** Present if the plugin's stage can run the timers, so that the log holds their writes and events. */
+export interface LeaderTimers {
+  /** Whether the applied state is in that mode. */
+  isActive(): boolean;
+  /** The timers that wait for the leader's wall clock. `nextDateMs` is infinite if there is none. */
+  readonly dates: { readonly size: number; nextDateMs(): number };
+  /** Whether a deposed leader has left the parts of a migration, which the first timer of a new leader deletes. */
+  hasParts(): boolean;
+  /** @param hasDelay - Whether a timer of the applied state is pending with a delay. A migration cannot replace that. */
+  watchDelays(hasDelay: (timer: string) => boolean): void;
+}
+
 /**
  * Gives the state machine its `TimedMeta`, and keeps the tables of timers and events in step with it. Timers fire
  * only when a time record is applied; see `TimeKeeper` for why they are never early.
@@ -55,8 +74,8 @@ export class TimedState {
   /** The refusals that have not been reported yet. No event listener may run between two entries of a batch. */
   readonly refused: TimerRefused[] = [];
   readonly #hooks: StateMachineHooks;
-  readonly #evaluation: EvaluationHooks | undefined;
-  readonly #versions: Pick<AppliedVersions, 'active' | 'metaOf'>;
+  readonly #onLeader: LeaderTimers | undefined;
+  readonly #versions: VersionSource;
   /** The history of the event that is being encoded. */
   #emitting: EventHistory | null = null;
   readonly #codec = eventCodec((length) => (this.#emitting as EventHistory).allocate(length));
@@ -65,33 +84,37 @@ export class TimedState {
   /** The result of the time record that is being applied. */
   #advanced = TIME_ADVANCED;
 
-  constructor(hooks: StateMachineHooks | undefined, versions: Pick<AppliedVersions, 'active' | 'metaOf'>) {
+  constructor(
+    hooks: StateMachineHooks | undefined,
+    versions: VersionSource,
+    plugin: TimerHooks = {},
+  ) {
     this.#hooks = hooks ?? {};
     this.#versions = versions;
-    this.#evaluation = definedHooksOf(hooks)?.evaluation;
+    this.#onLeader = plugin.onLeader;
     this.isDeclared = hasTimedHooks(this.#hooks);
-    this.timers = new TimerTable(definedHooksOf(hooks)?.checkTimer);
+    this.timers = new TimerTable(plugin.check);
     this.events = new EventTable(this.#hooks.events ?? {});
-    this.#evaluation?.watchDelays((name) => this.timers.has(name));
+    this.#onLeader?.watchDelays((name) => this.timers.has(name));
   }
 
   get status(): TimerStatus {
     const { timeMs, size, first } = this.timers;
     return {
       time: timeMs,
-      pending: size + (this.#evaluation?.dates.size ?? 0),
+      pending: size + (this.#onLeader?.dates.size ?? 0),
       nextDueAt: first?.dueAt ?? null,
     };
   }
 
   /** The earliest date of a definition's timers, or infinity if none has a date. */
   get nextDateMs(): number {
-    return this.#evaluation?.dates.nextDateMs() ?? Infinity;
+    return this.#onLeader?.dates.nextDateMs() ?? Infinity;
   }
 
-  /** Whether a deposed leader has left the parts of a migration, which the first timer of a new leader deletes. */
+  /** See `LeaderTimers.hasParts`. */
   get needsCleanup(): boolean {
-    return this.#evaluation?.hasParts() === true;
+    return this.#onLeader?.hasParts() === true;
   }
 
   /** Whether the settings in the tables are those that this replica would record as the leader. */
@@ -155,7 +178,7 @@ export class TimedState {
     this.timers.advance(elapsedMs, settings?.cluster ?? before);
     if (settings !== null) this.events.setLimits(settings.streams);
     // The leader has run the timers that are due, and their entries follow.
-    if (this.#evaluation?.isActive()) return TIME_ADVANCED;
+    if (this.#onLeader?.isActive()) return TIME_ADVANCED;
     const changed =
       before === null || before === this.timers.cluster
         ? undefined
@@ -264,7 +287,7 @@ export class TimedState {
 
   readonly #emit = (stream: string, event: unknown, options?: EmitOptions): number => {
     const changes = this.#changesFor('meta.emit');
-    const history = this.#evaluation?.isActive()
+    const history = this.#onLeader?.isActive()
       ? this.events.historyOrUndeclared(stream)
       : this.events.history(stream);
     // The value is not blamed for this, because other replicas may run code that declares the stream.

@@ -20,7 +20,7 @@ const STATEMENT_BYTES_MAX = 32 * 1024;
 /**
  * Sends the statements of a shared hold from the application's thread straight to the writer, so that they do
  * not wake the replica's thread. The hold's first step goes through the replica, which then permits others
- * for a short time. `DirectGate` decides which may run, and explains why that changes no guarantee.
+ * for a short time. `DirectAdmission` decides which may run, and explains why that changes no guarantee.
  *
  * **Why a statement takes effect once.** A step is sent again only if the writer has declined it. If the
  * connection is lost, the answer is 'unknown', as when the writer dies under an ordinary step. The

@@ -73,7 +73,7 @@ export class QueryPool {
   #saturatedReviews = 0;
   #isStopped = false;
   /** Set while new queries wait for a checkpoint. */
-  #onDrained: (() => void) | null = null;
+  #onEmpty: (() => void) | null = null;
 
   constructor(settings: PoolSettings) {
     this.#settings = settings;
@@ -120,18 +120,18 @@ export class QueryPool {
 
   /** Holds new queries back, and runs `work` once the running ones have ended. Does nothing during an earlier call. */
   async makeWayFor(work: () => Promise<unknown>): Promise<void> {
-    if (this.#onDrained !== null) return;
+    if (this.#onEmpty !== null) return;
     await new Promise<void>((resolve) => {
-      this.#onDrained = resolve;
+      this.#onEmpty = resolve;
       this.#dispatch();
     });
     await Promise.allSettled([this.#isStopped || work()]);
-    this.#onDrained = null;
+    this.#onEmpty = null;
     this.#dispatch();
   }
 
   #dispatch(): void {
-    if (this.#processes.every(({ job }) => job === null)) this.#onDrained?.();
+    if (this.#processes.every(({ job }) => job === null)) this.#onEmpty?.();
     while (this.#mayRunNext) {
       const idle = this.#processes.find(isIdle);
       if (idle === undefined) {
@@ -149,7 +149,7 @@ export class QueryPool {
     const [next] = this.#waiting;
     if (next === undefined || next.isUrgent) return next !== undefined;
     const running = this.#processes.filter(({ job }) => job?.isUrgent === false);
-    return this.#onDrained === null && running.length < this.#settings.processesMax;
+    return this.#onEmpty === null && running.length < this.#settings.processesMax;
   }
 
   #assign(process: Process, job: Job | null): void {

@@ -1,13 +1,13 @@
 import type { ChildExit } from '../../../platform/processes.ts';
 import type { Failure } from '../protocol/protocol.ts';
-import type { Permit } from './direct-gate.ts';
+import type { Permit } from './direct-admission.ts';
 import { WriterDied, type WriterLink } from './writer-link.ts';
 
 /** Describes and reports a step that has ended the writer by exceeding its limits. */
 type OnStopped = (exit: ChildExit, limits: Permit['limits']) => Failure;
 
 /**
- * The replica's side of `DirectGate`.
+ * The replica's side of `DirectAdmission`.
  *
  * **Why a limit blames the right statement.** Direct steps run only while the call `serveDirect` is
  * unanswered. If one ends the writer, `WriterLink` finds that this call was running, and not a trial or an

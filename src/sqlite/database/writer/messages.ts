@@ -1,7 +1,7 @@
 // The messages between a replica and its writer. Both run the same build, and nothing here is stored.
 
 import { CommandRefused, StateDamaged, StateMachineFailed } from '../../../common/errors.ts';
-import { remedyOf, withRemedy } from '../../../node/base/defined-hooks.ts';
+import { remedyOf, withRemedy } from '../../../node/base/remedy.ts';
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { isDiskFull } from '../../../storage/disk/refusals.ts';

@@ -24,7 +24,7 @@ import { OwnSpace, type SpaceSettings, type VacuumEvent, type WriterUsage } from
 import { TrialSpace, type WriteLimits } from '../space/trial-space.ts';
 import type { SnapshotProgress } from '../space/wal-space.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
-import { DirectGate, type Permit } from './direct-gate.ts';
+import { DirectAdmission, type Permit } from './direct-admission.ts';
 import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
 import { type Grant, ServedTransaction } from './served-transaction.ts';
@@ -89,7 +89,7 @@ export class Writer {
   readonly #platform: WriterPlatform;
   readonly #steps: StepList | null;
   readonly #transaction: ServedTransaction;
-  readonly #gate: DirectGate;
+  readonly #admission: DirectAdmission;
   readonly #space: OwnSpace;
   readonly #trialSpace: TrialSpace;
   readonly #snapshots = new Map<number, AsyncIterator<Uint8Array>>();
@@ -126,7 +126,7 @@ export class Writer {
     this.#space = new OwnSpace(this.#engine, { ...platform, disk: platform.disk ?? nodeDisk() }, space);
     this.#trialSpace = new TrialSpace(this.#engine, this.#space);
     this.#transaction = new ServedTransaction(this.#engine);
-    this.#gate = new DirectGate(platform.clock, (...parameters) => this.step(...parameters));
+    this.#admission = new DirectAdmission(platform.clock, (...parameters) => this.step(...parameters));
   }
 
   open(isRestart: boolean): Promise<StoredState | null> {
@@ -314,16 +314,16 @@ export class Writer {
   }
 
   acceptDirect(): Promise<string | null> {
-    return this.#platform.acceptDirect(this.#gate.reply);
+    return this.#platform.acceptDirect(this.#admission.reply);
   }
 
-  /** Runs the steps that bypass the replica, until the replica makes another call. See `DirectGate`. */
+  /** Runs the steps that bypass the replica, until the replica makes another call. See `DirectAdmission`. */
   serveDirect(permit: Permit): Promise<void> {
-    return this.#gate.open(permit);
+    return this.#admission.open(permit);
   }
 
   endDirect(): void {
-    this.#gate.close();
+    this.#admission.close();
   }
 
   // ---- the database as a whole

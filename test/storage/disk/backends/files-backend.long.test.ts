@@ -191,7 +191,7 @@ describe('a segment that is deleted during a read', () => {
   it('is closed only after the read finishes, without delaying the deletion', async () => {
     const disk = new MemoryDisk();
     const { open } = disk;
-    const [released, openGate] = gate();
+    const [released, openLatch] = gate();
     const closed: string[] = [];
     disk.open = async (path, options) => {
       const file = await open.call(disk, path, options);
@@ -220,7 +220,7 @@ describe('a segment that is deleted during a read', () => {
     expect(await segmentsOf(disk)).toEqual(['000000000002.blocks']);
     expect(closed).toEqual([]);
     await expect(backend.read(first)).rejects.toThrow(/segment 000000000001.blocks has been deleted/);
-    openGate();
+    openLatch();
     expect((await reading).equals(block('a', 1, text(400)).bytes)).toBe(true);
     await backend.close();
     expect(closed.sort()).toEqual(['/s/000000000001.blocks', '/s/000000000002.blocks']);

@@ -38,7 +38,7 @@ describe('compaction of a log on disk', () => {
   it('does not delay writes, however long the disk takes to delete files', async () => {
     const disk = new MemoryDisk();
     const removed: string[] = [];
-    const [released, openGate] = gate();
+    const [released, openLatch] = gate();
     const { remove } = disk;
     disk.remove = async (path) => {
       await released;
@@ -52,7 +52,7 @@ describe('compaction of a log on disk', () => {
     expect(removed).toEqual([]);
     expect(await log.read({ from: 110, to: 110, bytesMax: 1 })).toEqual([command(110)]);
     const closing = instance.close();
-    openGate();
+    openLatch();
     await closing;
     // All obsolete segments and their indexes are deleted before the storage is closed.
     expect(removed.filter((path) => path.endsWith('.blocks')).length).toBeGreaterThan(4);

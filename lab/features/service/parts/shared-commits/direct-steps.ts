@@ -3,7 +3,7 @@ import type { DirectConnection } from '../../../../../src/platform/processes.ts'
 import type { Ticket } from '../../../../../src/sqlite/database/protocol/protocol.ts';
 import { isQuery } from '../../../../../src/sqlite/database/protocol/statements.ts';
 import type { DirectStepReply, Step, StepAnswer } from '../../../../../src/sqlite/database/protocol/steps.ts';
-import type { Permit } from '../../../../../src/sqlite/database/writer/direct-gate.ts';
+import type { Permit } from '../../../../../src/sqlite/database/writer/direct-admission.ts';
 import type { Reply, Request } from '../../../../../src/sqlite/database/writer/messages.ts';
 import { pick } from '../../../../generators/families.ts';
 import type { SimulatedRandom } from '../../../../world/simulated/engine/random.ts';
@@ -31,7 +31,7 @@ const keyOf = ({ ticket, turn, position, statement }: Step): string =>
   `${ticket} ${turn[0]} ${position} ${statement?.[0]}`;
 
 /**
- * Follows one writer, and checks the premises of `DirectGate`, `DirectPermits` and `DirectSteps`. It also makes direct steps
+ * Follows one writer, and checks the premises of `DirectAdmission`, `DirectPermits` and `DirectSteps`. It also makes direct steps
  * slow, endless, fatal or late, because the faults of a scenario rarely hit one.
  */
 export class WatchedWriter implements ChildTap {

@@ -42,7 +42,7 @@ export const sharedCommitsPart: ServicePart = {
       'a step arrives after one of a later transaction':
         'if (ticket === this.#ticket && turn[0] < this.#latestTurn)',
     },
-    'src/sqlite/database/writer/direct-gate.js': {
+    'src/sqlite/database/writer/direct-admission.js': {
       'a step bypasses the replica': "return ['answered', this.#run(",
       'the writer declines a direct step': 'if (permit === undefined ||',
     },

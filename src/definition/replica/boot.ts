@@ -1,0 +1,69 @@
+import { withCommand } from '../../common/sessions/session-record.ts';
+import type { Appender } from '../../node/requests/proposals/leader-stage.ts';
+import type { PluginBoot, PluginNode, RunningPlugin } from '../../node/runtime/plugin.ts';
+import type { DefinedHooks } from '../internals.ts';
+import type { EvaluationHooks } from '../writes/evaluation.ts';
+import { DefinitionWarnings } from './definition-warnings.ts';
+import { CommitAnnouncer } from './watches/commit-announcer.ts';
+import { Evaluator } from './writes/evaluator.ts';
+import { HandlerReports } from './writes/handler-reports.ts';
+import { MemberShares } from './writes/member-shares.ts';
+import { SlowHandlerNotices } from './writes/slow-handler-notices.ts';
+
+/** A call needs two shares of handlers (`MemberShares`) to be committed and answered. This is an estimate, and is not fitted. */
+const MARGINS_PER_ELECTION_TIMEOUT = 3;
+
+/** Builds the components that a definition runs for one boot. */
+export function startBoot(defined: DefinedHooks, node: PluginNode, boot: PluginBoot): RunningPlugin {
+  const { core, clock, actions } = boot;
+  defined.watchReleases(() => boot.releases.pollForPrevious());
+  const replayed = loggingCalls(boot.stamps ?? core, defined.loggedCall);
+  const { stage, services } = defined.evaluation
+    ? startHandlers(defined.evaluation, node, boot, replayed)
+    : { stage: replayed, services: [] };
+  const announcer = new CommitAnnouncer(core.state, clock, actions.input);
+  return {
+    stage,
+    services: [...services, new DefinitionWarnings(defined, clock, node.applier, actions.emit), announcer],
+    onSent: (envelope) => announcer.onSent(envelope),
+  };
+}
+
+/** Builds the components that run the handlers on the leader. `MemberShares` passes a batch to the `Evaluator`. */
+function startHandlers(
+  hooks: EvaluationHooks,
+  node: PluginNode,
+  boot: PluginBoot,
+  replayed: Appender,
+): RunningPlugin & { stage: Appender } {
+  const { core, clock, agreement, actions } = boot;
+  const { instruments, timed, queue } = node;
+  const { state } = core;
+  const notices = new SlowHandlerNotices(state, clock, boot, actions);
+  const reports = new HandlerReports(state.options, clock, { instruments, timed, notices }, actions);
+  const evaluator = new Evaluator(hooks, node, { ...boot, reports, replayed });
+  const shares = new MemberShares(state, clock, { evaluator, agreement, queue }, actions);
+  // The leader's handlers delay every step of a commit. Without a margin, the calls that are served under overload time out too.
+  queue.batcher.marginMs = () =>
+    hooks.isActive() ? state.options.electionTimeoutMaxMs / MARGINS_PER_ELECTION_TIMEOUT : 0;
+  hooks.limitMigrations(() => boot.memory?.migrationBytesMax() ?? Number.POSITIVE_INFINITY);
+  boot.releases.onReport(() => {
+    if (state.role === 'leader' && shares.needsRecord) boot.recordTime();
+  });
+  return { stage: shares, services: [notices, shares, reports] };
+}
+
+/** Returns the stage that the calls pass while the cluster replays commands. */
+function loggingCalls(next: Appender, loggedCall: (call: Uint8Array) => Uint8Array): Appender {
+  return {
+    propose(now, proposals, ...rest) {
+      const logged = proposals.map((proposal) => {
+        if (proposal.kind === 'noop') return proposal;
+        const { kind, payload: given } = proposal;
+        const payload = kind === 'command' ? loggedCall(given) : withCommand(given, loggedCall);
+        return payload === given ? proposal : { kind, payload };
+      });
+      return next.propose(now, logged, ...rest);
+    },
+  };
+}

@@ -1,0 +1,173 @@
+import assert from 'node:assert/strict';
+import { LASTING_COPIES_MAX } from '../../common/memory-factors.ts';
+import { capacityOf, type MemoryHooks } from '../../common/memory-hooks.ts';
+import type { DefinitionStatus } from '../../common/status/node-status.ts';
+import type { PluginMetrics } from '../../metrics/plugin-metrics.ts';
+import type { OperatorHooks } from '../../node/base/operator.ts';
+import {
+  type NodePlugin,
+  type PluginBoot,
+  type PluginNode,
+  pluginHook,
+  type RunningPlugin,
+} from '../../node/runtime/plugin.ts';
+import type { SnapshotGuard } from '../../node/state/snapshots/snapshot-taker.ts';
+import type { TimerHooks } from '../../node/state/time/timed-state.ts';
+import type { Heap } from '../../platform/heap.ts';
+import { RELEASE } from '../../platform/release.ts';
+import { sleep } from '../../platform/timer.ts';
+import type { Index } from '../../raft/log/entry.ts';
+import { type DefinedHooks, definedKey } from '../internals.ts';
+import { startBoot } from './boot.ts';
+import { Manifests } from './manifests.ts';
+import { definitionRemedy } from './memory/definition-remedy.ts';
+import { MigrationPause } from './memory/migration-pause.ts';
+import { MigrationSlot } from './memory/migration-slot.ts';
+import { slotQueueOf } from './memory/slot-queue.ts';
+import { operatorHooks } from './operator.ts';
+import { reportingSlowQueries } from './slow-queries.ts';
+import { NodeWatches } from './watches/node-watches.ts';
+
+/** Returns the internal hooks of a definition's state machine. The lab calls this again with hooks that it has wrapped. */
+export function internalHooks<Hooks extends DefinedHooks>(defined: Hooks): { readonly [definedKey]: Hooks } {
+  return { [definedKey]: defined, ...{ [pluginHook]: new DefinitionPlugin(defined) } };
+}
+
+/** Connects the state machine of a definition to its node. */
+class DefinitionPlugin implements NodePlugin {
+  readonly release = RELEASE;
+  readonly sharesNoState = true;
+  readonly hasLazyStamps = true;
+  readonly reportsMigrationSteps = true;
+  readonly manifests: Manifests;
+  readonly timers: TimerHooks;
+  readonly snapshots: { -readonly [Name in keyof SnapshotGuard]: SnapshotGuard[Name] };
+  readonly queries: NonNullable<NodePlugin['queries']>;
+  watches: NodeWatches | undefined;
+  operator: OperatorHooks | undefined;
+  readonly #defined: DefinedHooks;
+  #attached: PluginNode | null = null;
+  #slot: MigrationSlot | null = null;
+
+  constructor(defined: DefinedHooks) {
+    const { evaluation } = defined;
+    this.#defined = defined;
+    this.manifests = new Manifests(defined, () => this.#node.versions.active);
+    this.timers = { check: defined.checkTimer, onLeader: evaluation };
+    this.snapshots = { growsLarge: true, requiredIndex: () => this.manifests.changeoverIndex() };
+    this.queries = {
+      prepare: defined.prepareQuery,
+      observe: (stateMachine) => reportingSlowQueries(stateMachine, defined, () => this.#node),
+    };
+  }
+
+  get #node(): PluginNode {
+    assert(this.#attached !== null, 'the node attaches its plugin before it uses it');
+    return this.#attached;
+  }
+
+  checkOptions(options: { readonly stateMachine: object }): void {
+    this.#defined.checkNodeOptions(options);
+  }
+
+  attach(node: PluginNode): void {
+    const { clock, applier, settings, memory } = node;
+    const { evaluation } = this.#defined;
+    const { electionTimeoutMaxMs } = settings.raft;
+    this.#attached = node;
+    this.#slot = this.manifests.slot = memory?.thread
+      ? new MigrationSlot(slotQueueOf(memory.thread), {
+          clock,
+          electionTimeoutMs: electionTimeoutMaxMs,
+          measure: () => memory.measure(),
+          // A migration with `replicate: 'commands'` reports no progress.
+          migrationBytes: () => evaluation?.migrationProgress()?.bytes ?? (applier.midCommand ? 0 : null),
+          snapshotInProgress: () => node.taker.inProgress,
+          leads: () => node.replica.running?.state.role === 'leader',
+        })
+      : null;
+    this.snapshots.pause =
+      evaluation &&
+      new MigrationPause(clock, 10 * electionTimeoutMaxMs, (written) => applier.pauseUntil(written));
+    this.watches = new NodeWatches(node, this.#defined);
+    this.operator = operatorHooks(evaluation, node);
+    evaluation?.limitWeights(node.weights);
+    this.#defined.attach({
+      pause: () => {
+        this.#slot?.onStep();
+        return applier.pauseInEntry();
+      },
+      sleep: (delayMs, signal) => sleep(clock, delayMs, signal),
+    });
+  }
+
+  start(boot: PluginBoot): RunningPlugin {
+    return startBoot(this.#defined, this.#node, boot);
+  }
+
+  isSubstitute(logged: unknown, command: unknown): boolean {
+    return this.#defined.evaluation?.isEntryOf(logged, command) ?? false;
+  }
+
+  split(entry: Uint8Array): ReturnType<NonNullable<NodePlugin['split']>> {
+    return this.#defined.evaluation?.split?.(entry) ?? null;
+  }
+
+  /** These hooks have no `grows`, because only the leader's draft shows whether a command enlarges the state. */
+  memory(heap: Heap | null): MemoryHooks | undefined {
+    if (heap === null) return undefined;
+    const defined = this.#defined;
+    const delayBytes = (): number => this.#node.timed.timers.memoryBytes;
+    const size = (): number => defined.memoryBytes() + delayBytes();
+    // A draft shares the rows, but has timers of its own.
+    const doubledSize = (): number => (defined.evaluation?.isActive() ? delayBytes() : 0);
+    return {
+      size,
+      doubledSize,
+      stalledSize: () => this.#slot?.stalledBytes ?? 0,
+      capacity(reading = heap.usage()) {
+        const copies = 1 + doubledSize() / Math.max(1, size());
+        return capacityOf(reading, size(), 0) * Math.min(1, LASTING_COPIES_MAX / copies);
+      },
+      noun: 'the state',
+      remedy: () => definitionRemedy(defined, delayBytes()),
+      release: () => this.#slot?.close(),
+    };
+  }
+
+  /** The majority may be the members with the new code, and a repair from them would destroy the last correct state. */
+  whyDiverged(): string | null {
+    return this.#defined.evaluation?.isActive()
+      ? null
+      : 'A likely cause is a changed handler, because a restart runs old commands with the current code. If so, go back to the earlier code first';
+  }
+
+  status(snapshotIndex: Index): { readonly definition: DefinitionStatus } {
+    const { evaluation } = this.#defined;
+    const warnings = this.#defined.warnings();
+    if (!evaluation?.isActive())
+      return {
+        definition: {
+          replicate: 'commands',
+          handlersMayChange: false,
+          warnings,
+          ...(evaluation && { awaitsActivation: true }),
+        },
+      };
+    const changeoverIndex = evaluation.changeoverIndex();
+    const failingTimers = evaluation.failingTimers();
+    return {
+      definition: {
+        replicate: 'writes',
+        ...(changeoverIndex > 0 && { changeoverIndex }),
+        handlersMayChange: snapshotIndex >= changeoverIndex,
+        warnings,
+        ...(failingTimers && { failingTimers }),
+      },
+    };
+  }
+
+  metrics(): Partial<PluginMetrics> {
+    return this.watches?.metrics() ?? {};
+  }
+}

@@ -1,0 +1,88 @@
+import { digestIn, type WatchRequest } from '../../../common/watches/protocol.ts';
+import type { TrackedReads } from '../../internals.ts';
+
+/** Receives the messages of watches, for one client or for the node's own process. */
+export interface WatchOutlet {
+  /** Returns true if the outlet has no room. It then calls `WatchHub.resume` for the watcher later. */
+  postpones(watcher: Watcher): boolean;
+  send(watcher: Watcher, message: Uint8Array): void;
+  /** @param isThrown - Whether the query has thrown the error. */
+  onFailed(watcher: Watcher, error: unknown, isThrown: boolean): void;
+}
+
+/** One caller's watch, as the replica sees it. */
+export class Watcher {
+  readonly id: number;
+  readonly outlet: WatchOutlet;
+  /** See `keyOfCall`. */
+  readonly key: string;
+  known: string | null;
+  /** Whether the caller waits for a first value, which must come from a run after its linearizable read. */
+  needsNewRun: boolean;
+  hasCredit: boolean;
+  /** Whether the caller has been sent `ACCEPTED`. */
+  isAccepted = false;
+  /** Whether the query has run for the current credit. That result is then sent even if it is stale, or writes could starve it. */
+  isOwed = false;
+  /** Null until the watcher has passed its linearizable read. */
+  query: WatchedQuery | null = null;
+
+  constructor(id: number, outlet: WatchOutlet, key: string, { known, isFresh, hasCredit }: WatchRequest) {
+    this.id = id;
+    this.outlet = outlet;
+    this.key = key;
+    this.known = known;
+    this.needsNewRun = isFresh;
+    this.hasCredit = hasCredit;
+  }
+
+  /** Whether this watcher, which has a credit, is to be sent the query's present result. */
+  takesResultOf(query: WatchedQuery): boolean {
+    // A first value waits for its run, and is then sent even if the caller knows it.
+    if (this.needsNewRun) return this.isOwed;
+    // A later value must differ from the last, and be either owed or current.
+    return query.digest !== this.known && (this.isOwed || !query.isStale);
+  }
+}
+
+/** One query and its input, whose runs all equal watches share. */
+export class WatchedQuery {
+  readonly key: string;
+  readonly watchers = new Set<Watcher>();
+  /** The message of the latest result, or null before the first run. */
+  result: Uint8Array | null = null;
+  digest: string | null = null;
+  /** True unless `result` is the result on the applied state. */
+  isStale = true;
+  /** True while the next run waits for an asynchronous schema. It then finds its input in `preparedCall`. */
+  isPreparing = false;
+  preparedCall: unknown = null;
+  #reads: TrackedReads | null = null;
+
+  constructor(key: string) {
+    this.key = key;
+  }
+
+  get memoryBytes(): number {
+    return (this.result?.length ?? 0) + (this.#reads?.memoryBytes ?? 0);
+  }
+
+  get isAwaited(): boolean {
+    for (const { hasCredit, isOwed } of this.watchers) if (hasCredit && !isOwed) return true;
+    return false;
+  }
+
+  setResult(result: Uint8Array, reads: TrackedReads): void {
+    this.release();
+    this.result = result;
+    this.digest = digestIn(result);
+    this.isStale = false;
+    this.#reads = reads;
+  }
+
+  release(): void {
+    this.#reads?.release();
+    this.#reads = null;
+    this.result = null;
+  }
+}

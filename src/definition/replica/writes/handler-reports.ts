@@ -1,0 +1,90 @@
+import type { BootActions } from '../../../node/base/boot.ts';
+import type { Instruments } from '../../../node/base/instruments.ts';
+import type { BootService } from '../../../node/base/service.ts';
+import type { TimerRefused } from '../../../node/base/timed-hooks.ts';
+import type { TimedState } from '../../../node/state/time/timed-state.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import type { RaftOptions } from '../../../raft/options.ts';
+import type { Evaluated } from '../../writes/evaluation.ts';
+import type { SlowHandlerNotices } from './slow-handler-notices.ts';
+
+interface ReportParts {
+  readonly instruments: Pick<Instruments, 'handlerFailures'>;
+  readonly timed: Pick<TimedState, 'counts' | 'refused'>;
+  readonly notices: SlowHandlerNotices;
+}
+
+/** A handler can fail at the rate of its calls, so it causes one event of each kind in this time. */
+export const REPEAT_MS = 1000;
+
+export function slowHandlerMs({ electionTimeoutMinMs }: RaftOptions): number {
+  return electionTimeoutMinMs / 4;
+}
+
+/** Times the leader's handlers, and reports those that fail or are slow. */
+export class HandlerReports implements BootService {
+  readonly #slowMs: number;
+  readonly #clock: Clock;
+  readonly #parts: ReportParts;
+  readonly #actions: BootActions;
+  /** No listener may run between a handler and its append, so the events wait for the drain. */
+  readonly #unsent: (() => void)[] = [];
+  readonly #reportedAt = new Map<string, number>();
+  #beganAt = 0;
+
+  constructor(options: RaftOptions, clock: Clock, parts: ReportParts, actions: BootActions) {
+    this.#slowMs = slowHandlerMs(options);
+    this.#clock = clock;
+    this.#parts = parts;
+    this.#actions = actions;
+  }
+
+  /** Called before the first handler of a batch. Each later one begins when the previous one has ended. */
+  begin(): void {
+    this.#beganAt = this.#clock.now();
+  }
+
+  onHandler(evaluated: Evaluated): void {
+    const beganAt = this.#beganAt;
+    this.begin();
+    const forMs = this.#beganAt - beganAt;
+    if (forMs > this.#slowMs) this.#onSlow(evaluated, forMs);
+    if (evaluated.failure !== undefined) this.#onFailed(evaluated.handler, evaluated.failure);
+  }
+
+  onTimer(evaluated: Evaluated, timer: Omit<TimerRefused, 'error'>): void {
+    const { counts, refused } = this.#parts.timed;
+    counts.fired += 1;
+    if (evaluated.refusal !== undefined) refused.push({ ...timer, error: evaluated.refusal });
+    this.onHandler(evaluated);
+  }
+
+  afterDrain(): boolean {
+    for (const emit of this.#unsent.splice(0)) emit();
+    return false;
+  }
+
+  #onFailed(handler: string, error: Error): void {
+    const { handlerFailures } = this.#parts.instruments;
+    handlerFailures.set(handler, (handlerFailures.get(handler) ?? 0) + 1);
+    this.#report(`failed ${handler}`, () => this.#actions.emit('handler-failed', { handler, error }));
+  }
+
+  #onSlow({ handler, rowsRead, rowsWritten }: Evaluated, forMs: number): void {
+    const message =
+      `the handler ${handler} blocked the leader for ${Math.round(forMs)} ms, read ${rowsRead} rows and wrote ${rowsWritten}. ` +
+      'A longer run can cause an election, which discards that run. Divide the work into smaller calls or steps of a timer';
+    this.#parts.notices.onBlocked(forMs);
+    this.#report(`slow ${handler}`, () =>
+      this.#actions.emit('handler-slow', { handler, forMs, rowsRead, rowsWritten, message }),
+    );
+  }
+
+  #report(subject: string, emit: () => void): void {
+    const now = this.#clock.now();
+    if (Math.abs(now - (this.#reportedAt.get(subject) ?? Number.NEGATIVE_INFINITY)) < REPEAT_MS) return;
+    this.#reportedAt.set(subject, now);
+    this.#unsent.push(emit);
+    this.#actions.schedule(this);
+  }
+}

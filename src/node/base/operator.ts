@@ -1,0 +1,15 @@
+import type { RequestOptions } from '../../common/requests/request.ts';
+
+/** The arguments of an admin call for the state machine. The audit log shows `request`, but not `data`. */
+export interface OperatorCall {
+  readonly request: object;
+  readonly data?: Uint8Array | undefined;
+}
+
+/** The part of a `NodePlugin` for a state machine whose state an operator can read and correct. */
+export interface OperatorHooks {
+  /** Answers from one state, which has every command that was acknowledged before. Each value is made in a short step, when it is read. */
+  read(asked: OperatorCall, call: { readonly limits: RequestOptions }): Promise<Iterable<unknown>>;
+  /** Resolves with the outcome of the correction's entry, once that is applied. */
+  correct(asked: OperatorCall, call: { readonly limits: RequestOptions }): Promise<unknown>;
+}
