@@ -101,6 +101,7 @@ export {
   metricCatalogue,
 } from './metrics/catalogue.ts';
 export type { HistogramValue } from './metrics/histogram.ts';
+export type { ServeAdmin } from './node/admin/admin-option.ts';
 export type { AdminCallEvent, AdminCaller, AdminRefusedEvent } from './node/base/admin-events.ts';
 export type {
   ApplyMessage,
@@ -141,25 +142,24 @@ export type {
   TimerRefused,
   Timers,
 } from './node/base/timed-hooks.ts';
+export type { Leadership, WhileLeaderOptions } from './node/leadership/leader-tasks.ts';
 export type { BootstrapMember, RaftNodeOptions } from './node/options.ts';
-export type { ActivationOptions } from './node/peers/versions/activation-request.ts';
 export { RaftNode } from './node/raft-node.ts';
-export { ClientSession, type RetryOptions } from './node/requests/sessions/client-session.ts';
-export type { SessionOptions } from './node/requests/sessions/node-sessions.ts';
-export type { SessionToken } from './node/requests/sessions/session-token.ts';
-export type { ServeAdmin } from './node/serving/admin/admin-option.ts';
-export type { Leadership, WhileLeaderOptions } from './node/serving/leader-tasks.ts';
+export { ClientSession, type RetryOptions } from './node/sessions/client-session.ts';
+export type { SessionOptions } from './node/sessions/node-sessions.ts';
 export type { SessionSettings } from './node/sessions/session-limits.ts';
+export type { SessionToken } from './node/sessions/session-token.ts';
 export {
   type ScalingSnapshotPolicyOptions,
   scalingSnapshotPolicy,
-} from './node/state/snapshots/scaling-policy.ts';
+} from './node/snapshots/scaling-policy.ts';
 export {
   type SnapshotDue,
   type SnapshotPolicy,
   type SnapshotPolicyOptions,
   snapshotPolicy,
-} from './node/state/snapshots/snapshot-policy.ts';
+} from './node/snapshots/snapshot-policy.ts';
+export type { ActivationOptions } from './node/versions/activation-request.ts';
 export type { MissingEntries } from './raft/effect.ts';
 export type { MembershipProgress, Stalled } from './raft/event.ts';
 export type { ClusterId, GroupId, Incarnation, NodeId } from './raft/identity.ts';

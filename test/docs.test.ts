@@ -203,7 +203,7 @@ it.each([
   ['fileStorage', ['src/storage/disk/file-storage-options.ts']],
   ['tcpTransport', ['src/transport/tcp-settings.ts']],
   ['connect', ['src/client/options.ts']],
-  ['snapshotPolicy', ['src/node/state/snapshots/snapshot-policy.ts']],
+  ['snapshotPolicy', ['src/node/snapshots/snapshot-policy.ts']],
 ])('docs/reference/options.md lists every option of %s', (section, files) => {
   const declared = files.flatMap((file) => {
     const [, body = ''] =

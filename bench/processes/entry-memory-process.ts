@@ -1,7 +1,7 @@
 // A child process that measures the memory used per entry when a log caches a million entries. It must run
 // with --expose-gc, and reports to its parent over IPC.
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
-import { ReceivedEntries } from '../../src/node/requests/proposals/received-entries.ts';
+import { ReceivedEntries } from '../../src/node/proposals/received-entries.ts';
 import type { Entry } from '../../src/raft/log/entry.ts';
 import { entryMemoryBytes } from '../../src/raft/log/entry-size.ts';
 import { append, type LogState } from '../../src/raft/log/log.ts';

@@ -66,7 +66,7 @@ export const standardFeatures: readonly Feature[] = [
         'a snapshot transfer is abandoned halfway': "kind: 'abandon-snapshot'",
         'a snapshot replaces a conflicting log': ['if (!logMatches)', 'state.log.lastIndex >= index'],
       },
-      'src/node/state/pending-requests.js': {
+      'src/node/base/pending-requests.js': {
         'proposals of two terms wait at one index': 'if (earlier !== undefined)',
         'a restore skips a pending proposal': [
           'const why = `this replica restored',
@@ -162,7 +162,7 @@ export const standardFeatures: readonly Feature[] = [
           '[...this.#waiting].some((other) => other.constructor !== call.constructor)',
         ],
       },
-      'src/node/requests/read-queue.js': {
+      'src/node/reads/read-queue.js': {
         'a local read reaches a replica that is behind': 'if (appliedIndex < appliedIndexMin)',
       },
     },
@@ -179,7 +179,7 @@ export const damageFeature: Feature = {
     'lab/world/cluster.js': {
       'stored data is damaged': "kind: 'rotted'",
     },
-    'src/node/storage/repairer.js': {
+    'src/node/repair/repairer.js': {
       'a peer supplies lost entries': 'if (bytes <= this.#writableBytes())',
       'a peer lacks the lost entries': 'if (!answer.held)',
     },
@@ -199,14 +199,14 @@ export const limitsFeature: Feature = {
   focusPerMille: 15,
   aim: atRequestLimits,
   situations: {
-    'src/node/requests/proposals/proposal-queue.js': {
+    'src/node/proposals/proposal-queue.js': {
       'the limit of pending proposals is reached': "return new Overloaded('pending-requests'",
       'some batches of a turn are accepted and the rest refused': [
         'if (!result.accepted)',
         'proposals !== queued',
       ],
     },
-    'src/node/requests/read-queue.js': {
+    'src/node/reads/read-queue.js': {
       'the limit of pending reads is reached': "return new Overloaded('pending-requests'",
     },
   },

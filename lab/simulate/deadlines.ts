@@ -1,7 +1,7 @@
 import { EXPIRY_TIMER } from '../../src/definition/idempotency.ts';
-import type { TimedState } from '../../src/node/state/time/timed-state.ts';
-import type { PendingTimer } from '../../src/node/state/time/timer-queue.ts';
-import type { TimerTable } from '../../src/node/state/time/timer-table.ts';
+import type { TimedState } from '../../src/node/time/timed-state.ts';
+import type { PendingTimer } from '../../src/node/time/timer-queue.ts';
+import type { TimerTable } from '../../src/node/time/timer-table.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { RaftState } from '../../src/raft/state.ts';
 import type { WorldObservation } from '../checkers/checker.ts';

@@ -1,5 +1,5 @@
 // The state of one client of the key-value workload.
-import type { SessionToken } from '../../src/node/requests/sessions/session-token.ts';
+import type { SessionToken } from '../../src/node/sessions/session-token.ts';
 import type { TimerHandle } from '../../src/platform/clock.ts';
 import type { ExternalClient } from './external-clients.ts';
 import type { Operation } from './history.ts';

@@ -1,4 +1,4 @@
-import type { SessionToken } from '../../src/node/requests/sessions/session-token.ts';
+import type { SessionToken } from '../../src/node/sessions/session-token.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { KvResult } from './history.ts';
 import type { KvCommand, KvQuery } from './kv.ts';

@@ -1,6 +1,6 @@
 import { NotLeader } from '../../src/common/errors.ts';
 import type { ReadConsistency } from '../../src/common/requests/read-options.ts';
-import type { SessionToken } from '../../src/node/requests/sessions/session-token.ts';
+import type { SessionToken } from '../../src/node/sessions/session-token.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { KvResult } from '../workload/history.ts';
 import type { KvCommand, KvQuery } from '../workload/kv.ts';

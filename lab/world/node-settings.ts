@@ -1,9 +1,6 @@
 import type { RaftNodeOptions } from '../../src/node/options.ts';
-import { scalingSnapshotPolicy } from '../../src/node/state/snapshots/scaling-policy.ts';
-import {
-  type SnapshotPolicyOptions,
-  snapshotPolicy,
-} from '../../src/node/state/snapshots/snapshot-policy.ts';
+import { scalingSnapshotPolicy } from '../../src/node/snapshots/scaling-policy.ts';
+import { type SnapshotPolicyOptions, snapshotPolicy } from '../../src/node/snapshots/snapshot-policy.ts';
 import type { RaftOptions } from '../../src/raft/options.ts';
 import type { FileStorageOptions } from '../../src/storage/index.ts';
 import type { ClusterSpec } from '../scenario/scenario.ts';

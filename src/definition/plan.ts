@@ -2,7 +2,7 @@
 import { types } from 'node:util';
 import { InvalidOptions } from '../common/errors.ts';
 import type { StreamOptions } from '../node/base/timed-hooks.ts';
-import { validateTimedHooks } from '../node/state/time/hook-validation.ts';
+import { validateTimedHooks } from '../node/time/hook-validation.ts';
 import {
   aFunction,
   andThen,

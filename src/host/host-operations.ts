@@ -2,7 +2,7 @@ import { AdminRefused } from '../common/admin/errors.ts';
 import { InvalidOptions, OutcomeUnknown } from '../common/errors.ts';
 import { isId, validateMembers } from '../common/option-checks.ts';
 import { drainActions, type HostOperations, indexOfConfiguration } from '../common/placement.ts';
-import type { AdminCall, AdminOperations } from '../node/serving/admin/admin-call.ts';
+import type { AdminCall, AdminOperations } from '../node/admin/admin-call.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 import { isOptions } from '../raft/option-validation.ts';

@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
 import { InvalidOptions } from '../common/errors.ts';
 import { anId, assertOptions, isId, validateMembers } from '../common/option-checks.ts';
+import type { ServeAdmin } from '../node/admin/admin-option.ts';
 import { type RaftNodeOptions, serverOptions } from '../node/options.ts';
 import type { RaftNode } from '../node/raft-node.ts';
-import type { ServeAdmin } from '../node/serving/admin/admin-option.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';

@@ -1,5 +1,5 @@
 import { Closed } from '../common/errors.ts';
-import { isStartupRequest, NoticeSender } from '../node/cluster/notices.ts';
+import { isStartupRequest, NoticeSender } from '../node/membership/notices.ts';
 import { bindClockToAsyncContext } from '../node/runtime/context-bound-clock.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';

@@ -1,4 +1,4 @@
-import { namesOthers, openStorage } from '../node/storage/lost-storage.ts';
+import { namesOthers, openStorage } from '../node/repair/lost-storage.ts';
 import type { Clock } from '../platform/clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';

@@ -1,7 +1,7 @@
 import type { AbstractSnapshot } from 'abstract-level';
 import { StateDamaged } from '../common/errors.ts';
 import type { Persistence, StateCommit, StoredState } from '../node/base/persistence.ts';
-import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
+import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
 import { type Pin, pinDirectory } from '../platform/files/pinned-directories.ts';
 import { sizes } from '../platform/sizes.ts';
 import type { Change, CheckedDatabase, Row } from './checked-database.ts';

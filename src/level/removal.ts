@@ -5,7 +5,7 @@ import {
   quarantinedFolders,
   quarantineFiles,
   tooManyQuarantined,
-} from '../node/state/persistence/quarantine.ts';
+} from '../node/persistence/quarantine.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { pinnedPath } from '../platform/files/pinned-directories.ts';
 import type { CheckedDatabase } from './checked-database.ts';

@@ -4,7 +4,7 @@
  */
 
 import { ChunkReader } from '../common/chunk-reader.ts';
-import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
+import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
 import type { Row, Scan } from './checked-database.ts';
 
 const FORMAT = 1;

@@ -1,6 +1,6 @@
+import type { AdminService } from './admin/admin-service.ts';
 import type { RaftNodeEvents } from './base/events.ts';
 import type { TurnBacklog } from './base/turn-backlog.ts';
-import type { AdminService } from './serving/admin/admin-service.ts';
 
 /** The key of the internal node option that a `RaftHost` passes to its nodes. */
 export const HOSTING = Symbol('hosting');

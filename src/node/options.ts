@@ -33,13 +33,13 @@ import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../ra
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
 import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../transport/wire/message-sizes.ts';
+import { type ServeAdmin, validateServeAdmin } from './admin/admin-option.ts';
 import type { Observer } from './base/observation.ts';
 import type { StateMachine } from './base/state-machine.ts';
 import { definitionMark } from './runtime/plugin.ts';
-import { type ServeAdmin, validateServeAdmin } from './serving/admin/admin-option.ts';
 import { type SessionSettings, sessionOptions } from './sessions/session-limits.ts';
-import type { SnapshotPolicy } from './state/snapshots/snapshot-policy.ts';
-import { validateVersioning } from './state/support.ts';
+import type { SnapshotPolicy } from './snapshots/snapshot-policy.ts';
+import { validateVersioning } from './versions/support.ts';
 
 /** The options of `RaftNode.open`. */
 export interface RaftNodeOptions<Command, Result, Query, Answer> extends SessionSettings {

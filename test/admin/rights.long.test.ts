@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AdminOptions, connect, connectAdmin, type TlsOptions } from '../../src/client/index.ts';
 import { clientSettings } from '../../src/client/options.ts';
 import { RaftHost, RaftNode, type ServeAdmin } from '../../src/index.ts';
-import { AdminService } from '../../src/node/serving/admin/admin-service.ts';
+import { AdminService } from '../../src/node/admin/admin-service.ts';
 import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';

@@ -13,9 +13,9 @@ import {
   stream,
   table,
 } from '../../dist/src/index.js';
-import { manifestFeature } from '../../dist/src/node/peers/versions/reported-support.js';
-import { AppliedVersions } from '../../dist/src/node/state/applied-versions.js';
-import { TimedState } from '../../dist/src/node/state/time/timed-state.js';
+import { TimedState } from '../../dist/src/node/time/timed-state.js';
+import { AppliedVersions } from '../../dist/src/node/versions/applied-versions.js';
+import { manifestFeature } from '../../dist/src/node/versions/reported-support.js';
 import { encodeActivation, parseActivation } from '../../dist/src/storage/library-format.js';
 
 const circular = {};

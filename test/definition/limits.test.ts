@@ -1,7 +1,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { cell, defineStateMachine, stream, table } from 'kontiki';
 import { expect, it } from 'vitest';
-import { StampTable } from '../../src/node/state/time/stamp-table.ts';
+import { StampTable } from '../../src/node/time/stamp-table.ts';
 import { stillHeld } from '../support/garbage.ts';
 import { withCluster } from './cluster.ts';
 import { LoneReplica, refusalOf } from './lone-replica.ts';

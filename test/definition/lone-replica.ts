@@ -4,8 +4,8 @@ import { planOfDefinition } from '../../src/definition/define.ts';
 import { definedHooksOf } from '../../src/definition/internals.ts';
 import { hooks } from '../../src/index.ts';
 import { pluginOf } from '../../src/node/runtime/plugin.ts';
-import { AppliedVersions } from '../../src/node/state/applied-versions.ts';
-import { TimedState } from '../../src/node/state/time/timed-state.ts';
+import { TimedState } from '../../src/node/time/timed-state.ts';
+import { AppliedVersions } from '../../src/node/versions/applied-versions.ts';
 import { runAtOnce } from '../../src/platform/steps.ts';
 
 const codec = msgpackCodec();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SharedEndpoint } from '../../src/host/shared-endpoint.ts';
-import { ExistingClusterDetector } from '../../src/node/cluster/existing-cluster-detector.ts';
+import { ExistingClusterDetector } from '../../src/node/membership/existing-cluster-detector.ts';
 import { defaultRaftOptions } from '../../src/raft/options.ts';
 import { ManualClock } from '../node/manual-clock.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { logMemory } from '../../src/common/codec/log-memory.ts';
-import { ReceivedEntries } from '../../src/node/requests/proposals/received-entries.ts';
+import { ReceivedEntries } from '../../src/node/proposals/received-entries.ts';
 import type { Envelope } from '../../src/raft/message.ts';
 import { appendEntries } from '../support/messages.ts';
 import { envelope } from '../transport/tcp/world.ts';

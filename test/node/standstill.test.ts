@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { defaultRaftOptions } from '../../src/index.ts';
-import { Standstill } from '../../src/node/state/standstill.ts';
+import { Standstill } from '../../src/node/apply/standstill.ts';
 
 it("a definition's migration is not stuck while it waits for its slot, but only once it has that and takes no step", () => {
   const slot = { isWaiting: true };

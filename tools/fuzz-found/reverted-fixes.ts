@@ -27,19 +27,15 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     '(true &&',
   ],
   'deposed-leader-wins-again': ['src/raft/election/check-quorum.js', 'if (isAnsweredLate &&', 'if (false &&'],
-  'due-snapshot-lost-at-restart': ['src/node/state/snapshots/snapshot-taker.js', 'this.#count(at, 0);', ';'],
+  'due-snapshot-lost-at-restart': ['src/node/snapshots/snapshot-taker.js', 'this.#count(at, 0);', ';'],
   'host-keeps-a-rolled-back-log': [
     'lab/features/hosts/host-checks.js',
     "hasFault(scenario, 'old-volume') &&",
     'false &&',
   ],
-  'expired-calls-fill-the-queue': [
-    'src/node/requests/proposals/proposal-queue.js',
-    'list.forgetSettled();',
-    ';',
-  ],
+  'expired-calls-fill-the-queue': ['src/node/proposals/proposal-queue.js', 'list.forgetSettled();', ';'],
   'heir-misses-its-announcement': [
-    'src/node/peers/fitness/fitness-reports.js',
+    'src/node/leadership/fitness-reports.js',
     'fitness.heir?.term === hardState.term',
     'false',
   ],
@@ -73,13 +69,9 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     '= false &&',
   ],
   'moved-group-meets-old-rot': ['lab/checkers/durability/persisted-survives.js', ' && !world.keepsDisk', ''],
-  'late-commands-fill-the-log': [
-    'src/node/requests/proposals/gate-rules.js',
-    '? urgency : 0',
-    '? urgency : urgency',
-  ],
+  'late-commands-fill-the-log': ['src/node/proposals/gate-rules.js', '? urgency : 0', '? urgency : urgency'],
   'late-heartbeat-blocks-bootstrap': [
-    'src/node/cluster/cluster-startup.js',
+    'src/node/membership/cluster-startup.js',
     'settings.releasedBy.set(clusterId, coordinator);',
     ';',
   ],
@@ -109,7 +101,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   ],
   'sole-voter-wakes': 'sole-voter-steps-down-after-waking',
   'subscription-never-starts': [
-    'src/node/requests/read-queue.js',
+    'src/node/reads/read-queue.js',
     'Math.min(2 * (timeoutMs ?? 500), BARRIER_TIMEOUT_MAX_MS)',
     'undefined',
   ],

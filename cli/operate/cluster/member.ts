@@ -1,7 +1,7 @@
 import { type Admin, AdminFailed, OutcomeUnknown } from '../../../src/client/index.ts';
 import { MembershipAborted } from '../../../src/common/errors.ts';
 import type { NodeStatus, RequestedChange } from '../../../src/index.ts';
-import { hasTakenEffect } from '../../../src/node/serving/admin/change-effect.ts';
+import { hasTakenEffect } from '../../../src/node/admin/change-effect.ts';
 import type { MembershipProgress } from '../../../src/raft/event.ts';
 import { sameMember } from '../../../src/raft/identity.ts';
 import {

@@ -5,7 +5,7 @@ import type { Selection, TableSummary } from '../../../src/definition/admin/prot
 import { rangeOf, unknownTable } from '../../../src/definition/admin/selection.ts';
 import { forEachRow, type OnRow } from '../../../src/definition/admin/snapshot-rows.ts';
 import { type Encoded, encodeRow } from '../../../src/definition/tables/row-writer.ts';
-import { readSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
+import { readSnapshotHead } from '../../../src/node/snapshots/snapshot-head.ts';
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
 import {

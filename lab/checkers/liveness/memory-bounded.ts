@@ -1,5 +1,5 @@
 import { PRIORITY_RESERVE } from '../../../src/common/requests/priority.ts';
-import { reserveBytes } from '../../../src/node/requests/proposals/log-reserves.ts';
+import { reserveBytes } from '../../../src/node/proposals/log-reserves.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { backlogBytes } from '../../../src/raft/log/backlog.ts';
 import type { Entry, Index } from '../../../src/raft/log/entry.ts';

@@ -1,4 +1,4 @@
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { WorldObservation } from '../checker.ts';

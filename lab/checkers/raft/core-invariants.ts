@@ -1,7 +1,4 @@
-import {
-  checkProposalInvariants,
-  type WaitingProposals,
-} from '../../../src/node/requests/proposals/invariants.ts';
+import { checkProposalInvariants, type WaitingProposals } from '../../../src/node/proposals/invariants.ts';
 import { checkEntireLog, checkInvariants } from '../../../src/raft/invariants.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { Checker, WorldObservation } from '../checker.ts';

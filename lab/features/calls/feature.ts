@@ -23,21 +23,21 @@ export const callsFeature: Feature = {
     'lab/features/calls/silent-leader.js': {
       'a client loses only its link to the leader': "caller.examines('avoids-silent-leader');",
     },
-    'src/node/requests/proposals/proposal-queue.js': {
+    'src/node/proposals/proposal-queue.js': {
       'proposals that wait and that fail are refused together': [
         'const noLeader = leader',
         'new Set(proposals.map((one) => one.waitsForLeader)).size > 1',
       ],
       'a proposal is held during a leadership transfer': 'if (result.reason === OFFER_AGAIN.reason)',
     },
-    'src/node/requests/forwarding/forwarder.js': {
+    'src/node/proposals/forwarding/forwarder.js': {
       'the leader changes under a forwarded proposal': 'const hasHandedOver =',
     },
-    'src/node/state/pending-requests.js': {
+    'src/node/base/pending-requests.js': {
       'a forwarded proposal is applied before its answer arrives':
         'const outcome = this.#recent?.get(index);',
     },
-    'src/node/requests/read-queue.js': {
+    'src/node/reads/read-queue.js': {
       'a read leaves a batch in which others still wait': [
         'batch.unsettled -= 1;',
         'batch.index === null && batch.unsettled > 1',
@@ -104,7 +104,7 @@ export const adminFeature: Feature = {
     'src/client/admin/targets.js': {
       'the endpoints lead to different clusters': ['const found = targets.map(', 'targets.length > 1'],
     },
-    'src/node/serving/admin/change-effect.js': {
+    'src/node/admin/change-effect.js': {
       'a retried change looks for its own effect': 'export function hasTakenEffect(',
     },
   },

@@ -4,7 +4,7 @@ import type { AdminOptions } from '../../../src/client/index.ts';
 import { clientSettings } from '../../../src/client/options.ts';
 import { AdminFailed, AdminRefused } from '../../../src/common/admin/errors.ts';
 import { ADMIN_CHANNEL } from '../../../src/common/admin/protocol.ts';
-import type { ServeAdmin } from '../../../src/node/serving/admin/admin-option.ts';
+import type { ServeAdmin } from '../../../src/node/admin/admin-option.ts';
 import type { ClientIdentity, Dial } from '../../../src/transport/client-channel.ts';
 import type { Transport } from '../../../src/transport/contract.ts';
 

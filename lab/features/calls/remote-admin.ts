@@ -11,7 +11,7 @@ import {
   TransferFailed,
 } from '../../../src/common/errors.ts';
 import type { RequestedChange } from '../../../src/common/requests/membership.ts';
-import { groupOperations } from '../../../src/node/serving/admin/group-operations.ts';
+import { groupOperations } from '../../../src/node/admin/group-operations.ts';
 import type { ClusterId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import {

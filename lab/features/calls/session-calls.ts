@@ -1,5 +1,5 @@
 import { CommandRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
-import type { ClientSession } from '../../../src/node/requests/sessions/client-session.ts';
+import type { ClientSession } from '../../../src/node/sessions/client-session.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';

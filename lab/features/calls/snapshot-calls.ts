@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { BackupFailed, Closed } from '../../../src/common/errors.ts';
-import { readSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
+import { readSnapshotHead } from '../../../src/node/snapshots/snapshot-head.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import {
   BACKUP_PREFIX_BYTES,

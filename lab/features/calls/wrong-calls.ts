@@ -2,7 +2,7 @@ import { connect } from '../../../src/client/index.ts';
 import { Closed, InvalidOptions } from '../../../src/common/errors.ts';
 import { RaftHost } from '../../../src/host/raft-host.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
-import { snapshotPolicy } from '../../../src/node/state/snapshots/snapshot-policy.ts';
+import { snapshotPolicy } from '../../../src/node/snapshots/snapshot-policy.ts';
 import { memoryStorage } from '../../../src/storage/memory.ts';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { memoryNetwork } from '../../../src/transport/memory.ts';

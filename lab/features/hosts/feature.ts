@@ -29,7 +29,7 @@ export const hostsFeature: Feature = {
     'src/node/runtime/replica.js': {
       'an overdue replica postpones its state machine': 'this.#postponed.push(effect);',
     },
-    'src/node/requests/read-queue.js': {
+    'src/node/reads/read-queue.js': {
       'a bounded read wakes a quiescent group': 'if (this.#replica.wakeIfQuiescent())',
     },
     'src/host/group-storage.js': {

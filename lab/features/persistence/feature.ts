@@ -28,7 +28,7 @@ export const persistenceFeature: Feature = {
       ],
       'a command is refused after it has written': ['refuseIfBlamed(error);', 'this.#writes.size > 0'],
     },
-    'src/node/state/persistence/persistent-state.js': {
+    'src/node/persistence/persistent-state.js': {
       'a stored state is ahead of the known commit index': [
         'this.#unconfirmed = position;',
         'position.index > (log.committed?.index ?? 0)',

@@ -19,7 +19,7 @@ export const progressFeature: Feature = {
       'a majority serves every call while a fault stays':
         'this.#run.examined.add(serviceChecker).add(majorityServes);',
     },
-    'src/node/requests/proposals/proposal-gate.js': {
+    'src/node/proposals/proposal-gate.js': {
       'a leader that is behind holds commands back': 'if (admitted < count)',
       'a member holds one of its own commands': 'this.#parts.queue.held.add(proposal);',
     },

@@ -19,10 +19,10 @@ export const slicesFeature: Feature = {
       : file,
   isUsed: ({ cluster }) => 'slices' in cluster,
   situations: {
-    'src/node/state/applier.js': {
+    'src/node/apply/applier.js': {
       'applying yields between entries': '#applyInNextSlice(entries, position) {',
     },
-    'src/node/requests/read-queue.js': {
+    'src/node/reads/read-queue.js': {
       'due reads are answered in several slices': 'if (answered > 0 && this.#slices.isOver())',
     },
   },

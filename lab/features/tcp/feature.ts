@@ -39,8 +39,8 @@ export const tcpFeature: Feature = {
         'wasReady && this.queuedBytes > 0',
       ],
     },
-    'src/node/requests/read-queue.js': {
-      'reads are held for a congested client': 'this.#held.push(read);',
+    'src/node/reads/read-queue.js': {
+      'reads are held for a congested client': 'this.#postponed.push(read);',
     },
   },
   properties: (scenario) => ({

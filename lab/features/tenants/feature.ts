@@ -36,7 +36,7 @@ export const tenantsFeature: Feature = {
       'a group waits for a migration slot': 'this.#waiting = { ended, end };',
       'a stalled migration loses its slot': ['this.#isStalled = isStalled;', 'isStalled'],
     },
-    'src/node/peers/memory/memory-guard.js': {
+    'src/node/memory/memory-guard.js': {
       'the groups of a thread fill its heap together': [
         'this.#isOwnShortage = isOwnShortage;',
         'isOwnShortage',

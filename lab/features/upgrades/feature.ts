@@ -25,7 +25,7 @@ export const upgradesFeature: Feature = {
     'lab/features/upgrades/rollout.js': {
       'a version is deployed': 'deploy(machine, version) {',
     },
-    'src/node/peers/versions/version-agreement.js': {
+    'src/node/versions/version-agreement.js': {
       'a trial of a migration fails': [
         '#onTried(poll, outcome, waitMs, stamp) {',
         'outcome.failure !== null',
@@ -35,7 +35,7 @@ export const upgradesFeature: Feature = {
         'this.#trial !== null',
       ],
     },
-    'src/node/state/applied-versions.js': {
+    'src/node/versions/applied-versions.js': {
       'one activation migrates through two versions': [
         'step = { from, to: from + 1',
         'from > before.stateMachine',
@@ -63,11 +63,11 @@ export const hookFeatures: readonly Feature[] = [
       'lab/features/upgrades/divergence.js': {
         'a check or a repair is requested': 'async #call(machine, make) {',
       },
-      'src/node/peers/consistency/state-repair.js': {
+      'src/node/consistency/state-repair.js': {
         'a replica is repaired from a peer': 'return { from: source.id',
         'the leader itself is repaired': "if (core.state.role === 'leader')",
       },
-      'src/node/requests/read-queue.js': {
+      'src/node/reads/read-queue.js': {
         'an isolated replica refuses a read': ['return this.#isolation === null', 'this.#isolation !== null'],
       },
     },
@@ -77,7 +77,7 @@ export const hookFeatures: readonly Feature[] = [
     generate: withTimers,
     isUsed: ({ cluster }) => 'refused-timers' in Object(cluster.hooks),
     situations: {
-      'src/node/state/time/timed-state.js': {
+      'src/node/time/timed-state.js': {
         'a timer fires': 'this.counts.fired += 1;',
         'a timer fires after a refused one in the same entry': [
           'this.counts.fired += 1;',
@@ -92,7 +92,7 @@ export const hookFeatures: readonly Feature[] = [
     generate: withStamps,
     isUsed: ({ cluster }) => 'stamps' in Object(cluster.hooks),
     situations: {
-      'src/node/state/time/stamp-table.js': {
+      'src/node/time/stamp-table.js': {
         'a stamp is recorded': 'set(stamp) {',
         'a stamp is restored from a snapshot': 'this.#latest = parseStamp(bytes);',
       },

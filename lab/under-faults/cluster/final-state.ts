@@ -1,5 +1,5 @@
 import { hooks } from '../../../src/node/base/state-machine.ts';
-import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
+import { takesQueryContext } from '../../../src/node/reads/query-context.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';

@@ -9,7 +9,7 @@ import {
   type StateMachine,
   type StateMachineHooks,
 } from '../../../src/node/base/state-machine.ts';
-import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
+import { takesQueryContext } from '../../../src/node/reads/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { Index, Position } from '../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';

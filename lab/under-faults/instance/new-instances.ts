@@ -1,4 +1,4 @@
-import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
+import { takesQueryContext } from '../../../src/node/reads/query-context.ts';
 import { BLANK, Instance } from './instance.ts';
 import type { Subject } from './subject.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';

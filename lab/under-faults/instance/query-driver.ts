@@ -1,6 +1,6 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { copyData } from '../../../src/definition/data.ts';
-import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
+import { takesQueryContext } from '../../../src/node/reads/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
 import { limitedYields } from '../../sandbox/state-machine/held-timers.ts';

@@ -1,4 +1,4 @@
-import { deriveStamp, StampTable } from '../../../src/node/state/time/stamp-table.ts';
+import { deriveStamp, StampTable } from '../../../src/node/time/stamp-table.ts';
 import { runAtOnce } from '../../../src/platform/steps.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';
 

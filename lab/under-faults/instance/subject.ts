@@ -4,7 +4,7 @@ import { InvalidOptions } from '../../../src/common/errors.ts';
 import type { Envelope } from '../../../src/definition/envelope.ts';
 import { hooks } from '../../../src/node/base/state-machine.ts';
 import { pluginOf } from '../../../src/node/runtime/plugin.ts';
-import { validateVersioning } from '../../../src/node/state/support.ts';
+import { validateVersioning } from '../../../src/node/versions/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import { type Environment, withEnvironment } from '../../sandbox/environment.ts';

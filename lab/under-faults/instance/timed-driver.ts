@@ -1,5 +1,6 @@
 import { StateMachineFailed } from '../../../src/common/errors.ts';
 import { definedHooksOf } from '../../../src/definition/internals.ts';
+import type { Row } from '../../../src/node/base/library-table.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -7,8 +8,7 @@ import {
   type TimedMeta,
 } from '../../../src/node/base/state-machine.ts';
 import type { TimedHooks, TimerRefused } from '../../../src/node/base/timed-hooks.ts';
-import type { Row } from '../../../src/node/state/tables/library-table.ts';
-import { TimedState } from '../../../src/node/state/time/timed-state.ts';
+import { TimedState } from '../../../src/node/time/timed-state.ts';
 import { runAtOnce } from '../../../src/platform/steps.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-format.ts';

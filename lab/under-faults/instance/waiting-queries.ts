@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
+import { takesQueryContext } from '../../../src/node/reads/query-context.ts';
 import { namedImports } from '../../support/named-imports.ts';
 import { FaultFound } from '../fault.ts';
 import { Instance } from './instance.ts';

@@ -1,6 +1,6 @@
 import { decodeRow } from '../../../src/definition/tables/row-reader.ts';
 import { PREFIX_END } from '../../../src/definition/tables/sort-key.ts';
-import type { TimerTable } from '../../../src/node/state/time/timer-table.ts';
+import type { TimerTable } from '../../../src/node/time/timer-table.ts';
 import { TIME_STEP_MS } from '../../../src/storage/time-record.ts';
 import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machine.ts';
 

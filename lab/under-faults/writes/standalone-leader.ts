@@ -2,7 +2,7 @@ import type { MachineInternals } from '../../../src/definition/machine.ts';
 import type { Draft, Evaluated, EvaluationHooks } from '../../../src/definition/writes/evaluation.ts';
 import { hooks, type Migration } from '../../../src/node/base/state-machine.ts';
 import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
-import { deriveStamp } from '../../../src/node/state/time/stamp-table.ts';
+import { deriveStamp } from '../../../src/node/time/stamp-table.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import { type ContentPart, parseContentRecord } from '../../../src/storage/library-format.ts';
 import { type CapturedTimer, type Environment, withEnvironment } from '../../sandbox/environment.ts';

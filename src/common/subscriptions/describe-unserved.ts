@@ -1,4 +1,4 @@
-/** Explains the timeout of a subscription or watch whose replica is stuck (node/state/standstill.ts). */
+/** Explains the timeout of a subscription or watch whose replica is stuck (node/apply/standstill.ts). */
 export function describeStuck(replica: string): string {
   return `${replica} knows a leader, but is neither current nor catching up: check its disk, its state machine and its link to the leader`;
 }

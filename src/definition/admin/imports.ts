@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
 import type { OperatorCall } from '../../node/base/operator.ts';
-import type { Shortage } from '../../node/peers/memory/memory-guard.ts';
+import type { Shortage } from '../../node/memory/memory-guard.ts';
 import { copyData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Undo } from '../tables/indexes.ts';

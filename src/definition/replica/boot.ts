@@ -1,5 +1,5 @@
 import { withCommand } from '../../common/sessions/session-record.ts';
-import type { Appender } from '../../node/requests/proposals/leader-stage.ts';
+import type { Appender } from '../../node/base/leader-stage.ts';
 import type { PluginBoot, PluginNode, RunningPlugin } from '../../node/runtime/plugin.ts';
 import type { DefinedHooks } from '../internals.ts';
 import type { EvaluationHooks } from '../writes/evaluation.ts';

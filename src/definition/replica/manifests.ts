@@ -1,7 +1,7 @@
 import type { Support, VersionRange } from '../../common/status/node-status.ts';
 import type { LoggedMigrations, ManifestHooks, MigrationPermit } from '../../node/base/manifests.ts';
-import type { Features } from '../../node/peers/negotiation/feature-report.ts';
-import { supportIn } from '../../node/peers/versions/reported-support.ts';
+import type { Features } from '../../node/negotiation/feature-report.ts';
+import { supportIn } from '../../node/versions/reported-support.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { ActiveVersions } from '../../storage/library-format.ts';

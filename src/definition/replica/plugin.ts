@@ -11,8 +11,8 @@ import {
   pluginHook,
   type RunningPlugin,
 } from '../../node/runtime/plugin.ts';
-import type { SnapshotGuard } from '../../node/state/snapshots/snapshot-taker.ts';
-import type { TimerHooks } from '../../node/state/time/timed-state.ts';
+import type { SnapshotGuard } from '../../node/snapshots/snapshot-taker.ts';
+import type { TimerHooks } from '../../node/time/timed-state.ts';
 import type { Heap } from '../../platform/heap.ts';
 import { RELEASE } from '../../platform/release.ts';
 import { sleep } from '../../platform/timer.ts';

@@ -6,7 +6,7 @@
 //     2, encrypted   `Siv` of the sort key's big-endian length in 4 bytes, the key, and zeros up to a power of two from 64 on
 //
 // Users keep cursors in links and rows, so later releases must read both.
-import type { Releases } from '../../node/peers/negotiation/release-check.ts';
+import type { Releases } from '../../node/negotiation/release-check.ts';
 import { Siv } from '../../platform/bytes/siv.ts';
 import { invalidValue } from '../refusals.ts';
 import { finish, hashKey } from './hash.ts';

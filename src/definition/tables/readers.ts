@@ -1,6 +1,6 @@
 // Records which watched queries have read which keys, so that a write finds them without visiting the others.
 
-import { type RangeEntry, RangeIndex } from '../../node/serving/subscriptions/range-index.ts';
+import { type RangeEntry, RangeIndex } from '../../node/events/range-index.ts';
 import type { TrackedReads } from '../internals.ts';
 
 /** A query that reads more keys and ranges of one tree is given a single range that covers them all. */

@@ -4,13 +4,13 @@
 import type { CommandRefused } from '../../common/errors.ts';
 import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { FailingTimers } from '../../common/status/node-status.ts';
+import type { SplitEntry } from '../../node/apply/applier.ts';
 import type { LoggedMigrations } from '../../node/base/manifests.ts';
 import type { OperatorCall } from '../../node/base/operator.ts';
 import type { Timers } from '../../node/base/timed-hooks.ts';
-import type { Shortage } from '../../node/peers/memory/memory-guard.ts';
-import type { Releases } from '../../node/peers/negotiation/release-check.ts';
-import type { SplitEntry } from '../../node/state/applier.ts';
-import type { LeaderTimers } from '../../node/state/time/timed-state.ts';
+import type { Shortage } from '../../node/memory/memory-guard.ts';
+import type { Releases } from '../../node/negotiation/release-check.ts';
+import type { LeaderTimers } from '../../node/time/timed-state.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { Stamp } from '../../storage/library-format.ts';
 

@@ -1,5 +1,5 @@
 import { CommandFailed } from '../../common/errors.ts';
-import type { Shortage } from '../../node/peers/memory/memory-guard.ts';
+import type { Shortage } from '../../node/memory/memory-guard.ts';
 import type { Handlers } from '../handlers.ts';
 import type { DatedTimers } from './dated-timers.ts';
 import type { DraftMeta } from './draft-meta.ts';

@@ -1,6 +1,6 @@
 // Reads an entry (entry.ts) without decoding its result, which a replica only stores in a session and sends to the caller.
 import { unpackValue } from '../../common/codec/value-unpacker.ts';
-import type { SplitEntry } from '../../node/state/applier.ts';
+import type { SplitEntry } from '../../node/apply/applier.ts';
 import type { Outcome } from '../envelope.ts';
 import { type Change, ENTRY_FORMAT, type WritesEntry } from './entry.ts';
 

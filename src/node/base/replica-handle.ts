@@ -42,5 +42,9 @@ export interface WaitingBoot {
   readonly releases?: { refusalOf(id: NodeId): string | null };
   readonly boots?: { readonly rollbacks: { readonly report: string | null } };
   readonly gate?: { readonly isClosed: boolean };
-  readonly agreement?: { readonly whyProposalsArePaused: string | null; readonly isTrying?: boolean; readonly notices?: { readonly isObeying: boolean } };
+  readonly agreement?: {
+    readonly whyProposalsArePaused: string | null;
+    readonly isTrying?: boolean;
+    readonly notices?: { readonly isObeying: boolean };
+  };
 }

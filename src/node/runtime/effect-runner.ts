@@ -9,15 +9,15 @@ import type { RaftState } from '../../raft/state.ts';
 import type { WriteRequest } from '../../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../../storage/errors.ts';
 import { groupSpaceOf } from '../../storage/local-files.ts';
+import type { Applier } from '../apply/applier.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { type BootService, Change } from '../base/service.ts';
-import type { Consistency } from '../peers/consistency/consistency.ts';
-import type { Applier } from '../state/applier.ts';
-import type { ApplyPace } from '../state/apply-pace.ts';
-import { SnapshotContent } from '../state/snapshots/snapshot-content.ts';
-import { SnapshotReceiver } from '../state/snapshots/snapshot-receiver.ts';
-import type { SnapshotTaker } from '../state/snapshots/snapshot-taker.ts';
-import { type StallLimits, StallWatch } from '../storage/stall-watch.ts';
+import type { Consistency } from '../consistency/consistency.ts';
+import { type StallLimits, StallWatch } from '../disk/stall-watch.ts';
+import type { ApplyPace } from '../proposals/apply-pace.ts';
+import { SnapshotContent } from '../snapshots/snapshot-content.ts';
+import { SnapshotReceiver } from '../snapshots/snapshot-receiver.ts';
+import type { SnapshotTaker } from '../snapshots/snapshot-taker.ts';
 import type { CommandProcess, NodePlugin } from './plugin.ts';
 
 export interface EffectRunnerParts {

@@ -23,10 +23,10 @@ import type {
 } from '../../storage/contract.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import { openRegistry, REGISTRY } from '../../storage/log-records.ts';
+import type { Applier } from '../apply/applier.ts';
 import type { Boot } from '../base/boot.ts';
-import type { Applier } from '../state/applier.ts';
-import { SnapshotContent } from '../state/snapshots/snapshot-content.ts';
-import { namesOthers, openStorage, type RejoinSettings } from '../storage/lost-storage.ts';
+import { namesOthers, openStorage, type RejoinSettings } from '../repair/lost-storage.ts';
+import { SnapshotContent } from '../snapshots/snapshot-content.ts';
 
 export interface BootSettings extends RejoinSettings {
   readonly group: GroupId;

@@ -7,9 +7,9 @@ import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
 import { describeCaller } from '../base/admin-events.ts';
 import type { RaftNodeEvents } from '../base/events.ts';
-import { describeWaiting, needsAttention } from '../cluster/describe-waiting.ts';
-import { describeRebuild } from '../state/persistence/stored-state.ts';
-import { describeBlocking } from '../state/snapshots/blocking-watch.ts';
+import { describeWaiting, needsAttention } from '../membership/describe-waiting.ts';
+import { describeRebuild } from '../persistence/stored-state.ts';
+import { describeBlocking } from '../snapshots/blocking-watch.ts';
 import { adminLog } from './admin-log.ts';
 
 /**

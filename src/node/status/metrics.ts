@@ -9,7 +9,7 @@ import { isInContact } from '../../raft/replication/presence.ts';
 import type { Progress } from '../../raft/replication/progress.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
 import type { RequestTally } from '../base/instruments.ts';
-import type { AnyNodeParts } from '../serving/served-parts.ts';
+import type { AnyNodeParts } from '../runtime/served-parts.ts';
 
 /** Counts of a node's events since it was opened. They survive a reopening of the storage. */
 export interface EventCounters {

@@ -2,7 +2,7 @@ import { Closed, ReadFailed } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
 import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
 import { Timer } from '../../platform/timer.ts';
-import type { AnyNodeParts } from '../serving/served-parts.ts';
+import type { AnyNodeParts } from '../runtime/served-parts.ts';
 import { statusOf } from './status.ts';
 
 /** How often readiness is polled. A node can be unready for many reasons, and no event covers them all. */

@@ -7,10 +7,10 @@ import { isFreshnessSuspended } from '../../raft/quiescence.ts';
 import { currentWithinMs, isKeepingUp } from '../../raft/reads/keeping-up.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { latestConfiguration, leaderOf } from '../base/leader.ts';
-import { noQuorum, quorumOf } from '../requests/quorum-status.ts';
-import { whyNoLeader } from '../requests/why-no-leader.ts';
+import { noQuorum, quorumOf } from '../base/quorum-status.ts';
+import { whyNoLeader } from '../base/why-no-leader.ts';
 import type { Replica } from '../runtime/replica.ts';
-import type { AnyNodeParts } from '../serving/served-parts.ts';
+import type { AnyNodeParts } from '../runtime/served-parts.ts';
 
 export function statusOf({
   replica,

@@ -3,8 +3,8 @@ import { codeOf, isInstance, messageOf } from '../../platform/thrown-value.ts';
 import { emitWarning } from '../../platform/warning.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
-import { describeRebuild } from '../state/persistence/stored-state.ts';
-import { describeBlocking } from '../state/snapshots/blocking-watch.ts';
+import { describeRebuild } from '../persistence/stored-state.ts';
+import { describeBlocking } from '../snapshots/blocking-watch.ts';
 
 /** An event together with its name. */
 export type NamedEvent = {

@@ -42,7 +42,7 @@ export function handleJoinRequest(
 
 /**
  * Returns the member that has replaced a retired server, which may then test whether it runs at that address itself
- * (node/cluster/retirement.ts). The configuration is committed, or the answer would not be `retired`.
+ * (node/membership/retirement.ts). The configuration is committed, or the answer would not be `retired`.
  */
 function silentSuccessorOf(state: RaftState, { id }: ReplicaId): JoinAnswer['leader'] {
   const successors = membersWithId(currentConfiguration(state), id);
@@ -150,7 +150,7 @@ function replace(context: Context, by: Member): JoinOutcome {
  *
  * A later leader may exist nevertheless (election/failover.ts), and that does no harm. A replacement needs a quorum
  * to commit, and a retirement is never undone. `waiting-for-operator` stops a replica that was a member, but one
- * that was added within that time ignores it (node/cluster/joining.ts).
+ * that was added within that time ignores it (node/membership/joining.ts).
  */
 function isLeadershipConfirmed(state: RaftState): boolean {
   const { quorumConfirmedAt, now, options } = state;

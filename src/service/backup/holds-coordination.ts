@@ -1,7 +1,7 @@
 import { ChunkReader } from '../../common/chunk-reader.ts';
 import { State } from '../../coordination/machine/state.ts';
 import { LOCK_STREAM } from '../../coordination/protocol.ts';
-import { readSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
+import { readSnapshotHead } from '../../node/snapshots/snapshot-head.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import {
   configurationOf,

@@ -1,7 +1,7 @@
 import { Retired, StateDamaged, StateMachineFailed } from '../../common/errors.ts';
 import type { NodeStatus } from '../../common/status/node-status.ts';
 import type { HostControl } from '../../host/host-owner.ts';
-import { isFailedCommit } from '../../node/state/persistence/persistent-state.ts';
+import { isFailedCommit } from '../../node/persistence/persistent-state.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import { Timer } from '../../platform/timer.ts';

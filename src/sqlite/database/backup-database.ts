@@ -1,6 +1,6 @@
 // Reads the database in a backup. It blocks the thread, so run it in a tool.
 import { ChunkReader } from '../../common/chunk-reader.ts';
-import { readSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
+import { readSnapshotHead } from '../../node/snapshots/snapshot-head.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { StorageRefused } from '../../storage/errors.ts';

@@ -1,7 +1,7 @@
 // Converts between plain SQLite files and Kontiki's snapshots. Both directions block the thread, so run them in a tool.
 
 import { basename, dirname } from 'node:path';
-import { withSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
+import { withSnapshotHead } from '../../node/snapshots/snapshot-head.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { copyUnchanged } from '../../platform/files/node-file-probes.ts';

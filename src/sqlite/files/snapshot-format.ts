@@ -1,7 +1,7 @@
 // A snapshot is a header, the database file, and the committed part of the write-ahead log (WAL). SQLite recovers
 // these two files as it does after a crash. The header has a tag of 8 bytes and the two lengths, 8 bytes each.
 // The WAL holds earlier versions of pages, with deleted rows, so it is now merged into the database and left empty.
-import { unsupportedFormat } from '../../node/state/persistence/unsupported-format.ts';
+import { unsupportedFormat } from '../../node/persistence/unsupported-format.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { DiskFile } from '../../platform/disk.ts';
 

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { quarantineFiles } from '../../node/state/persistence/quarantine.ts';
+import { quarantineFiles } from '../../node/persistence/quarantine.ts';
 import { type DirectoryLock, type Disk, type DiskFile, nullWhenMissing } from '../../platform/disk.ts';
 import { isOutOfSpaceError } from '../../platform/files/free-space.ts';
 import { createMarkerFile, fileNamesIn, fileSizeOf } from '../../platform/files/node-file-probes.ts';

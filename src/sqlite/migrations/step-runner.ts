@@ -1,6 +1,6 @@
 import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
 import type { Stamp } from '../../node/base/state-machine.ts';
-import { deriveStamp } from '../../node/state/time/stamp-table.ts';
+import { deriveStamp } from '../../node/time/stamp-table.ts';
 import { type SqlConnection, synchronous } from '../base/connection.ts';
 import type { OpenState } from '../state/open-state.ts';
 import { type RefusedWrite, refusedWrites } from './refused-writes.ts';

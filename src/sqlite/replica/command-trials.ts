@@ -1,10 +1,10 @@
 import { encodeSessionRecord, parseSessionRecord } from '../../common/sessions/session-record.ts';
 import type { BootActions } from '../../node/base/boot.ts';
+import type { LeaderStage, Proposed, WaitingBatch } from '../../node/base/leader-stage.ts';
 import type { BootService } from '../../node/base/service.ts';
-import type { VersionAgreement } from '../../node/peers/versions/version-agreement.ts';
-import type { LeaderStage, Proposed, WaitingBatch } from '../../node/requests/proposals/leader-stage.ts';
-import type { StampKeeper } from '../../node/requests/proposals/stamp-keeper.ts';
-import { newStamp, type StampSource } from '../../node/state/time/stamp-table.ts';
+import type { StampKeeper } from '../../node/time/stamp-keeper.ts';
+import { newStamp, type StampSource } from '../../node/time/stamp-table.ts';
+import type { VersionAgreement } from '../../node/versions/version-agreement.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { RaftState } from '../../raft/state.ts';

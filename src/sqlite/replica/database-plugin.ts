@@ -9,7 +9,7 @@ import type {
   PluginNode,
   RunningPlugin,
 } from '../../node/runtime/plugin.ts';
-import type { SnapshotGuard } from '../../node/state/snapshots/snapshot-taker.ts';
+import type { SnapshotGuard } from '../../node/snapshots/snapshot-taker.ts';
 import { RELEASE } from '../../platform/release.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
 import { groupSpaceOf } from '../../storage/local-files.ts';

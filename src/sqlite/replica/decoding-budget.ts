@@ -1,5 +1,5 @@
 import { WEIGHT_PER_BYTE_MAX } from '../../common/codec/weight.ts';
-import { weightOfProposal } from '../../node/requests/proposals/proposal-weight.ts';
+import { weightOfProposal } from '../../node/proposals/proposal-weight.ts';
 import type { CommandProposal } from '../../raft/log/proposal.ts';
 
 const WEIGHT_MAX = 16 * 2 ** 20;

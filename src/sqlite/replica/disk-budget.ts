@@ -1,6 +1,6 @@
 import type { BootActions } from '../../node/base/boot.ts';
 import { type BootService, Change } from '../../node/base/service.ts';
-import type { Negotiation } from '../../node/peers/negotiation/negotiation.ts';
+import type { Negotiation } from '../../node/negotiation/negotiation.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { MemberId, NodeId } from '../../raft/identity.ts';

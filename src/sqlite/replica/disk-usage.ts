@@ -1,5 +1,5 @@
 // The part of the contract with a writer that concerns disk space. See `DiskBudget`.
-import type { SnapshotGuard } from '../../node/state/snapshots/snapshot-taker.ts';
+import type { SnapshotGuard } from '../../node/snapshots/snapshot-taker.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
 
 export interface SpaceHooks extends Required<Pick<SnapshotGuard, 'whileFitting'>> {

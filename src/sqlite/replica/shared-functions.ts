@@ -1,5 +1,5 @@
 import { type BootService, Change } from '../../node/base/service.ts';
-import type { Negotiation } from '../../node/peers/negotiation/negotiation.ts';
+import type { Negotiation } from '../../node/negotiation/negotiation.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Clock } from '../../platform/clock.ts';

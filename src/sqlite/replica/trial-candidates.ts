@@ -1,9 +1,9 @@
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import type { SessionCommand } from '../../common/sessions/session-record.ts';
-import type { Proposed } from '../../node/requests/proposals/leader-stage.ts';
+import type { Proposed } from '../../node/base/leader-stage.ts';
 import type { AppliedSessions } from '../../node/sessions/applied-sessions.ts';
-import type { AppliedVersions } from '../../node/state/applied-versions.ts';
-import { stampOfCall } from '../../node/state/time/stamp-table.ts';
+import { stampOfCall } from '../../node/time/stamp-table.ts';
+import type { AppliedVersions } from '../../node/versions/applied-versions.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Stamp } from '../../storage/library-format.ts';
 import { DecodingBudget } from './decoding-budget.ts';

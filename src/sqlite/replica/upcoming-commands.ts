@@ -1,8 +1,8 @@
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { parseSessionRecord, type SessionCommand } from '../../common/sessions/session-record.ts';
-import type { AppliedVersions } from '../../node/state/applied-versions.ts';
-import type { UpcomingEntries } from '../../node/state/applier.ts';
-import { stampOfCall } from '../../node/state/time/stamp-table.ts';
+import type { UpcomingEntries } from '../../node/apply/applier.ts';
+import { stampOfCall } from '../../node/time/stamp-table.ts';
+import type { AppliedVersions } from '../../node/versions/applied-versions.ts';
 import type { CommandProposal } from '../../raft/log/proposal.ts';
 import { parseStampRecord } from '../../storage/library-format.ts';
 import { DecodingBudget } from './decoding-budget.ts';

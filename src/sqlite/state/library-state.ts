@@ -1,6 +1,6 @@
 import { StateDamaged } from '../../common/errors.ts';
 import type { StateCommit, StatePosition, StoredState } from '../../node/base/persistence.ts';
-import { unsupportedFormat } from '../../node/state/persistence/unsupported-format.ts';
+import { unsupportedFormat } from '../../node/persistence/unsupported-format.ts';
 import { crc32 } from '../../platform/bytes/checksum.ts';
 import { type DriverConnection, type DriverStatement, prepare } from '../base/driver.ts';
 import { EMPTY_BLOB } from '../rules/sql-runner.ts';

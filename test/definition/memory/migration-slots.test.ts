@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { MigrationSlot } from '../../../src/definition/replica/memory/migration-slot.ts';
 import { slotQueueOf } from '../../../src/definition/replica/memory/slot-queue.ts';
-import { ThreadMemory } from '../../../src/node/peers/memory/thread-memory.ts';
+import { ThreadMemory } from '../../../src/node/memory/thread-memory.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 const MIB = 2 ** 20;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ThreadMemory } from '../../../src/node/peers/memory/thread-memory.ts';
+import { ThreadMemory } from '../../../src/node/memory/thread-memory.ts';
 
 const MIB = 2 ** 20;
 

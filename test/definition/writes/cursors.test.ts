@@ -1,6 +1,6 @@
 import { table } from 'kontiki';
 import { expect, it } from 'vitest';
-import { TimerTable } from '../../../src/node/state/time/timer-table.ts';
+import { TimerTable } from '../../../src/node/time/timer-table.ts';
 import { goldenFile } from '../../golden-file.ts';
 import { deploy, withCluster } from '../cluster.ts';
 import { LoneReplica, refusalOf } from '../lone-replica.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { TimerTable } from '../../../src/node/state/time/timer-table.ts';
+import { TimerTable } from '../../../src/node/time/timer-table.ts';
 import { parseContentRecord } from '../../../src/storage/library-format.ts';
 import { goldenFile } from '../../golden-file.ts';
 import { LoneReplica } from '../lone-replica.ts';

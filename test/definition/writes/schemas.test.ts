@@ -2,7 +2,7 @@ import { cell, defineStateMachine } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
+import { Negotiation } from '../../../src/node/negotiation/negotiation.ts';
 import { deploy, withCluster } from '../cluster.ts';
 
 const bank = (Amount, options = {}) =>

@@ -24,7 +24,7 @@ const apis: readonly Api[] = [
   },
   { declared: ['RaftOptions', 'raft/options.ts'], passed: ({ cluster }) => nodeSettings(cluster).raft ?? {} },
   {
-    declared: ['SnapshotPolicyOptions', 'node/state/snapshots/snapshot-policy.ts'],
+    declared: ['SnapshotPolicyOptions', 'node/snapshots/snapshot-policy.ts'],
     passed: ({ cluster }) => snapshotSettings(cluster),
   },
   {

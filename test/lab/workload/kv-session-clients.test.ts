@@ -6,7 +6,7 @@ import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
 import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import { NotLeader, OutcomeUnknown, SessionExpired } from '../../../src/common/errors.ts';
-import type { SessionToken } from '../../../src/node/requests/sessions/session-token.ts';
+import type { SessionToken } from '../../../src/node/sessions/session-token.ts';
 import { spec } from './one-register.ts';
 
 type Answer = { readonly afterMs: number; readonly error?: Error } | 'no-response';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { AddressBook } from '../../../src/node/cluster/address-book.ts';
+import { AddressBook } from '../../../src/node/membership/address-book.ts';
 import {
   type Configuration,
   emptyConfiguration,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RaftHost } from '../../../src/index.ts';
-import { noticeIn } from '../../../src/node/cluster/notices.ts';
+import { noticeIn } from '../../../src/node/membership/notices.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { type Node, type Options, Total } from '../nodes.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ExistingClusterDetector } from '../../../src/node/cluster/existing-cluster-detector.ts';
+import { ExistingClusterDetector } from '../../../src/node/membership/existing-cluster-detector.ts';
 import type { Envelope, Message } from '../../../src/raft/message.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import type { TransportIdentity } from '../../../src/transport/contract.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Joining } from '../../../src/node/cluster/joining.ts';
+import { Joining } from '../../../src/node/membership/joining.ts';
 import { type Configuration, emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { JoinAnswer, JoinOutcome } from '../../../src/raft/message.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';

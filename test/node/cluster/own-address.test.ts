@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import { OwnAddress } from '../../../src/node/cluster/own-address.ts';
+import { OwnAddress } from '../../../src/node/membership/own-address.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { FoundBy, Transport } from '../../../src/transport/contract.ts';

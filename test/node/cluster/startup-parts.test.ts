@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { AddressAnnouncer } from '../../../src/node/cluster/address-announcer.ts';
-import { BootstrapCoordinator } from '../../../src/node/cluster/bootstrap-coordinator.ts';
-import { Bootstrapping } from '../../../src/node/cluster/bootstrapping.ts';
-import { Joining } from '../../../src/node/cluster/joining.ts';
-import { NoticeSender } from '../../../src/node/cluster/notices.ts';
-import type { OwnAddress } from '../../../src/node/cluster/own-address.ts';
+import { AddressAnnouncer } from '../../../src/node/membership/address-announcer.ts';
+import { BootstrapCoordinator } from '../../../src/node/membership/bootstrap-coordinator.ts';
+import { Bootstrapping } from '../../../src/node/membership/bootstrapping.ts';
+import { Joining } from '../../../src/node/membership/joining.ts';
+import { NoticeSender } from '../../../src/node/membership/notices.ts';
+import type { OwnAddress } from '../../../src/node/membership/own-address.ts';
 import type { Envelope, Message } from '../../../src/raft/message.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import { group, replica } from '../../raft/sample-log.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Comparison } from '../../../src/node/peers/consistency/comparison.ts';
-import { type Dispute, Disputes, sideOf } from '../../../src/node/peers/consistency/disputes.ts';
-import { Evidence, SUMMARY_REFUSALS } from '../../../src/node/peers/consistency/evidence.ts';
-import { encodeMessage, parseMessage } from '../../../src/node/peers/consistency/messages.ts';
+import { Comparison } from '../../../src/node/consistency/comparison.ts';
+import { type Dispute, Disputes, sideOf } from '../../../src/node/consistency/disputes.ts';
+import { Evidence, SUMMARY_REFUSALS } from '../../../src/node/consistency/evidence.ts';
+import { encodeMessage, parseMessage } from '../../../src/node/consistency/messages.ts';
 import { type Configuration, emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 
 const run = { run: 1, kind: 'digest', restoredAt: 0 } as const;

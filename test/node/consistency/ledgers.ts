@@ -1,10 +1,6 @@
 import { CommandRefused, type ConsistencyStatus, hooks, type StateMachineHooks } from '../../../src/index.ts';
-import {
-  type ConsistencyMessage,
-  parseMessage,
-  TOPIC,
-} from '../../../src/node/peers/consistency/messages.ts';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { type ConsistencyMessage, parseMessage, TOPIC } from '../../../src/node/consistency/messages.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { type Node, type Options, Total } from '../nodes.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { StateMachineFailed } from '../../../src/common/errors.ts';
+import { Applier } from '../../../src/node/apply/applier.ts';
+import { PendingRequests } from '../../../src/node/base/pending-requests.ts';
 import { AppliedSessions } from '../../../src/node/sessions/applied-sessions.ts';
-import { Applier } from '../../../src/node/state/applier.ts';
-import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
-import { SnapshotContent } from '../../../src/node/state/snapshots/snapshot-content.ts';
+import { SnapshotContent } from '../../../src/node/snapshots/snapshot-content.ts';
 import { sha256 } from '../../../src/platform/bytes/digest.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ApplyPace } from '../../../src/node/state/apply-pace.ts';
-import { CommitCost } from '../../../src/node/state/commit-cost.ts';
+import { ApplyPace } from '../../../src/node/proposals/apply-pace.ts';
+import { CommitCost } from '../../../src/node/proposals/commit-cost.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 /** Begins a backlog of so many entries. The pace is sampled every 100 ms. */

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { BacklogHandicap } from '../../../src/node/peers/fitness/backlog-handicap.ts';
+import { BacklogHandicap } from '../../../src/node/leadership/backlog-handicap.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 /** A member with an election timeout of 1 s, whose state machine is two of those behind. */

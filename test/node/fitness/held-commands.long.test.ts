@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hooks } from '../../../src/index.ts';
-import { CommitCost } from '../../../src/node/state/commit-cost.ts';
+import { CommitCost } from '../../../src/node/proposals/commit-cost.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { countOf, equals, SlowCluster } from './slow-cluster.ts';
 

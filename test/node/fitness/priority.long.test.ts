@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { encodeReport, parseReport } from '../../../src/node/peers/fitness/fitness-messages.ts';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { encodeReport, parseReport } from '../../../src/node/leadership/fitness-messages.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import type { Storage } from '../../../src/storage/index.ts';
 import { wrapInstance } from '../wrap-instance.ts';

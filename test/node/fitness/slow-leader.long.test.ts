@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
 import { countOf, equals, SlowCluster } from './slow-cluster.ts';
 
 const backlogOf = ({ leader }: SlowCluster) => leader.status().lastIndex - leader.status().appliedIndex;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CommandRefused } from '../../../src/index.ts';
-import { ForwardedProposals } from '../../../src/node/requests/forwarding/forwarded-proposals.ts';
+import { ForwardedProposals } from '../../../src/node/proposals/forwarding/forwarded-proposals.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { replica } from '../../raft/sample-log.ts';
 import { Single } from '../../raft/single.ts';

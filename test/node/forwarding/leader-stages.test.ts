@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { ForwardedProposals } from '../../../src/node/requests/forwarding/forwarded-proposals.ts';
-import { LeaderStages } from '../../../src/node/requests/proposals/leader-stages.ts';
+import { ForwardedProposals } from '../../../src/node/proposals/forwarding/forwarded-proposals.ts';
+import { LeaderStages } from '../../../src/node/proposals/leader-stages.ts';
 import { cachedEntry } from '../../../src/raft/log/log.ts';
 import { replica } from '../../raft/sample-log.ts';
 import { Single } from '../../raft/single.ts';

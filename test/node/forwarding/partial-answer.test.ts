@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import {
   encodePartialAnswer,
   parsePartialAnswer,
-} from '../../../src/node/requests/forwarding/partial-answer.ts';
+} from '../../../src/node/proposals/forwarding/partial-answer.ts';
 
 const answer = {
   kind: 'ProposeAnswer',

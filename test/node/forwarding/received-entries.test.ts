@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ReceivedEntries } from '../../../src/node/requests/proposals/received-entries.ts';
+import { ReceivedEntries } from '../../../src/node/proposals/received-entries.ts';
 
 it.each([
   // The size of two commands together, the size of their buffer, and whether they are copied.

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { Retired, StateMachineFailed } from '../../../src/common/errors.ts';
+import { Applier } from '../../../src/node/apply/applier.ts';
+import { PendingRequests } from '../../../src/node/base/pending-requests.ts';
 import { type BootSettings, openBoot } from '../../../src/node/runtime/open-boot.ts';
 import { AppliedSessions } from '../../../src/node/sessions/applied-sessions.ts';
-import { Applier } from '../../../src/node/state/applier.ts';
-import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
-import { SnapshotContent } from '../../../src/node/state/snapshots/snapshot-content.ts';
+import { SnapshotContent } from '../../../src/node/snapshots/snapshot-content.ts';
 import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { nodeRandom } from '../../../src/platform/system/node-random.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';

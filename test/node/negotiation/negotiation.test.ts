@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { extensionIn, wrapExtension } from '../../../src/node/peers/negotiation/extension-message.ts';
-import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
+import { extensionIn, wrapExtension } from '../../../src/node/negotiation/extension-message.ts';
+import { Negotiation } from '../../../src/node/negotiation/negotiation.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';

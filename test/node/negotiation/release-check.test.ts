@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
-import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
+import { Negotiation } from '../../../src/node/negotiation/negotiation.ts';
 import { PREVIOUS_RELEASE, RELEASE } from '../../../src/platform/release.ts';
 import { releaseNames } from '../../../tools/releases.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { describeRollback } from '../../../cli/operate/cluster/diagnosis/lost-quorum.ts';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { quorumOf } from '../../../src/node/requests/quorum-status.ts';
+import { quorumOf } from '../../../src/node/base/quorum-status.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { memberOf, votersOf } from '../../raft/sample-log.ts';
 import { Single } from '../../raft/single.ts';

@@ -4,17 +4,17 @@ import { refusalOf, resultOf } from '../../../src/common/apply-outcome.ts';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { encodeSessionRecord, type SessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { CommandRefused, msgpackCodec, StateDamaged } from '../../../src/index.ts';
+import type { LibraryTable, Row, RowListener } from '../../../src/node/base/library-table.ts';
+import { RecordChanges } from '../../../src/node/persistence/record-changes.ts';
+import { headOf, recordsOf, rowRecord } from '../../../src/node/persistence/records.ts';
 import { AppliedSessions } from '../../../src/node/sessions/applied-sessions.ts';
-import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';
-import { RecordChanges } from '../../../src/node/state/persistence/record-changes.ts';
-import { headOf, recordsOf, rowRecord } from '../../../src/node/state/persistence/records.ts';
-import { LibraryState } from '../../../src/node/state/tables/library-state.ts';
-import type { LibraryTable, Row, RowListener } from '../../../src/node/state/tables/library-table.ts';
+import { LibraryState } from '../../../src/node/snapshots/library-state.ts';
 import {
   readSnapshotHead,
   type SnapshotHead,
   withSnapshotHead,
-} from '../../../src/node/state/tables/snapshot-head.ts';
+} from '../../../src/node/snapshots/snapshot-head.ts';
+import { AppliedVersions } from '../../../src/node/versions/applied-versions.ts';
 import { runAtOnce } from '../../../src/platform/steps.ts';
 import golden from '../../fixtures/persistence/golden.json' with { type: 'json' };
 import { bytesOf } from '../../support/chunks.ts';

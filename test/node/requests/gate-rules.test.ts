@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { demandOf, roomInLog } from '../../../src/node/requests/proposals/gate-rules.ts';
+import { demandOf, roomInLog } from '../../../src/node/proposals/gate-rules.ts';
 
 const cluster = {
   msPerEntry: 10,

@@ -1,7 +1,7 @@
 import type { ProposeOptions } from '../../../src/common/requests/request.ts';
 import { Instruments } from '../../../src/node/base/instruments.ts';
-import { type ProposalLimits, ProposalQueue } from '../../../src/node/requests/proposals/proposal-queue.ts';
-import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
+import { PendingRequests } from '../../../src/node/base/pending-requests.ts';
+import { type ProposalLimits, ProposalQueue } from '../../../src/node/proposals/proposal-queue.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 /** Returns a proposal queue without a node. */

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MembershipRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
-import { MembershipRequests } from '../../../src/node/requests/membership-requests.ts';
+import { MembershipRequests } from '../../../src/node/membership/membership-requests.ts';
 import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 

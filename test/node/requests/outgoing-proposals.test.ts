@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
 import { Instruments } from '../../../src/node/base/instruments.ts';
-import { Batcher } from '../../../src/node/requests/proposals/batcher.ts';
-import { OutgoingProposals } from '../../../src/node/requests/proposals/outgoing-proposals.ts';
-import { ProposalList } from '../../../src/node/requests/proposals/proposal-list.ts';
-import type { QueuedProposal } from '../../../src/node/requests/proposals/queued-proposal.ts';
-import type { PendingRequests } from '../../../src/node/state/pending-requests.ts';
+import type { PendingRequests } from '../../../src/node/base/pending-requests.ts';
+import { Batcher } from '../../../src/node/proposals/batcher.ts';
+import { OutgoingProposals } from '../../../src/node/proposals/outgoing-proposals.ts';
+import { ProposalList } from '../../../src/node/proposals/proposal-list.ts';
+import type { QueuedProposal } from '../../../src/node/proposals/queued-proposal.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 it('only the proposals that wait to be forwarded count as queued bytes, and only a batch starts the outcome cache', () => {

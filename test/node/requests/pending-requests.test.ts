@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CommandRefused, OutcomeUnknown, ProposalDropped } from '../../../src/common/errors.ts';
-import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
+import { PendingRequests } from '../../../src/node/base/pending-requests.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 
 const entry = (index: number, term: number): Entry => ({ kind: 'noop', index, term });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../../src/common/errors.ts';
 import { Instruments } from '../../../src/node/base/instruments.ts';
-import { type ProposalLimits, ProposalQueue } from '../../../src/node/requests/proposals/proposal-queue.ts';
-import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
+import { PendingRequests } from '../../../src/node/base/pending-requests.ts';
+import { type ProposalLimits, ProposalQueue } from '../../../src/node/proposals/proposal-queue.ts';
 import type { Proposal, ProposeResult } from '../../../src/raft/raft.ts';
 import { ManualClock } from '../manual-clock.ts';
 

@@ -1,5 +1,5 @@
 import { Instruments } from '../../../src/node/base/instruments.ts';
-import { ReadQueue } from '../../../src/node/requests/read-queue.ts';
+import { ReadQueue } from '../../../src/node/reads/read-queue.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 /** Returns a read queue whose core, state machine and clock the test controls. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { RequestedChange } from '../../../src/common/requests/membership.ts';
-import { resolveChange } from '../../../src/node/requests/requested-change.ts';
+import { resolveChange } from '../../../src/node/membership/requested-change.ts';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import { configurationOf } from '../../support/entries.ts';

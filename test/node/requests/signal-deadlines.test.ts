@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SignalDeadlines } from '../../../src/node/requests/proposals/signal-deadlines.ts';
+import { SignalDeadlines } from '../../../src/node/proposals/signal-deadlines.ts';
 import { loneQueue } from './lone-queue.ts';
 
 const caller = { resolve() {}, reject() {} };

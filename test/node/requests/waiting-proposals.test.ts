@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { PRIORITY_RESERVE } from '../../../src/common/requests/priority.ts';
-import { checkProposalInvariants } from '../../../src/node/requests/proposals/invariants.ts';
-import type { OutgoingProposals } from '../../../src/node/requests/proposals/outgoing-proposals.ts';
-import type { ProposalList } from '../../../src/node/requests/proposals/proposal-list.ts';
-import type { ProposalQueue } from '../../../src/node/requests/proposals/proposal-queue.ts';
-import { batchLength } from '../../../src/node/requests/proposals/queued-proposal.ts';
+import { checkProposalInvariants } from '../../../src/node/proposals/invariants.ts';
+import type { OutgoingProposals } from '../../../src/node/proposals/outgoing-proposals.ts';
+import type { ProposalList } from '../../../src/node/proposals/proposal-list.ts';
+import type { ProposalQueue } from '../../../src/node/proposals/proposal-queue.ts';
+import { batchLength } from '../../../src/node/proposals/queued-proposal.ts';
 import { commandMemoryBytes } from '../../../src/raft/log/entry-size.ts';
 import { loneQueue } from './lone-queue.ts';
 

@@ -3,7 +3,7 @@ import { connect } from 'kontiki/client';
 import { Coordinator, coordination } from 'kontiki/coordination';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
-import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
+import { Negotiation } from '../../../src/node/negotiation/negotiation.ts';
 import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { WaitingBoot } from '../../../src/node/base/replica-handle.ts';
-import { whyReadsWait } from '../../../src/node/requests/why-no-leader.ts';
+import { whyReadsWait } from '../../../src/node/base/why-no-leader.ts';
 import { Single } from '../../raft/single.ts';
 import { Nodes, next } from '../nodes.ts';
 

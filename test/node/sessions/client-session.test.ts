@@ -8,8 +8,8 @@ import {
 } from '../../../src/common/errors.ts';
 import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
 import type { Unstamped } from '../../../src/common/sessions/session-record.ts';
-import { ClientSession, newSessionToken } from '../../../src/node/requests/sessions/client-session.ts';
-import type { SessionToken } from '../../../src/node/requests/sessions/session-token.ts';
+import { ClientSession, newSessionToken } from '../../../src/node/sessions/client-session.ts';
+import type { SessionToken } from '../../../src/node/sessions/session-token.ts';
 
 const id = { index: 5, salt: 'ab'.repeat(8) };
 const executed = (text: string): SessionOutcome => ({

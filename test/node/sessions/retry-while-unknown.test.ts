@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Closed, CommandRefused, OutcomeUnknown, ProposalDropped } from '../../../src/common/errors.ts';
-import { retryWhileUnknown } from '../../../src/node/requests/sessions/retry-while-unknown.ts';
+import { retryWhileUnknown } from '../../../src/node/sessions/retry-while-unknown.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 /** Runs a call with a 100 ms timeout whose attempts each take 40 ms and end with the given outcomes. */

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionLimits, SessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { SessionTable } from '../../../src/node/sessions/session-table.ts';
-import { readSnapshotHead, withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
+import { readSnapshotHead, withSnapshotHead } from '../../../src/node/snapshots/snapshot-head.ts';
 import { runAtOnce } from '../../../src/platform/steps.ts';
 import { bytesOf } from '../../support/chunks.ts';
 import { NaiveTable } from './naive-table.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { encodeSessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { InvalidOptions, msgpackCodec, NotLeader, RaftNode, StateMachineFailed } from '../../../src/index.ts';
+import { Applier } from '../../../src/node/apply/applier.ts';
+import { PendingRequests } from '../../../src/node/base/pending-requests.ts';
 import { AppliedSessions } from '../../../src/node/sessions/applied-sessions.ts';
-import { Applier } from '../../../src/node/state/applier.ts';
-import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
-import { snapshotPolicy } from '../../../src/node/state/snapshots/snapshot-policy.ts';
+import { snapshotPolicy } from '../../../src/node/snapshots/snapshot-policy.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { electedAmong } from '../../support/replicas.ts';

@@ -1,5 +1,5 @@
 import { SessionTable } from '../../../src/node/sessions/session-table.ts';
-import { withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
+import { withSnapshotHead } from '../../../src/node/snapshots/snapshot-head.ts';
 import { runAtOnce } from '../../../src/platform/steps.ts';
 import { bytesOf } from '../../support/chunks.ts';
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionTableContent } from '../../../src/node/sessions/session-content.ts';
-import { readSnapshotHead, withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
+import { readSnapshotHead, withSnapshotHead } from '../../../src/node/snapshots/snapshot-head.ts';
 import { StorageRefused } from '../../../src/storage/index.ts';
 import { bytesOf, inPieces } from '../../support/chunks.ts';
 import { emptyHead } from './snapshot-bytes.ts';

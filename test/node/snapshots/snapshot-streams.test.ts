@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { SnapshotContent } from '../../../src/node/state/snapshots/snapshot-content.ts';
-import { SnapshotReceiver } from '../../../src/node/state/snapshots/snapshot-receiver.ts';
-import { SnapshotSource } from '../../../src/node/state/snapshots/snapshot-source.ts';
+import { SnapshotContent } from '../../../src/node/snapshots/snapshot-content.ts';
+import { SnapshotReceiver } from '../../../src/node/snapshots/snapshot-receiver.ts';
+import { SnapshotSource } from '../../../src/node/snapshots/snapshot-source.ts';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { SnapshotStorage } from '../../../src/storage/index.ts';

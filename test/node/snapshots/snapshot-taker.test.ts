@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Closed } from '../../../src/common/errors.ts';
-import { snapshotPolicy } from '../../../src/node/state/snapshots/snapshot-policy.ts';
-import { SnapshotTaker, type SnapshotTakerBoot } from '../../../src/node/state/snapshots/snapshot-taker.ts';
+import { snapshotPolicy } from '../../../src/node/snapshots/snapshot-policy.ts';
+import { SnapshotTaker, type SnapshotTakerBoot } from '../../../src/node/snapshots/snapshot-taker.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { entryBytes } from '../../../src/raft/log/entry-size.ts';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Overloaded, ReadFailed } from '../../../src/index.ts';
-import { spareBytesOf } from '../../../src/node/storage/disk-space.ts';
+import { spareBytesOf } from '../../../src/node/disk/disk-space.ts';
 import { memoryStorage, type Storage, type StorageSpace } from '../../../src/storage/index.ts';
 import { electedAmong } from '../../support/replicas.ts';
 import { eventually, until } from '../../support/waiting.ts';

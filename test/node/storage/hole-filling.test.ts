@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fillsEnd } from '../../../src/node/storage/hole-filling.ts';
+import { fillsEnd } from '../../../src/node/repair/hole-filling.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { LogHole } from '../../../src/storage/contract.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Boot } from '../../../src/node/base/boot.ts';
-import { LogRepair } from '../../../src/node/storage/log-repair.ts';
+import { LogRepair } from '../../../src/node/repair/log-repair.ts';
 import { noStall } from '../../../src/raft/election/state.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { RecurringDamage } from '../../../src/node/storage/recurring-damage.ts';
+import { RecurringDamage } from '../../../src/node/repair/recurring-damage.ts';
 import { BlockDamaged } from '../../../src/storage/block-damaged.ts';
 import { StorageFailed } from '../../../src/storage/errors.ts';
 import { fileStorage, nodeStoragePlatform } from '../../../src/storage/index.ts';

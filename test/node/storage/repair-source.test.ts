@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { RepairSource } from '../../../src/node/storage/repair-source.ts';
+import { RepairSource } from '../../../src/node/repair/repair-source.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { entryBytes } from '../../../src/raft/log/entry-size.ts';
 import type { RepairAnswer, RepairRequest } from '../../../src/raft/message.ts';

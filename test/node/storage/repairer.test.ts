@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Repairer } from '../../../src/node/storage/repairer.ts';
+import { Repairer } from '../../../src/node/repair/repairer.ts';
 import { noStall } from '../../../src/raft/election/state.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { entryBytes } from '../../../src/raft/log/entry-size.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { StallWatch } from '../../../src/node/storage/stall-watch.ts';
+import { StallWatch } from '../../../src/node/disk/stall-watch.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 function setUp() {

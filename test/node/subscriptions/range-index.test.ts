@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { RangeIndex, sortedRange } from '../../../src/node/serving/subscriptions/range-index.ts';
+import { RangeIndex, sortedRange } from '../../../src/node/events/range-index.ts';
 
 const key = fc.string({
   unit: fc.constantFrom('\0', 'a', 'b', '\ud7ff', '\ue000', '\uffff', '😀'),

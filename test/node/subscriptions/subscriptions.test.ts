@@ -9,7 +9,7 @@ import {
   type Subscription,
   snapshotPolicy,
 } from '../../../src/index.ts';
-import { Subscriber } from '../../../src/node/serving/subscriptions/subscriber.ts';
+import { Subscriber } from '../../../src/node/events/subscriber.ts';
 import { VirtualClient } from '../../client/virtual-client.ts';
 import type { Options } from '../nodes.ts';
 import { Emitter, type Numbered, numbers, proposeAll, Reader, type Streams, withStreams } from './streams.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { hooks, type RaftNodeEvents, snapshotPolicy } from '../../../src/index.ts';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { Total } from '../nodes.ts';
 import { DOUBLE } from './counter.ts';

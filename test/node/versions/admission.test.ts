@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
 import { gate } from '../../support/waiting.ts';
 import { Counter } from './counter.ts';
 import { Deployment } from './deployment.ts';

@@ -2,19 +2,19 @@ import { describe, expect, it, vi } from 'vitest';
 import { formatFoundEntry } from '../../../cli/operate/offline/entry-line.ts';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
-import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
-import { offerSupport } from '../../../src/node/peers/versions/reported-support.ts';
+import { Applier } from '../../../src/node/apply/applier.ts';
+import { PendingRequests } from '../../../src/node/base/pending-requests.ts';
+import { Negotiation } from '../../../src/node/negotiation/negotiation.ts';
 import { AppliedSessions } from '../../../src/node/sessions/applied-sessions.ts';
-import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';
-import { Applier } from '../../../src/node/state/applier.ts';
-import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
-import { supportOf } from '../../../src/node/state/support.ts';
 import {
   readSnapshotHead,
   type SnapshotHead,
   withSnapshotHead,
-} from '../../../src/node/state/tables/snapshot-head.ts';
-import { StampTable } from '../../../src/node/state/time/stamp-table.ts';
+} from '../../../src/node/snapshots/snapshot-head.ts';
+import { StampTable } from '../../../src/node/time/stamp-table.ts';
+import { AppliedVersions } from '../../../src/node/versions/applied-versions.ts';
+import { offerSupport } from '../../../src/node/versions/reported-support.ts';
+import { supportOf } from '../../../src/node/versions/support.ts';
 import type { SessionEntry } from '../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { CommandRefused, hooks, type Migration, type StateMachineHooks } from '../../../src/index.ts';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { Total } from '../nodes.ts';
 import { AlarmCluster } from '../time/alarm-cluster.ts';

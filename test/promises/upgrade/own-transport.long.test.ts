@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
-import { parseFeatureReport } from '../../../src/node/peers/negotiation/feature-report.ts';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
+import { parseFeatureReport } from '../../../src/node/negotiation/feature-report.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { AcceptClient, ChannelOwner, Dial } from '../../../src/transport/client-channel.ts';
 import type { LocalEndpoint, Transport } from '../../../src/transport/contract.ts';

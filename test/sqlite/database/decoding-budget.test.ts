@@ -14,11 +14,11 @@ const trial = {
   now: 0,
 };
 
-/** Each command takes 12 KiB for each of its values once it is decoded. */
+/** Each command weighs 12 KiB for each of its values. */
 function offerOf(valueCounts: readonly number[]) {
   const proposals = valueCounts.map((count) => ({
     kind: 'command',
-    payload: codec.encode(Array(count).fill({ 1023: 1 })),
+    payload: codec.encode(Array(count).fill(Array(52).fill({}))),
   }));
   return { proposals, arrivedAt: 0 };
 }

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openStorage } from '../../../src/node/storage/lost-storage.ts';
+import { openStorage } from '../../../src/node/repair/lost-storage.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 

@@ -1,6 +1,6 @@
 import { Removed } from '../../../../src/common/errors.ts';
 import type { Observation } from '../../../../src/node/base/observation.ts';
-import type { ReadQueue } from '../../../../src/node/requests/read-queue.ts';
+import type { ReadQueue } from '../../../../src/node/reads/read-queue.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
 import { Timer } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';

@@ -7,8 +7,8 @@ import type {
   EvaluationHooks,
 } from '../../../../src/definition/writes/evaluation.ts';
 import { splitEntry } from '../../../../src/definition/writes/split-entry.ts';
-import type { Releases } from '../../../../src/node/peers/negotiation/release-check.ts';
-import type { SplitEntry } from '../../../../src/node/state/applier.ts';
+import type { SplitEntry } from '../../../../src/node/apply/applier.ts';
+import type { Releases } from '../../../../src/node/negotiation/release-check.ts';
 import type { Index, Term } from '../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../src/storage/library-format.ts';
 import { pick } from '../../../generators/families.ts';

@@ -64,11 +64,11 @@ export const loadPart: ServicePart = {
     'src/sqlite/database/client/write-groups.js': {
       'a group of writes stays open behind a backlog': 'this.#lingering.start(LINGER_MS, this.flush);',
     },
-    'src/node/requests/proposals/batcher.js': {
+    'src/node/proposals/batcher.js': {
       'a trial ends in the middle of a batch': ['const isCut = admitted < offered;', 'admitted < offered'],
       'a call is dropped from a backlog': 'proposal.request.fail(error);',
     },
-    'src/node/requests/proposals/proposal-queue.js': {
+    'src/node/proposals/proposal-queue.js': {
       'a write is appended after its caller has left': [
         'this.#proposeAll(admitted, false, propose, leader);',
         'admitted.some((one) => one.request.settled)',

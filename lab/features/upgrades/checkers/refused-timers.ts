@@ -1,5 +1,5 @@
 import type { TimerRefused } from '../../../../src/node/base/timed-hooks.ts';
-import type { TimeAdvanced } from '../../../../src/node/state/time/timed-state.ts';
+import type { TimeAdvanced } from '../../../../src/node/time/timed-state.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import type { Checker, WorldObservation } from '../../../checkers/checker.ts';

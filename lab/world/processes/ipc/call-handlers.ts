@@ -1,5 +1,5 @@
 import type { RaftNode } from '../../../../src/node/raft-node.ts';
-import type { SessionToken } from '../../../../src/node/requests/sessions/session-token.ts';
+import type { SessionToken } from '../../../../src/node/sessions/session-token.ts';
 import type { KvResult } from '../../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../../workload/kv.ts';
 import type { WriteOptions } from '../../../workload/kv-target.ts';

@@ -1,5 +1,5 @@
-import { TOPIC } from '../../../../src/node/peers/consistency/messages.ts';
-import { extensionIn } from '../../../../src/node/peers/negotiation/extension-message.ts';
+import { TOPIC } from '../../../../src/node/consistency/messages.ts';
+import { extensionIn } from '../../../../src/node/negotiation/extension-message.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { Envelope } from '../../../../src/raft/message.ts';
 import { ServedClients } from '../../../../src/transport/channels/served-clients.ts';

@@ -6,7 +6,7 @@ export const membershipMutants: readonly Mutant[] = [
     name: 'change-called-done-too-early',
     description: 'A membership change is reported as complete after its first step.',
     source: 'found by review of Kontiki',
-    file: 'src/node/requests/membership-requests.js',
+    file: 'src/node/membership/membership-requests.js',
     edits: [
       {
         find: '            this.#reportProgress(this.#running.get(keyOf(event.changeId)), event.progress);\n',
@@ -18,7 +18,7 @@ export const membershipMutants: readonly Mutant[] = [
     name: 'change-refused-and-made',
     description: 'A membership change takes effect but is reported as refused.',
     source: 'found by review of Kontiki',
-    file: 'src/node/requests/membership-requests.js',
+    file: 'src/node/membership/membership-requests.js',
     edits: [
       {
         find: '            pending?.succeed(configuration);\n',
@@ -88,7 +88,7 @@ export const membershipMutants: readonly Mutant[] = [
     description:
       'A replica that is no longer listed concludes that it was removed, without confirmation from a leader.',
     source: 'found by review of Kontiki',
-    file: 'src/node/cluster/joining.js',
+    file: 'src/node/membership/joining.js',
     edits: [
       {
         find: "(message.answer === 'waiting-for-operator' && wasRemoved(this.#state) && !this.#wasJustAdded())",

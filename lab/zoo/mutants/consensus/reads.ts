@@ -39,7 +39,7 @@ export const readMutants: readonly Mutant[] = [
     description:
       'A read is served once leadership is confirmed, without waiting for its read index to be applied.',
     source: 'hashicorp/raft 603; dissertation 6.4',
-    file: 'src/node/requests/read-queue.js',
+    file: 'src/node/reads/read-queue.js',
     edits: [
       {
         find: '        if (appliedIndex >= this.#lowestGranted) {',

@@ -63,7 +63,7 @@ export const replicationMutants: readonly Mutant[] = [
     name: 'defect-stalls-in-silence',
     description: 'When the state machine throws, the replica stops applying entries and reports no error.',
     source: 'sofa-jraft 1246',
-    file: 'src/node/state/applier.js',
+    file: 'src/node/apply/applier.js',
     edits: [
       {
         find: '        const outcome = this.#applyFrom(entries, 0);\n',

@@ -34,7 +34,7 @@ export const restartMutants: readonly Mutant[] = [
     name: 'local-read-before-the-replay',
     description: 'A restarted replica answers local reads before it has replayed its log.',
     source: 'docs/internals/decisions/0023',
-    file: 'src/node/state/applier.js',
+    file: 'src/node/apply/applier.js',
     edits: [{ find: ' || this.#appliedIndex < this.#replayIndex', plant: '' }],
   },
   {

@@ -72,7 +72,7 @@ export const snapshotMutants: readonly Mutant[] = [
     name: 'slice-skips-an-entry',
     description: 'A replica that yields in the middle of a batch continues one entry too late.',
     source: 'a common mistake',
-    file: 'src/node/state/applier.js',
+    file: 'src/node/apply/applier.js',
     edits: [
       {
         find: 'this.#applyWhen(entries, position, (resume) => this.#slices.later(resume))',

@@ -2,7 +2,7 @@ import type { Mutant } from '../../mutant.ts';
 
 const STORE = 'src/level/level-store.js';
 const TRANSACTION = 'src/level/transaction.js';
-const STATE = 'src/node/state/persistence/persistent-state.js';
+const STATE = 'src/node/persistence/persistent-state.js';
 const REVIEW = 'a review of Kontiki';
 const COMMIT = 'await this.#write(changes, { position });';
 
@@ -26,7 +26,7 @@ export const persistenceMutants: readonly Mutant[] = [
     name: 'session-results-not-stored',
     description: 'A commit omits the results of sessions, so a retry after a restart is applied again.',
     source: 'dissertation 6.3',
-    file: 'src/node/state/persistence/record-changes.js',
+    file: 'src/node/persistence/record-changes.js',
     edits: [{ find: 'this.#results.set(result.index, result);', plant: '' }],
   },
   {
@@ -46,7 +46,7 @@ export const persistenceMutants: readonly Mutant[] = [
     name: 'state-of-another-cluster',
     description: 'The state of the former cluster is kept after a restore from a backup, or a recovery.',
     source: 'etcd #16028',
-    file: 'src/node/state/persistence/stored-state.js',
+    file: 'src/node/persistence/stored-state.js',
     edits: [{ find: 'position.cluster !== cluster)', plant: 'cluster === null)' }],
   },
   {
@@ -111,7 +111,7 @@ export const persistenceMutants: readonly Mutant[] = [
     name: 'orphan-counts-as-empty',
     description: 'A member with a stored state and an empty storage takes part in a bootstrap.',
     source: REVIEW,
-    file: 'src/node/cluster/cluster-startup.js',
+    file: 'src/node/membership/cluster-startup.js',
     edits: [{ find: ' || Boolean(this.#boot.orphan)', plant: '' }],
   },
   {
@@ -144,7 +144,7 @@ export const persistenceMutants: readonly Mutant[] = [
     description:
       'Members that lost their snapshots report empty logs, so a wiped bootstrap node makes them give up their logs.',
     source: REVIEW,
-    file: 'src/node/cluster/joining.js',
+    file: 'src/node/membership/joining.js',
     edits: [{ find: 'lostEntries ? 1 : 0', plant: '0' }],
   },
 ];

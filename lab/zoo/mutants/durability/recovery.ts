@@ -47,7 +47,7 @@ export const recoveryMutants: readonly Mutant[] = [
     name: 'rolled-back-storage-is-wiped',
     description: 'A replica that learns of its rollback deletes its log instead of quarantining it.',
     source: 'Kontiki 0.4.0',
-    file: 'src/node/cluster/cluster-startup.js',
+    file: 'src/node/membership/cluster-startup.js',
     edits: [{ find: "hasNothingToKeep ? null : 'it was copied or rolled back'", plant: 'null' }],
   },
   {

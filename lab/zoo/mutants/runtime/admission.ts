@@ -30,7 +30,7 @@ export const admissionMutants: readonly Mutant[] = [
     description: 'A writer that hangs outside `apply`, as in a trial, does not count as a stall.',
     source: 'Kontiki 0.4.0',
     testOnly: true,
-    file: 'src/node/storage/stall-watch.js',
+    file: 'src/node/disk/stall-watch.js',
     edits: [{ find: 'if (isAwaited)', plant: 'if (false)' }],
   },
   {
@@ -60,7 +60,7 @@ export const admissionMutants: readonly Mutant[] = [
       'A follower assumes that the leader has appended its whole batch, and gives callers the results of other entries.',
     source: DECISION,
     testOnly: true,
-    file: 'src/node/requests/forwarding/forwarding.js',
+    file: 'src/node/proposals/forwarding/forwarding.js',
     edits: [{ find: 'answer, answer.count)', plant: 'answer)' }],
   },
 ];

@@ -34,21 +34,21 @@ export const callMutants: readonly Mutant[] = [
     name: 'staleness-is-not-bounded',
     description: 'A local read ignores its `maxStalenessMs` once the replica has any proof of freshness.',
     source: 'a common mistake',
-    file: 'src/node/requests/read-queue.js',
+    file: 'src/node/reads/read-queue.js',
     edits: [{ find: ' || provenMs > maxStalenessMs', plant: '' }],
   },
   {
     name: 'query-during-a-command',
     description: 'A query runs while the state machine is awaiting in the middle of a command.',
     source: 'a common mistake',
-    file: 'src/node/state/applier.js',
+    file: 'src/node/apply/applier.js',
     edits: [{ find: 'return this.midCommand || ', plant: 'return ' }],
   },
   {
     name: 'snapshot-call-returns-an-old-one',
     description: '`snapshot()` resolves with the stored snapshot, although more entries have been applied.',
     source: 'a common mistake',
-    file: 'src/node/state/snapshots/snapshot-taker.js',
+    file: 'src/node/snapshots/snapshot-taker.js',
     edits: [
       {
         find: '    take() {',
@@ -61,7 +61,7 @@ export const callMutants: readonly Mutant[] = [
     name: 'backup-checksum-omits-head',
     description: "A backup's checksum does not cover its header, so the backup cannot be restored.",
     source: 'a common mistake',
-    file: 'src/node/state/snapshots/backup.js',
+    file: 'src/node/snapshots/backup.js',
     edits: [{ find: 'digest.update(head);', plant: '' }],
   },
   {
@@ -76,7 +76,7 @@ export const callMutants: readonly Mutant[] = [
     description: 'A leadership transfer resolves with the latest leader instead of its target.',
     source: 'found by fuzzing Kontiki',
     testOnly: true,
-    file: 'src/node/requests/leadership-requests.js',
+    file: 'src/node/leadership/leadership-requests.js',
     edits: [{ find: 'request.succeed(elected)', plant: 'request.succeed(leader)' }],
   },
   {
@@ -115,7 +115,7 @@ export const callMutants: readonly Mutant[] = [
     name: 'some-proposals-are-never-answered',
     description: 'Every seventh proposal is applied, but its caller waits until the timeout.',
     source: 'a common mistake',
-    file: 'src/node/state/pending-requests.js',
+    file: 'src/node/base/pending-requests.js',
     edits: [
       {
         find: 'registered.waiter.succeed(result);',
@@ -127,7 +127,7 @@ export const callMutants: readonly Mutant[] = [
     name: 'completed-change-is-never-answered',
     description: 'A membership change completes, but its caller waits until the timeout.',
     source: 'a common mistake',
-    file: 'src/node/requests/membership-requests.js',
+    file: 'src/node/membership/membership-requests.js',
     edits: [{ find: 'pending?.succeed(configuration);', plant: ';' }],
   },
 ];

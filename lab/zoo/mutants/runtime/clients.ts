@@ -7,7 +7,7 @@ export const clientMutants: readonly Mutant[] = [
     description:
       "A replica answers a client's local read from an earlier state than the client has already seen.",
     source: 'dissertation 6.4.1',
-    file: 'src/node/requests/read-queue.js',
+    file: 'src/node/reads/read-queue.js',
     edits: [{ find: 'if (appliedIndex < appliedIndexMin) {', plant: 'if (false) {' }],
   },
   {

@@ -6,7 +6,7 @@ export const diagnosticMutants: readonly Mutant[] = [
     name: 'refusing-member-stays-silent',
     description: 'A replica that takes no part in a bootstrap does not tell the others why.',
     source: 'found by review of Kontiki',
-    file: 'src/node/cluster/notices.js',
+    file: 'src/node/membership/notices.js',
     edits: [
       {
         find: 'export function noticeIn(message) {',
@@ -19,7 +19,7 @@ export const diagnosticMutants: readonly Mutant[] = [
     description:
       'A waiting replica names only the member that would bootstrap, and not the one that is in its way.',
     source: 'found by review of Kontiki',
-    file: 'src/node/cluster/describe-waiting.js',
+    file: 'src/node/membership/describe-waiting.js',
     edits: [{ find: '...whyNoBootstrapBy(id, situation),', plant: '' }],
   },
   {
@@ -55,7 +55,7 @@ export const diagnosticMutants: readonly Mutant[] = [
     description:
       'A replica fails with a TypeError of its own if `apply` throws a value that `String` rejects.',
     source: 'found by review of Kontiki',
-    file: 'src/node/state/applier.js',
+    file: 'src/node/apply/applier.js',
     edits: [
       {
         find: 'function applyFailed(entry, cause) {',

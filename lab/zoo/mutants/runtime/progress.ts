@@ -14,7 +14,7 @@ export const progressMutants: readonly Mutant[] = [
     description:
       'A leader that applies slowly neither hands over nor holds commands back, so calls time out long after a surge.',
     source: 'Kontiki 0.5.0',
-    file: 'src/node/requests/proposals/proposal-gate.js',
+    file: 'src/node/proposals/proposal-gate.js',
     edits: [{ find: 'get isClosed() {', plant: 'get isClosed() { return false;' }],
   },
   {
@@ -66,7 +66,7 @@ export const progressMutants: readonly Mutant[] = [
     description: 'The reads that arrive while a storage is being reopened wait until they time out.',
     source: 'A lost wake-up that only a patient caller notices',
     testOnly: true,
-    file: 'src/node/requests/read-queue.js',
+    file: 'src/node/reads/read-queue.js',
     edits: [
       {
         find: '[...this.#requested.values(), ...this.#unrequested];',

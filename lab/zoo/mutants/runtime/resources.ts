@@ -6,7 +6,7 @@ export const resourceMutants: readonly Mutant[] = [
     name: 'due-snapshot-is-forgotten',
     description: 'A snapshot that falls due while another is being written is never taken.',
     source: 'docs/reference/bounds.md',
-    file: 'src/node/state/snapshots/snapshot-taker.js',
+    file: 'src/node/snapshots/snapshot-taker.js',
     edits: [
       { find: 'if (this.#policy.due(at))', plant: 'if (this.#writing === null && this.#policy.due(at))' },
     ],

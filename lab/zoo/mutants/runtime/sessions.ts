@@ -29,7 +29,7 @@ export const sessionMutants: readonly Mutant[] = [
     description:
       'A snapshot omits the session table, so a restored replica refuses commands that the others execute.',
     source: 'dissertation 6.3',
-    file: 'src/node/state/tables/snapshot-head.js',
+    file: 'src/node/snapshots/snapshot-head.js',
     edits: [
       {
         find: 'yield* inPieces(encodeHead(content));',
@@ -43,7 +43,7 @@ export const sessionMutants: readonly Mutant[] = [
       'A snapshot keeps the sessions but omits their results, so a restored replica executes a retry again.',
     source: 'dissertation 6.3',
     testOnly: true,
-    file: 'src/node/state/tables/snapshot-head.js',
+    file: 'src/node/snapshots/snapshot-head.js',
     edits: [
       {
         find: 'encodeHead(content));',

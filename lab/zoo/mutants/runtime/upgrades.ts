@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutant.ts';
 
-const AGREEMENT = 'src/node/peers/versions/version-agreement.js';
-const TIMED_STATE = 'src/node/state/time/timed-state.js';
+const AGREEMENT = 'src/node/versions/version-agreement.js';
+const TIMED_STATE = 'src/node/time/timed-state.js';
 
 /** Bugs in version agreement, in the trial of a migration, in refused timers, and in the detection of divergence. */
 export const upgradeMutants: readonly Mutant[] = [
@@ -9,7 +9,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'check-passes-without-answers',
     description: 'A consistency check that some members did not answer reports agreement.',
     source: 'etcd #13766, #14325',
-    file: 'src/node/peers/consistency/checks.js',
+    file: 'src/node/consistency/checks.js',
     edits: [
       {
         find: '{ ...status, index }',
@@ -22,7 +22,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'leader-is-always-right',
     description: 'The replicas that differ from the leader are blamed, even if they are the majority.',
     source: 'etcd #14828',
-    file: 'src/node/peers/consistency/monitor.js',
+    file: 'src/node/consistency/monitor.js',
     edits: [
       {
         find: 'this.comparison.evaluate(state.self, currentConfiguration(state), this.#requiredIndex)',
@@ -38,21 +38,21 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'compaction-raises-an-alarm',
     description: 'Replicas compare their refusals for entries that one of them skipped with a snapshot.',
     source: 'etcd #15919',
-    file: 'src/node/peers/consistency/evidence.js',
+    file: 'src/node/consistency/evidence.js',
     edits: [{ find: 'this.from = restoredAt;', plant: 'this.from = 0;' }],
   },
   {
     name: 'restored-replica-is-a-witness',
     description: "A replica that copied another's state counts towards the majority.",
     source: 'docs/reference/consistency.md',
-    file: 'src/node/peers/consistency/comparison.js',
+    file: 'src/node/consistency/comparison.js',
     edits: [{ find: 'restoredAt <= this.#verifiedIndex', plant: 'true' }],
   },
   {
     name: 'isolated-replica-serves-reads',
     description: 'A replica in the minority keeps answering reads.',
     source: 'docs/reference/consistency.md',
-    file: 'src/node/peers/consistency/consistency.js',
+    file: 'src/node/consistency/consistency.js',
     edits: [{ find: 'this.#parts.reads.refuseAll(this.isolation);', plant: '' }],
   },
   {
@@ -97,7 +97,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'versions-restrict-elections',
     description: 'An upgraded replica ignores the vote requests of a candidate that runs older code.',
     source: 'Ra #353',
-    file: 'src/node/peers/negotiation/negotiation.js',
+    file: 'src/node/negotiation/negotiation.js',
     edits: [
       { find: "receives = ['RepairAnswer',", plant: "receives = ['RepairAnswer', 'RequestVote'," },
       {
@@ -115,7 +115,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'old-replica-passes-the-activation',
     description: 'A replica applies the activation of a version that its code lacks.',
     source: 'docs/reference/state-machines.md#versions',
-    file: 'src/node/state/applied-versions.js',
+    file: 'src/node/versions/applied-versions.js',
     edits: [{ find: 'refusal !== null', plant: 'false' }],
   },
   {
@@ -136,21 +136,21 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'timers-pass-the-trial',
     description: 'A leader lets timers fire between the trial of a migration and its activation.',
     source: 'docs/reference/state-machines.md#versions',
-    file: 'src/node/requests/proposals/time-keeper.js',
+    file: 'src/node/time/time-keeper.js',
     edits: [{ find: 'if (this.#agreement.isTrying)', plant: 'if (false)' }],
   },
   {
     name: 'trial-before-the-log-is-applied',
     description: 'A trial begins while the leader has entries that it has not applied.',
     source: 'docs/reference/state-machines.md#versions',
-    file: 'src/node/peers/versions/migration-trial.js',
+    file: 'src/node/versions/migration-trial.js',
     edits: [{ find: 'appliedIndex < this.#pausedFrom', plant: 'false' }],
   },
   {
     name: 'followers-ignore-the-trial',
     description: 'The followers elect another leader while a trial blocks their own.',
     source: 'docs/reference/state-machines.md#versions',
-    file: 'src/node/peers/versions/trial-notices.js',
+    file: 'src/node/versions/trial-notices.js',
     edits: [{ find: 'this.#obey({ term, trial, waitMs }, from.id);', plant: '' }],
   },
   {
@@ -199,14 +199,14 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'refused-timer-is-not-reported',
     description: 'A replica emits no event for a refused timer.',
     source: 'docs/reference/state-machines.md#timers-and-events',
-    file: 'src/node/requests/proposals/time-keeper.js',
+    file: 'src/node/time/time-keeper.js',
     edits: [{ find: "this.#actions.emit('timer-refused', event)", plant: '' }],
   },
   {
     name: 'commands-share-a-seed',
     description: 'The commands that follow one stamp record all get its seed.',
     source: 'docs/reference/state-machines.md#stamps',
-    file: 'src/node/state/time/stamp-table.js',
+    file: 'src/node/time/stamp-table.js',
     edits: [{ find: 'seed: hash.finish()', plant: 'seed' }],
   },
 ];

@@ -6,14 +6,14 @@ export const whileLeaderMutants: readonly Mutant[] = [
     name: 'deposed-leader-keeps-working',
     description: 'The signal of `whileLeader` does not abort when the node stops leading.',
     source: 'a common mistake',
-    file: 'src/node/serving/leader-tasks.js',
+    file: 'src/node/leadership/leader-tasks.js',
     edits: [{ find: '(isOver() || this.#leadingTerm !== current.term)', plant: 'isOver()' }],
   },
   {
     name: 'leader-works-on-old-state',
     description: '`whileLeader` starts its work before the commands of earlier leaders are applied.',
     source: 'a common mistake',
-    file: 'src/node/serving/leader-tasks.js',
+    file: 'src/node/leadership/leader-tasks.js',
     edits: [{ find: 'reads.barrier(signal)', plant: 'Promise.resolve()' }],
   },
 ];

@@ -6,7 +6,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'election-renews-leases',
     description: 'Each new leader extends every lease by a second.',
     source: 'etcd #9888',
-    file: 'src/node/state/time/timed-state.js',
+    file: 'src/node/time/timed-state.js',
     edits: [
       {
         find: 'const before = this.timers.cluster;',
@@ -19,7 +19,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'election-loses-lease-time',
     description: 'A new leader does not count the time since the last time record.',
     source: 'etcd #17132',
-    file: 'src/node/requests/proposals/time-keeper.js',
+    file: 'src/node/time/time-keeper.js',
     edits: [
       {
         find: 'const elapsedMs = Math.floor(',
@@ -32,14 +32,14 @@ export const coordinationMutants: readonly Mutant[] = [
     description:
       'A former leader that is elected again counts the time that other leaders have recorded since.',
     source: 'etcd #15247',
-    file: 'src/node/requests/proposals/time-keeper.js',
+    file: 'src/node/time/time-keeper.js',
     edits: [{ find: 'if (!isUnaffected)', plant: 'if (!isUnaffected && this.#recordTerm === 0)' }],
   },
   {
     name: 'lease-starts-at-an-old-time',
     description: 'A command gets no time record, so its lease starts at the time of an earlier one.',
     source: 'a common mistake',
-    file: 'src/node/requests/proposals/time-keeper.js',
+    file: 'src/node/time/time-keeper.js',
     edits: [{ find: 'elapsedMs >= TIME_STEP_MS || ', plant: '' }],
   },
   {
@@ -133,7 +133,7 @@ export const coordinationMutants: readonly Mutant[] = [
     description:
       'A watch that is behind receives a progress notice first, and loses the earlier events if it reconnects.',
     source: 'etcd #15220',
-    file: 'src/node/serving/subscriptions/subscriber.js',
+    file: 'src/node/events/subscriber.js',
     edits: [
       {
         find: 'this.#isBehind ? this.#cursor : ',
@@ -157,14 +157,14 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'starved-watch-loses-an-event',
     description: 'A watch that has run out of credit loses the first event that it cannot receive.',
     source: 'etcd #17529',
-    file: 'src/node/serving/subscriptions/subscriber.js',
+    file: 'src/node/events/subscriber.js',
     edits: [{ find: 'this.fallBehind(previous);', plant: 'this.fallBehind(event.sequence);' }],
   },
   {
     name: 'compaction-loses-an-event',
     description: 'A watch that needs the last discarded event continues without it.',
     source: 'etcd #18089',
-    file: 'src/node/state/events/event-history.js',
+    file: 'src/node/events/event-history.js',
     edits: [
       {
         find: 'this.#compactedSequence = oldest.sequence;',
@@ -183,14 +183,14 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'snapshot-skips-events',
     description: 'A watch continues after the events that its replica received in a snapshot.',
     source: 'a common mistake',
-    file: 'src/node/serving/subscriptions/stream-feed.js',
+    file: 'src/node/events/stream-feed.js',
     edits: [{ find: 'subscriber.fallBehind(this.#offered);', plant: ';' }],
   },
   {
     name: 'catch-up-skips-an-event',
     description: 'A watch that catches up together with others loses the event at its cursor plus one.',
     source: 'a common mistake',
-    file: 'src/node/serving/subscriptions/catch-up.js',
+    file: 'src/node/events/catch-up.js',
     edits: [{ find: 'Math.min(lowest, cursor)', plant: 'Math.min(lowest, cursor + 1)' }],
   },
   {
@@ -268,7 +268,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'renewal-waits-behind-bulk-work',
     description: 'A replica treats the renewal of a lease like any other command, and refuses it under load.',
     source: 'release 0.2.0 of Kontiki',
-    file: 'src/node/requests/proposals/proposal-queue.js',
+    file: 'src/node/proposals/proposal-queue.js',
     edits: [
       { find: "const isHighPriority = options.priority === 'high';", plant: 'const isHighPriority = false;' },
       { find: 'PRIORITY_RESERVE.requests', plant: '0' },

@@ -6,7 +6,7 @@ export const deployMutants: readonly Mutant[] = [
     name: 'activation-drops-time',
     description: 'An activation restarts the count of elapsed time, so pending delays are late.',
     source: 'docs/reference/state-machines.md: what timers guarantee',
-    file: 'src/node/requests/proposals/time-keeper.js',
+    file: 'src/node/time/time-keeper.js',
     edits: [{ find: '!isOfActivation(entry)', plant: 'true' }],
   },
   {

@@ -30,21 +30,21 @@ export const guidePathMutants: readonly Mutant[] = [
     name: 'idle-leader-oversleeps',
     description:
       'A leader without commands records the time only every three seconds, whenever its timers are due.',
-    file: 'src/node/requests/proposals/time-keeper.js',
+    file: 'src/node/time/time-keeper.js',
     edits: [{ find: 'Math.min(remainingMs, intervalMs)', plant: '3000' }],
   },
   {
     ...ofMemory,
     name: 'groups-ignore-their-shared-heap',
     description: 'Each group of a host grows as if it had the heap to itself.',
-    file: 'src/node/peers/memory/thread-memory.js',
+    file: 'src/node/memory/thread-memory.js',
     edits: [{ find: 'this.#groups.size <= 1', plant: 'true' }],
   },
   {
     ...ofMemory,
     name: 'deletions-free-no-shared-memory',
     description: "The sum of a thread's states never falls.",
-    file: 'src/node/peers/memory/thread-memory.js',
+    file: 'src/node/memory/thread-memory.js',
     edits: [
       {
         find: 'usedBytesOf(memory) - usedBytesOf(before)',
@@ -57,8 +57,8 @@ export const guidePathMutants: readonly Mutant[] = [
     name: 'follower-migrates-without-a-slot',
     description:
       'Only a trial waits for a migration slot, so a follower migrates several large groups at once.',
-    file: 'src/node/state/applier.js',
-    edits: [{ find: 'this.migrationSlot.take()', plant: 'undefined' }],
+    file: 'src/node/apply/applier.js',
+    edits: [{ find: 'this.#versions.slot?.take()', plant: 'undefined' }],
   },
   {
     ...ofMemory,

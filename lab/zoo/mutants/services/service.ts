@@ -90,7 +90,7 @@ export const serviceMutants: readonly Mutant[] = [
     description: 'A member whose directory was deleted restarts, although no intact majority has its data.',
     source: 'docs/reference/damage.md: a deleted directory',
     testOnly: true,
-    file: 'src/node/storage/lost-directory.js',
+    file: 'src/node/repair/lost-directory.js',
     edits: [{ find: '!isQuorum(configuration, hasVouched)', plant: 'this.#round < ROUNDS' }],
   },
   {
@@ -202,7 +202,7 @@ export const serviceMutants: readonly Mutant[] = [
     description: 'A member admits puts by its own heap alone.',
     source: 'docs/reference/coordination.md: memory',
     testOnly: true,
-    file: 'src/node/peers/memory/memory-guard.js',
+    file: 'src/node/memory/memory-guard.js',
     edits: [{ find: 'body.length >= 8', plant: 'false' }],
   },
   {

@@ -50,14 +50,14 @@ export const staleWatchMutants: readonly Mutant[] = [
     ...common,
     name: 'watch-misses-a-snapshot',
     description: 'After a restore, watches wait for the next entry or read.',
-    file: 'src/node/requests/read-queue.js',
+    file: 'src/node/reads/read-queue.js',
     edits: [{ find: 'which applies no entry.\n', plant: '\nif (this.#unsettled > 0)' }],
   },
   {
     ...common,
     name: 'stuck-replica-serves-watches',
     description: 'The timeout of a watch does not run as long as its replica knows a leader.',
-    file: 'src/node/state/standstill.js',
+    file: 'src/node/apply/standstill.js',
     edits: [{ find: 'this.#setStuck(true);', plant: ';' }],
   },
   {

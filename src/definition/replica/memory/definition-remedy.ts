@@ -1,4 +1,4 @@
-import { mibOf } from '../../../node/peers/memory/memory-guard.ts';
+import { mibOf } from '../../../node/memory/memory-guard.ts';
 import type { DefinedHooks, MemoryPart } from '../../internals.ts';
 
 /**

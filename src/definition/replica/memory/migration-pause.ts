@@ -1,4 +1,4 @@
-import type { SnapshotPause } from '../../../node/state/snapshots/snapshot-taker.ts';
+import type { SnapshotPause } from '../../../node/snapshots/snapshot-taker.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';

@@ -1,5 +1,5 @@
 import type { Feed, FeedSource } from '../../../common/watches/feed.ts';
-import type { SubscriptionHub } from '../../../node/serving/subscriptions/subscription-hub.ts';
+import type { SubscriptionHub } from '../../../node/events/subscription-hub.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { Watcher, WatchOutlet } from './watched-query.ts';
 

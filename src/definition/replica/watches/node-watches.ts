@@ -1,8 +1,8 @@
 import type { Subscription } from '../../../common/subscriptions/subscription.ts';
 import { Feeds, type WatchingOptions } from '../../../common/watches/feeds.ts';
 import type { PluginMetrics } from '../../../metrics/plugin-metrics.ts';
+import type { ChannelWatches, WatchChannel, WatchHooks } from '../../../node/reads/watch-hooks.ts';
 import type { PluginNode } from '../../../node/runtime/plugin.ts';
-import type { ChannelWatches, WatchChannel, WatchHooks } from '../../../node/serving/watch-hooks.ts';
 import type { DefinedHooks } from '../../internals.ts';
 import { LocalWatch } from './local-watch.ts';
 import { ServedWatches } from './served-watches.ts';

@@ -1,9 +1,9 @@
 import { failed } from '../../../common/client-protocol/client-answer.ts';
 import { NotLeader } from '../../../common/errors.ts';
 import type { WatchRequest } from '../../../common/watches/protocol.ts';
-import { queryFailure } from '../../../node/serving/clients/query-failure.ts';
-import type { SubscriptionHub } from '../../../node/serving/subscriptions/subscription-hub.ts';
-import type { ChannelWatches, WatchChannel } from '../../../node/serving/watch-hooks.ts';
+import type { SubscriptionHub } from '../../../node/events/subscription-hub.ts';
+import { queryFailure } from '../../../node/reads/query-failure.ts';
+import type { ChannelWatches, WatchChannel } from '../../../node/reads/watch-hooks.ts';
 import { MalformedFrame } from '../../../transport/errors.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { Watcher, WatchOutlet } from './watched-query.ts';

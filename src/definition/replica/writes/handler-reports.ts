@@ -2,7 +2,7 @@ import type { BootActions } from '../../../node/base/boot.ts';
 import type { Instruments } from '../../../node/base/instruments.ts';
 import type { BootService } from '../../../node/base/service.ts';
 import type { TimerRefused } from '../../../node/base/timed-hooks.ts';
-import type { TimedState } from '../../../node/state/time/timed-state.ts';
+import type { TimedState } from '../../../node/time/timed-state.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
 import type { Evaluated } from '../../writes/evaluation.ts';

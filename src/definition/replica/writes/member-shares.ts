@@ -1,8 +1,8 @@
 import type { BootActions } from '../../../node/base/boot.ts';
+import type { Proposed, WaitingBatch } from '../../../node/base/leader-stage.ts';
+import { type Appender, type Extension, OFFER_AGAIN } from '../../../node/base/leader-stage.ts';
 import { type BootService, Change } from '../../../node/base/service.ts';
-import type { Proposed, WaitingBatch } from '../../../node/requests/proposals/leader-stage.ts';
-import { type Appender, type Extension, OFFER_AGAIN } from '../../../node/requests/proposals/leader-stage.ts';
-import type { ProposalQueue } from '../../../node/requests/proposals/proposal-queue.ts';
+import type { ProposalQueue } from '../../../node/proposals/proposal-queue.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';

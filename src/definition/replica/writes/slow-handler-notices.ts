@@ -1,6 +1,6 @@
 import type { BootActions } from '../../../node/base/boot.ts';
 import type { BootService } from '../../../node/base/service.ts';
-import type { VersionAgreement } from '../../../node/peers/versions/version-agreement.ts';
+import type { VersionAgreement } from '../../../node/versions/version-agreement.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';

@@ -1,7 +1,7 @@
 import { CommandRefused, ProposalDropped, ReadFailed, SessionExpired } from '../../../common/errors.ts';
 import { knownToBeLong, type ReadOptions } from '../../../common/requests/read-options.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
-import type { ClientSession } from '../../../node/requests/sessions/client-session.ts';
+import type { ClientSession } from '../../../node/sessions/client-session.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import {

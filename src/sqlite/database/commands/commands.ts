@@ -1,6 +1,6 @@
 // Decodes the tuples of the protocol, and decides from the write lock what a command does.
 import type { ApplyMeta, Stamp } from '../../../node/base/state-machine.ts';
-import { deriveStamp } from '../../../node/state/time/stamp-table.ts';
+import { deriveStamp } from '../../../node/time/stamp-table.ts';
 import {
   type Failure,
   isFailure,

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
-import { ReplicaMemory } from '../../../../src/node/peers/memory/replica-memory.ts';
+import { ReplicaMemory } from '../../../../src/node/memory/replica-memory.ts';
 import { deploy } from '../../../definition/cluster.ts';
 import { shop } from '../../../definition/writes/shop.ts';
 import { restartWithHeaps } from '../../../definition/writes/small-heaps.ts';

@@ -1,6 +1,6 @@
 import { table } from 'kontiki';
 import { expect, it } from 'vitest';
-import { ACK_WITHIN_MS } from '../../../../src/node/serving/admin/admin-call.ts';
+import { ACK_WITHIN_MS } from '../../../../src/node/admin/admin-call.ts';
 import { deploy } from '../../../definition/cluster.ts';
 import { shop } from '../../../definition/writes/shop.ts';
 import { Total } from '../../../node/nodes.ts';

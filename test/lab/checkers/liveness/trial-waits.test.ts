@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { TrialWaits } from '../../../../lab/checkers/liveness/trial-waits.ts';
 import { parseScenario, runScenario } from '../../../../lab/index.ts';
 import type { Observation } from '../../../../src/node/base/observation.ts';
-import { wrapExtension } from '../../../../src/node/peers/negotiation/extension-message.ts';
+import { wrapExtension } from '../../../../src/node/negotiation/extension-message.ts';
 
 const notice = wrapExtension({ topic: 'migration-trial', body: new Uint8Array() });
 const heartbeat = { kind: 'Heartbeat' };

@@ -1,6 +1,6 @@
 import type { ProposeOptions } from '../../../../../src/common/requests/request.ts';
 import type { RaftNode } from '../../../../../src/node/raft-node.ts';
-import type { ClientSession } from '../../../../../src/node/requests/sessions/client-session.ts';
+import type { ClientSession } from '../../../../../src/node/sessions/client-session.ts';
 import type { SqlCluster } from '../../../../../src/sqlite/database/client/cluster-link.ts';
 import type { SqlCommand } from '../../../../../src/sqlite/database/protocol/protocol.ts';
 import type { SimulatedRandom } from '../../../../world/simulated/engine/random.ts';

@@ -1,0 +1,137 @@
+import { BackupFailed, InvalidOptions, type LeaderAddress, ReadFailed } from '../../common/errors.ts';
+import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
+import type { StateRepaired } from '../../common/status/consistency.ts';
+import type { NodeId } from '../../raft/identity.ts';
+import { formatValue } from '../../raft/option-validation.ts';
+import { activateVersion } from './activation-operation.ts';
+import type { AdminCall, AdminOperations } from './admin-call.ts';
+import type { AdminTarget } from './admin-target.ts';
+import { abortMembershipChange, changeMembership } from './membership-operations.ts';
+import { correctState, readState } from './state-operations.ts';
+
+/**
+ * The admin operations on one group. Most arguments are passed to the node's public methods, which validate them.
+ *
+ * An operation that has no time limit of its own sends `null` as its first value. That tells the client that the
+ * work has begun, and that its timeout no longer applies.
+ */
+export function groupOperations(targetOf: (call: AdminCall) => AdminTarget): AdminOperations {
+  return {
+    status: { isAudited: false, parameters: [], run: (call) => targetOf(call).node.status() },
+    changeMembership: {
+      isAudited: true,
+      parameters: ['change', 'expected', 'force', 'retryOf'],
+      run: (call) => changeMembership(targetOf(call), call),
+    },
+    abortMembershipChange: {
+      isAudited: true,
+      parameters: ['retryOf'],
+      run: (call) => abortMembershipChange(targetOf(call), call),
+    },
+    transferLeadership: {
+      isAudited: true,
+      parameters: ['to'],
+      run: (call): Promise<LeaderAddress> =>
+        targetOf(call).node.transferLeadership(call.arguments.to as NodeId | null, call.limits),
+    },
+    activateVersion: {
+      isAudited: true,
+      parameters: ['version', 'dryRun', 'stamps', 'journal', 'commandFormat', 'retryOf', 'watch'],
+      run: (call) => activateVersion(targetOf(call), call),
+    },
+    snapshot: {
+      isAudited: true,
+      parameters: [],
+      run: (call) => {
+        const { node } = targetOf(call);
+        call.progress(null);
+        return node.snapshot();
+      },
+    },
+    checkConsistency: {
+      isAudited: true,
+      parameters: [],
+      run: (call) => targetOf(call).node.checkConsistency(call.limits),
+    },
+    backup: {
+      isAudited: true,
+      pinsSnapshot: true,
+      parameters: ['consistency'],
+      run: (call) => backup(targetOf(call), call),
+    },
+    repairState: {
+      isAudited: true,
+      pinsSnapshot: true,
+      parameters: ['from'],
+      run: (call) => repairState(targetOf(call), call),
+    },
+    readState: {
+      isAudited: true,
+      pinsSnapshot: true,
+      parameters: ['request', 'data'],
+      run: (call) => readState(targetOf(call).parts, call),
+    },
+    correctState: {
+      isAudited: true,
+      parameters: ['request', 'data'],
+      run: (call) => correctState(targetOf(call).parts, call),
+    },
+  };
+}
+
+async function backup(target: AdminTarget, call: AdminCall): Promise<void> {
+  const { consistency = 'linearizable' } = call.arguments;
+  if (consistency !== 'linearizable' && consistency !== 'local') {
+    throw new InvalidOptions([
+      `consistency: expected "linearizable" or "local", found ${formatValue(consistency)}`,
+    ]);
+  }
+  const { applier } = target.parts;
+  const covered = consistency === 'linearizable' ? await catchUp(target, call) : 0;
+  // Reopening a damaged storage can restore an older snapshot. `backup` makes the same check from here on.
+  if (applier.appliedIndex < covered)
+    throw new BackupFailed('the storage was reopened; try again', { reason: 'storage-reopened' });
+  call.progress(null);
+  for await (const chunk of target.node.backup()) await call.send(chunk);
+}
+
+/** Waits until the replica has applied every command that was acknowledged before, and returns its applied index. */
+function catchUp({ parts }: AdminTarget, call: AdminCall): Promise<number> {
+  const { isolation } = parts.consistency;
+  if (isolation !== null) throw new BackupFailed(isolation, { reason: 'isolated' });
+  parts.replica.refuseWhenStopped();
+  if (parts.replica.lost !== null) throw new BackupFailed(parts.replica.lost.report, { reason: 'isolated' });
+  const request = new AwaitedRequest<number>(
+    parts.clock,
+    call.limits,
+    (_inLog, why, interruption) =>
+      new ReadFailed(
+        `the replica could not confirm that it has every acknowledged command, which needs a quorum: ${why}`,
+        interruption,
+      ),
+    () => {},
+  );
+  // The barrier is repeated until the call ends, which aborts its signal.
+  parts.reads.barrier(call.signal).then(
+    () => request.succeed(parts.applier.appliedIndex),
+    (error: unknown) => request.fail(error),
+  );
+  return request.promise;
+}
+
+/**
+ * Sends the old state to the client, followed by `saved?`. The client acknowledges that value only once it has
+ * stored the state, and the repair goes on only then.
+ */
+function repairState({ node }: AdminTarget, call: AdminCall): Promise<StateRepaired> {
+  call.progress(null);
+  return node.repairState({
+    ...call.limits,
+    from: call.arguments.from as NodeId,
+    save: async (chunks) => {
+      for await (const chunk of chunks) await call.send(chunk);
+      await call.send('saved?');
+      await call.acknowledged();
+    },
+  });
+}

@@ -1,0 +1,40 @@
+import { type CommandCodec, remoteCodec } from '../../common/codec/command-codec.ts';
+import { isPackedBytes } from '../../common/codec/value-packer.ts';
+import type { AnyNodeParts } from '../runtime/served-parts.ts';
+
+type Parts = Pick<AnyNodeParts, 'queue' | 'commandWeights' | 'instruments'>;
+
+/** Turns the commands of clients into payloads for the log. */
+export class ClientCommands {
+  readonly #parts: Parts;
+  readonly #commands: CommandCodec<unknown>;
+  readonly #usesDefaultCodec: boolean;
+
+  constructor(parts: Parts, codec: CommandCodec<unknown> | undefined) {
+    this.#parts = parts;
+    this.#commands = remoteCodec('codec', codec);
+    this.#usesDefaultCodec = codec === undefined;
+  }
+
+  /**
+   * Validates a client's encoded command, and returns the bytes to append to the log. Every replica must be
+   * able to decode every log entry, so only bytes that this node's codec would produce are appended.
+   *
+   * @throws if the codec cannot decode or re-encode the command, or the command is too large or too heavy.
+   */
+  admit(command: Uint8Array): Uint8Array {
+    const { queue, commandWeights } = this.#parts;
+    // A custom codec may shorten a command, so only the default one knows the size in advance.
+    if (this.#usesDefaultCodec) {
+      queue.checkSize(command);
+      if (isPackedBytes(command)) return command;
+    }
+    try {
+      commandWeights?.check('command', command);
+    } catch (error) {
+      this.#parts.instruments.requestRefused('proposal', error);
+      throw error;
+    }
+    return queue.encode(this.#commands.decode(command));
+  }
+}

@@ -1,0 +1,164 @@
+import { backoffMs } from '../../platform/backoff.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { compareFitness, FULLY_FIT, fitnessOf, gradeOf } from '../../raft/election/fitness.ts';
+import { type FitnessReport, Grade } from '../../raft/election/state.ts';
+import { type MemberId, type NodeId, type ReplicaId, sameMember } from '../../raft/identity.ts';
+import type { Term } from '../../raft/log/entry.ts';
+import { isVoter, members } from '../../raft/membership/configuration.ts';
+import { currentConfiguration, selfIsVoter } from '../../raft/membership/membership.ts';
+import { isInContact } from '../../raft/replication/presence.ts';
+import type { Progress } from '../../raft/replication/progress.ts';
+import type { RaftState } from '../../raft/state.ts';
+import type { BootActions } from '../base/boot.ts';
+import type { BootService } from '../base/service.ts';
+import type { Negotiation } from '../negotiation/negotiation.ts';
+import { type BacklogGate, BacklogHandicap, type HeldCommands } from './backlog-handicap.ts';
+import {
+  encodeReport,
+  encodeTerm,
+  HEIR_TOPIC,
+  parseReport,
+  parseTerm,
+  REPORT_TOPIC,
+} from './fitness-messages.ts';
+import { QuorumProbe } from './quorum-probe.ts';
+
+/** Reports have no receipt, so a follower repeats its latest one less and less often. */
+const REPEAT_MAX_MS = 60_000;
+/**
+ * The share of the time above which a state machine counts as busy. A follower below it is at least twice as
+ * fast as needed.
+ */
+const BUSY_SHARE = 0.5;
+
+interface FitnessParts {
+  readonly negotiation: Negotiation;
+  readonly gate: BacklogGate;
+  readonly held: HeldCommands;
+  readonly input: BootActions['input'];
+}
+
+/**
+ * Tells a leader how fit its followers are to lead (raft/election/fitness.ts).
+ *
+ * Fully fit members send nothing. A follower that is less fit reports that by itself, so that a closing
+ * leader knows at once whom to pass over. A leader that is less fit asks its followers once per
+ * `electionTimeoutMinMs`. Nothing here sets a timer, so a quiescent group stays quiescent.
+ */
+export class FitnessReports implements BootService {
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #parts: FitnessParts;
+  readonly #probe: QuorumProbe;
+  readonly #backlog: BacklogHandicap;
+  /** The latest unrequested report of this follower. */
+  #reported: { readonly term: Term; readonly grade: Grade; repeats: number; dueAt: number } | null = null;
+  /** The latest time at which this leader has asked each follower, with the follower's boot. */
+  readonly #asked = new Map<NodeId, { readonly boot: number | null; readonly at: number }>();
+  #announced: RaftState['fitness']['heir'] = null;
+  /** The readings from which the next answer works out whether the state machine is busy. */
+  #lastAnswer = { at: 0, busyMs: 0 };
+
+  constructor(state: RaftState, clock: Clock, parts: FitnessParts) {
+    const { negotiation, input } = parts;
+    this.#state = state;
+    this.#clock = clock;
+    this.#parts = parts;
+    this.#probe = new QuorumProbe(state, clock, negotiation);
+    this.#backlog = new BacklogHandicap(state, clock, parts.gate, parts.held);
+    negotiation.handle(REPORT_TOPIC, (from, body) => {
+      const parsed = parseReport(body);
+      if (parsed === null || parsed.term !== state.hardState.term) return;
+      if (state.role === 'leader')
+        input((now, core) =>
+          core.fitnessReported(now, from, parsed.term, parsed.report, this.#backlog.mustStay),
+        );
+      else if (state.leader !== null && sameMember(state.leader, from)) this.#answer(from, parsed.report);
+    });
+    negotiation.handle(HEIR_TOPIC, (_from, body) => {
+      const term = parseTerm(body);
+      if (term !== null) input((now, core) => core.inherits(now, term));
+    });
+  }
+
+  /** Runs after every batch, because no event marks a change of fitness. */
+  afterDrain(): boolean {
+    const state = this.#state;
+    if (state.fitness.heir !== this.#announced) this.#announceHeir();
+    const isBehind = this.#backlog.update();
+    if (isBehind !== state.fitness.handicaps.includes('apply-backlog'))
+      this.#parts.input((now, core) => core.setHandicap(now, 'apply-backlog', isBehind));
+    const grade = gradeOf(state);
+    const isFullyFit = grade === Grade.sound && state.options.electionPriority === FULLY_FIT.priority;
+    if (state.role === 'leader') {
+      if (!isFullyFit) this.#askFollowers();
+    } else if (!isFullyFit || this.#reported?.term === state.hardState.term) this.#report(grade);
+    return true;
+  }
+
+  #announceHeir(): void {
+    const { heir } = this.#state.fitness;
+    this.#announced = heir;
+    const to = members(currentConfiguration(this.#state)).find(({ id }) => id === heir?.id);
+    if (heir !== null && to !== undefined)
+      this.#parts.negotiation.send(to, HEIR_TOPIC, encodeTerm(heir.term));
+  }
+
+  #askFollowers(): void {
+    const state = this.#state;
+    const now = this.#clock.now();
+    for (const progress of state.progress) {
+      if (!this.#isDue(progress, now)) continue;
+      for (const id of this.#asked.keys())
+        if (!state.progress.some(({ member }) => member.id === id)) this.#asked.delete(id);
+      this.#asked.set(progress.member.id, { boot: progress.boot, at: now });
+      this.#send(progress.member);
+    }
+  }
+
+  /** A follower that has just returned is asked at once, before its group can quiesce. */
+  #isDue({ member, boot }: Progress, now: number): boolean {
+    const state = this.#state;
+    const asked = this.#asked.get(member.id);
+    if (asked?.boot === boot && Math.abs(now - asked.at) < state.options.electionTimeoutMinMs) return false;
+    return isInContact(state, member) && isVoter(currentConfiguration(state), member);
+  }
+
+  #report(grade: Grade): void {
+    const { leader, hardState, options } = this.#state;
+    if (leader === null || !selfIsVoter(this.#state)) return;
+    const now = this.#clock.now();
+    if (this.#reported?.term !== hardState.term || this.#reported.grade !== grade)
+      this.#reported = { term: hardState.term, grade, repeats: 0, dueAt: now };
+    const reported = this.#reported;
+    if (now < reported.dueAt) return;
+    reported.dueAt =
+      now + backoffMs({ fromMs: options.heartbeatIntervalMs, toMs: REPEAT_MAX_MS }, reported.repeats);
+    reported.repeats += 1;
+    this.#send(leader);
+  }
+
+  #answer(leader: ReplicaId, ofLeader: FitnessReport): void {
+    const { fitness, hardState } = this.#state;
+    // An heir that asks, although it claims to be fully fit, has missed the announcement.
+    if (fitness.heir?.term === hardState.term && compareFitness(ofLeader, FULLY_FIT) === 0)
+      this.#announceHeir();
+    if (ofLeader.grade === Grade.handicapped) this.#backlog.onLeaderHandicapped(ofLeader, this.#isBusy);
+    this.#send(leader);
+    this.#lastAnswer = { at: this.#clock.now(), busyMs: this.#parts.gate.pace.busyMs };
+    if (compareFitness(fitnessOf(this.#state), ofLeader) > 0) this.#probe.probe();
+  }
+
+  /** A leader's report says with this whether its log is long. */
+  get #isBusy(): boolean {
+    if (this.#state.role === 'leader') return this.#backlog.isLong;
+    const { at, busyMs } = this.#lastAnswer;
+    return this.#parts.gate.pace.busyMs - busyMs > BUSY_SHARE * (this.#clock.now() - at);
+  }
+
+  #send(to: MemberId): void {
+    const state = this.#state;
+    const report = { ...fitnessOf(state), isBusy: this.#isBusy, reachesQuorum: this.#probe.reachesQuorum };
+    this.#parts.negotiation.send(to, REPORT_TOPIC, encodeReport(state.hardState.term, report));
+  }
+}
