@@ -10,6 +10,8 @@ import type { ProposeResult, Raft } from '../../raft/raft.ts';
 export interface LeaderStage {
   /** Makes the stage ready if it can. Returns false while this replica leads, and all commands must wait. */
   makeReady?(): boolean;
+  /** Whether a trial relies on the end of the log, so that the sessions' time must not be appended. */
+  readonly isTrying?: boolean;
   /** A member offers a `paused` batch again. For one that is `waiting`, the stage calls `batch.release` later. */
   offer?(
     source: NodeId,

@@ -100,7 +100,6 @@ export class RunningBoot {
     this.boots = new SharedBoots(state, clock, negotiation, actions);
     this.gate = new ProposalGate(state, clock, parts, actions);
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
-    followMemberHeaps(state, negotiation, parts.weights);
     const shared = { core: boot.core, clock, actions, agreement };
     this.plugin = parts.plugin?.start?.({
       ...shared,
@@ -114,6 +113,7 @@ export class RunningBoot {
         actions.wake();
       },
     });
+    followMemberHeaps(state, negotiation, parts.weights);
     this.stages = new LeaderStages(parts, {
       ...shared,
       plugin: this.plugin?.stage,

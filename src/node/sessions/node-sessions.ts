@@ -114,7 +114,7 @@ export class NodeSessions<Command, Result> {
         append,
         isPaused: () =>
           replica.running?.agreement.isTrying === true ||
-          replica.running?.plugin?.stage?.makeReady?.() === false,
+          replica.running?.plugin?.stage?.isTrying === true,
       },
       { defers: settings.isHosted },
     );

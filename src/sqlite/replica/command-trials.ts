@@ -70,17 +70,17 @@ export class CommandTrials implements BootService, LeaderStage {
     this.#with = collaborators;
   }
 
-  get isBusy(): boolean {
+  get isTrying(): boolean {
     return this.#state.role === 'leader' && (this.#waiting.size > 0 || this.#phase !== 'idle');
   }
 
   makeReady(): boolean {
-    return !this.isBusy;
+    return !this.isTrying;
   }
 
   offer(source: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): 'waiting' | 'passed' {
     if (this.#state.role !== 'leader' || this.#phase === 'releasing') return 'passed';
-    if (!this.isBusy && this.#areHarmless(proposals)) return 'passed';
+    if (!this.isTrying && this.#areHarmless(proposals)) return 'passed';
     // A follower repeats a request that gets no answer.
     if (!this.#waiting.has(source))
       this.#waiting.set(source, { source, batch, arrivedAt: this.#parts.settings.clock.now() });

@@ -83,7 +83,7 @@ export class DatabasePlugin implements NodePlugin<RunningDatabase> {
     return {
       functions,
       budget,
-      hasUnappliedCommands: () => trials?.isBusy === true || state.appliedIndex < state.log.lastIndex,
+      hasUnappliedCommands: () => trials?.isTrying === true || state.appliedIndex < state.log.lastIndex,
       stage: trials,
       services: [warnings, functions, budget, ...(trials ? [trials] : [])],
       whyNotReady: () => (budget.isPaused ? PAUSED : null),
