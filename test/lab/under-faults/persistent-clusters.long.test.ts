@@ -1,3 +1,4 @@
+import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -102,11 +103,10 @@ describe('underFaults with a persistent state machine in a cluster', () => {
     }
     const scenario = parseScenario('duration: 700ms\ntimeline: [{at: 690ms, for: 1ms, crash: n1}]');
     // Only the comparison of the final states can see it, because every query is answered before the crash.
-    await expect(inCluster(() => new LosesLate(), { scenario })).rejects.toMatchObject({
-      message: expect.stringMatching(
-        /query\(.*\) on n1 differs from that of a state machine that was never restarted/,
-      ),
-    });
+    const options = { stateMachine: () => new LosesLate(), commands: names, queries: names, scenario };
+    const traits = { queriesWait: null, hasSimulatedDates: false, ignoredFields: [] };
+    const { violation } = await playOnMachine(options as never, { seed: 1 }, traits);
+    expect(violation?.message).toMatch(/query\(.*\) on n1 differs from that of a state machine that was never restarted/);
   });
 });
 
