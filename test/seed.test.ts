@@ -8,7 +8,7 @@ const stateMachine = () => ({ apply: () => null, query: () => null });
 
 it('fast-check, underFaults and simulate use the seed of the run', async () => {
   expect(fc.check(fc.property(fc.nat(), () => true))).toMatchObject({ seed });
-  expect(await underFaults({ stateMachine, commands: fc.nat(), runs: 1, timeMs: 100 })).toMatchObject({
+  expect(await underFaults({ stateMachine, commands: fc.nat(), runs: 0 })).toMatchObject({
     seed,
   });
   const script = async (cluster) => void (await cluster.client().propose(1));

@@ -257,9 +257,9 @@ class Trials {
   }
 
   #checkMinimum(): void {
-    const { sequences, clusters } = this.#tried;
+    const { clusters } = this.#inClusters;
     const sequencesMin = this.#budget.sequencesMin(this.#subject.hasFiles);
-    if (sequences < sequencesMin || clusters < Math.min(1, this.#budget.clusters))
+    if (this.#standalone.work < sequencesMin || clusters < Math.min(1, this.#budget.clusters))
       throw outOfTime('underFaults', `${sequencesMin} sequences and one cluster`);
   }
 

@@ -67,6 +67,8 @@ export class Subject {
     resumes: 0,
     waitsInVain: false,
   };
+  /** The size of the commands, results and states that the cases without a cluster have met, as a measure of their work. */
+  bytesHandled = 0;
   /** Whether the new code has the hook `persistence`. It is known once an instance has been made. */
   isPersistent = false;
   /** Whether the new code comes from a definition. */
@@ -275,6 +277,7 @@ export class Subject {
   /** Counts the outcome of a command in `coverage`. */
   count(bytes: Uint8Array, { kind, text, value }: Outcome): void {
     const { coverage } = this;
+    this.bytesHandled += bytes.length + text.length;
     coverage[kind === 'result' ? 'accepted' : 'refused'] += 1;
     // A retired command is generated for the sake of the previous version.
     if (!this.isDefined || (kind === 'refusal' && Object(value).reason === 'unknown-command')) return;

@@ -27,8 +27,8 @@ const SUSPECT_TAIL_SHARE = 0.3;
 export const QUERIES = 20;
 /** Each stretch of this many commands leaves out other kinds of command, and the invariant is checked after it. */
 export const STRETCH = 250;
-/** The growth ends once the results add up to this much text. They may each show the whole state. */
-export const RESULT_CHARACTERS_MAX = 2_000_000;
+/** The growth ends once the commands and results add up to this size. A result may show the whole state. */
+export const GROWTH_BYTES_MAX = 2_000_000;
 
 /**
  * Looks for bugs that need a large state, such as a full cache or a snapshot of several chunks. One instance
@@ -84,10 +84,10 @@ export class LargeStateRun {
 
   async #growAndCheck(count: number, mayGrow: () => boolean): Promise<void> {
     this.#subject.beginCase();
-    let characters = 0;
-    while (this.#snapshotAfter < count && characters < RESULT_CHARACTERS_MAX && mayGrow()) {
+    const bytesMax = this.#subject.bytesHandled + GROWTH_BYTES_MAX;
+    while (this.#snapshotAfter < count && this.#subject.bytesHandled < bytesMax && mayGrow()) {
       this.#snapshotAfter += 1;
-      characters += (await this.#applyNext())?.text.length ?? 0;
+      await this.#applyNext();
       if (this.#snapshotAfter % STRETCH === 0) await this.#checkInvariant();
     }
     await this.#checkInvariant();

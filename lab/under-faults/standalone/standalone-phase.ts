@@ -18,11 +18,17 @@ const WALKS = 4;
 const WALKS_WITH_SUSPECT = 30;
 /** A command of a large state runs on few instances, so it counts as this much of a command in a sequence. */
 const LARGE_COMMAND_COST = 0.1;
+/** A sequence counts as one more for each so many bytes of its commands, results and final state. */
+const SEQUENCE_BYTES = 20_000;
+/** The long case and the walks are left out if the values are so large that fewer sequences have used up the work. */
+const SEQUENCES_BEFORE_LONG = 10;
 
 /** Runs the searches that need no cluster. Each method throws `StateMachineAtFault` if it finds a bug. */
 export class StandalonePhase {
   /** The number of random sequences so far. */
   sequences = 0;
+  /** Their work, in sequences of the usual size. */
+  work = 0;
   readonly #search: Arbitraries;
   readonly #budget: Budget;
   readonly #complete: (replay: string) => string;
@@ -38,22 +44,25 @@ export class StandalonePhase {
     const { hasFiles, isDefined } = this.#search.subject;
     const budget = this.#budget;
     // The search starts again if its queries turn out to wait.
-    this.sequences = 0;
+    [this.sequences, this.work] = [0, 0];
     await this.runSequences(seed, 1, () => true);
     await this.runSequences(seed, budget.sequencesMin(hasFiles), budget.until(SEARCH_UNTIL));
     await this.runSequences(seed, budget.sequences(hasFiles), budget.until(SEQUENCES_UNTIL));
     if (budget.isBrief || !budget.until(SEARCH_UNTIL)()) return;
-    if (!hasFiles) await this.#check(longTrial(this.#search, seed), `long:${seed}`);
-    if (!hasFiles && !isDefined) await this.#walkSeveral(seed);
+    const hasLongCases = !hasFiles && this.sequences >= SEQUENCES_BEFORE_LONG;
+    if (hasLongCases) await this.#check(longTrial(this.#search, seed), `long:${seed}`);
+    if (hasLongCases && !isDefined) await this.#walkSeveral(seed);
     const count = hasFiles ? LARGE_STATE_COMMANDS_ON_DISK : LARGE_STATE_COMMANDS;
     await this.#growState(seed, count, budget.until(GROWTH_UNTIL));
   }
 
-  /** Runs further random sequences, until there have been `count` in all. */
+  /** Runs further random sequences, until they have done the work of `count` in all. */
   async runSequences(seed: number, count: number, mayContinue: () => boolean): Promise<void> {
-    while (this.sequences < count && mayContinue()) {
-      const number = this.sequences++;
+    const { subject } = this.#search;
+    while (this.work < count && mayContinue()) {
+      const [number, bytes] = [this.sequences++, subject.bytesHandled];
       await this.#check(sequenceTrial(this.#search, seed, number), `alone:${seed}:${number}`);
+      this.work += 1 + Math.floor((subject.bytesHandled - bytes) / SEQUENCE_BYTES);
     }
   }
 

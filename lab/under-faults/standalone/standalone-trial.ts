@@ -102,7 +102,9 @@ async function runReference(
     run.failInvariant(broken);
   }
   subject.externalState.constants.review();
-  return { commands, outcomes, instance, state: subject.stateOf(instance.machine) };
+  const state = subject.stateOf(instance.machine);
+  for (const text of state.values()) subject.bytesHandled += text.length;
+  return { commands, outcomes, instance, state };
 }
 
 /**

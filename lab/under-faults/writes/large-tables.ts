@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import type { Arbitraries } from '../draws.ts';
 import { type Fault, FaultFound } from '../fault.ts';
-import { draw, QUERIES, RESULT_CHARACTERS_MAX, STRETCH } from '../standalone/large-state.ts';
+import { draw, GROWTH_BYTES_MAX, QUERIES, STRETCH } from '../standalone/large-state.ts';
 import type { Trial } from '../standalone/trial.ts';
 import { StandaloneLog } from './standalone-log.ts';
 
@@ -39,13 +39,12 @@ export class LargeTablesRun {
       queries: queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed: this.#seed }),
     });
     const grow = async (): Promise<void> => {
-      let characters = 0;
-      while (this.#commands.length < count && characters < RESULT_CHARACTERS_MAX && mayGrow()) {
+      const bytesMax = subject.bytesHandled + GROWTH_BYTES_MAX;
+      while (this.#commands.length < count && subject.bytesHandled < bytesMax && mayGrow()) {
         const [command, pause] = source.next().value;
         this.#commands.push(command);
         const made = await log.call(command, pause);
         if (made !== null) subject.count(made.call, made.outcome);
-        characters += made?.outcome.text.length ?? 0;
         if (this.#commands.length % STRETCH === 0) await log.check();
       }
       await log.check();

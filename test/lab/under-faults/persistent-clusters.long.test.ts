@@ -1,4 +1,3 @@
-import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -8,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
 import { type AnyStateMachine, parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';
 import { withRelease } from '../../../lab/support/replay-release.ts';
+import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
 import { CommandRefused, type StateCommit, type StoredState } from '../../../src/index.ts';
 import { levelStateMachine } from '../../../src/level/index.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
@@ -106,7 +106,9 @@ describe('underFaults with a persistent state machine in a cluster', () => {
     const options = { stateMachine: () => new LosesLate(), commands: names, queries: names, scenario };
     const traits = { queriesWait: null, hasSimulatedDates: false, ignoredFields: [] };
     const { violation } = await playOnMachine(options as never, { seed: 1 }, traits);
-    expect(violation?.message).toMatch(/query\(.*\) on n1 differs from that of a state machine that was never restarted/);
+    expect(violation?.message).toMatch(
+      /query\(.*\) on n1 differs from that of a state machine that was never restarted/,
+    );
   });
 });
 
