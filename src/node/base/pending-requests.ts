@@ -27,7 +27,7 @@ interface AppliedOutcome {
  * The maximum number of apply outcomes cached for forwarded proposals whose log index is not known yet. The
  * oldest are evicted, because results are user values and may be large.
  */
-const CACHED_OUTCOMES_MAX = 10_000;
+export const CACHED_OUTCOMES_MAX = 10_000;
 
 /**
  * Maps log entries to the callers that wait for them. An entry is identified by (index, term), because this

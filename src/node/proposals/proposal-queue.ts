@@ -284,7 +284,7 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
     if (left.length > 0) this.queued.addFirst(left);
   }
 
-  /** Sets the first batch aside for the admission stage, unless one is aside already, and returns it. */
+  /** Sets the first batch aside for a plugin's stage, unless one is aside already, and returns it. */
   takeBatch(): readonly QueuedProposal[] {
     if (this.#taken.length > 0) return this.#taken;
     this.refuseTooHeavy();

@@ -1,6 +1,7 @@
 import type { BootActions } from '../../../node/base/boot.ts';
 import type { Proposed, WaitingBatch } from '../../../node/base/leader-stage.ts';
 import { type Appender, type Extension, OFFER_AGAIN } from '../../../node/base/leader-stage.ts';
+import { CACHED_OUTCOMES_MAX } from '../../../node/base/pending-requests.ts';
 import { type BootService, Change } from '../../../node/base/service.ts';
 import type { ProposalQueue } from '../../../node/proposals/proposal-queue.ts';
 import type { Clock } from '../../../platform/clock.ts';
@@ -23,8 +24,8 @@ interface Share {
 
 /** This is fitted: a share of 167 ms keeps the leader busy for 89% of the time at a round trip of 20 ms. */
 const SHARES_PER_ELECTION_TIMEOUT = 6;
-/** A follower keeps the outcomes of five times as many entries while it waits for its answer (`PendingRequests`). */
-const SHARE_ENTRIES_MAX = 2000;
+/** A follower keeps the outcomes of entries while it waits for its answer, and other members' entries may follow its own. */
+const SHARE_ENTRIES_MAX = CACHED_OUTCOMES_MAX / 5;
 
 /**
  * Shares the leader's time for handlers between the members. A batch that fits into one slice passes at once. A member with

@@ -16,7 +16,7 @@ import type { PartialAnswer } from './partial-answer.ts';
 
 type Answer = ProposeAnswer | PartialAnswer | FirstRefused;
 
-/** A request that has passed the gate or the admission stage may have lost the proposals at its end. */
+/** A request that has passed the gate or a plugin's stage may have lost the proposals at its end. */
 type Request = ProposeRequest & { readonly isReleased?: boolean; readonly isCut?: boolean };
 
 export interface ForwardedProposalsActions {
@@ -61,7 +61,7 @@ export class ForwardedProposals {
   /** The latest term in which this replica was the leader since its storage was last opened. */
   #term: Term = 0;
   readonly #lastAnswers = new Map<MemberKey, Answer>();
-  /** The gate's latest verdict for each member, which repeats a request that waits in the admission stage. */
+  /** The gate's latest verdict for each member, which repeats a request that waits in a plugin's stage. */
   readonly #admitted = new Map<MemberKey, { readonly requestId: RequestId; readonly count: number }>();
   /** The member whose request is partly appended. Its messages are ignored until the answer is complete. */
   #extended: MemberKey | null = null;
@@ -117,7 +117,7 @@ export class ForwardedProposals {
           isHighPriority,
         ),
     });
-    // To the sender, a request that waits in the admission stage is like one that the network has delayed.
+    // To the sender, a request that waits in a plugin's stage is like one that the network has delayed.
     if (stage !== 'passed') return stage === 'paused' ? deferred : null;
     const result = this.#actions.propose(proposals, from, isHighPriority);
     if (result === null) return null;
