@@ -115,7 +115,7 @@ node:
     - test/node/event-loop/applier.test.ts
     - test/node/lifecycle/boot.test.ts
     - test/node/cluster/damaged-members.test.ts
-    - test/node/membership/joining.test.ts
+    - test/node/cluster/joining.test.ts
     - test/node/consistency/repair.test.ts
     - test/node/errors/error-reasons.test.ts
     - test/node/forwarding
@@ -124,7 +124,7 @@ node:
     - test/node/persistence/records.test.ts
     - test/node/raft-node.test.ts
     - test/node/lifecycle/ready.test.ts
-    - test/node/membership/membership-requests.test.ts
+    - test/node/requests/membership-requests.test.ts
     - test/node/requests/pending-requests.test.ts
     - test/node/requests/proposal-queue.test.ts
     - test/node/requests/read-round-trips.test.ts
@@ -134,8 +134,8 @@ node:
     - test/node/sessions/retry-while-unknown.test.ts
     - test/node/sessions/sessions.test.ts
     - test/node/snapshots/snapshots.test.ts
-    - test/node/repair/log-repair.test.ts
-    - test/node/repair/repairer.test.ts
+    - test/node/storage/log-repair.test.ts
+    - test/node/storage/repairer.test.ts
     - test/node/time/timed-state.test.ts
     - test/node/versions/activation.test.ts
     - test/node/lifecycle/while-leader.test.ts

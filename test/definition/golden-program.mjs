@@ -15,7 +15,6 @@ import {
 } from '../../dist/src/index.js';
 import { TimedState } from '../../dist/src/node/time/timed-state.js';
 import { AppliedVersions } from '../../dist/src/node/versions/applied-versions.js';
-import { manifestFeature } from '../../dist/src/node/versions/reported-support.js';
 import { encodeActivation, parseActivation } from '../../dist/src/storage/library-format.js';
 
 const circular = {};
@@ -80,7 +79,10 @@ async function activate(version) {
   const stamp = { time: 1_767_225_600_000, seed: 'ab'.repeat(32) };
   const manifest = versions.defined.manifestOf(version);
   const record = encodeActivation({ format: 3, stateMachine: version, stamped: true, stamp, manifest });
-  lines.push({ activation: hex(record), feature: manifestFeature(versions.defined, version) });
+  lines.push({
+    activation: hex(record),
+    feature: [...versions.manifests.features({ stateMachine: { min: version, max: version } }).keys()][0],
+  });
   await versions.apply(next(), parseActivation(record));
 }
 
