@@ -11,6 +11,8 @@ const SEQUENCES_SHARE = 0.25;
 /** Shrinking may run this many commands. Each case counts as `CASE_COST` more than it has. */
 const SHRINK_COMMANDS = 8_000;
 const CASE_COST = 5;
+/** A case counts as one more command for each so many bytes of its commands, results and state. */
+const COMMAND_BYTES = 1_500;
 
 /** The fractions of `timeMs` at which the searches end. The rest is kept for shrinking. */
 export const SEQUENCES_UNTIL = 0.3;
@@ -24,6 +26,8 @@ export interface Limits {
   readonly sequences?: number;
   /** Ends a search that `timeMs` bounds after this many clusters. */
   readonly clustersMax?: number;
+  /** Whether further sequences then use the rest of `timeMs`. */
+  readonly fillsTime?: boolean;
 }
 
 interface BudgetOptions {
@@ -38,16 +42,22 @@ export class Budget {
   readonly clusters: number;
   /** Whether only the random sequences run without a cluster. */
   readonly isBrief: boolean;
+  /** Whether sequences use the time that the clusters have left. */
+  readonly fillsTime: boolean;
   readonly #sequences: number | undefined;
   readonly #beganAt = realNow();
   readonly #timeMs: number | undefined;
   readonly #isTimed: boolean;
   #shrinkCommands: number;
 
-  constructor({ runs, timeMs, replay }: BudgetOptions, { sequences, clustersMax = Infinity }: Limits) {
+  constructor(
+    { runs, timeMs, replay }: BudgetOptions,
+    { sequences, clustersMax = Infinity, fillsTime = false }: Limits,
+  ) {
     this.#timeMs = timeMs;
     this.#isTimed = timeMs !== undefined && runs === undefined && replay === undefined;
     this.clusters = runs ?? (this.#isTimed ? clustersMax : CLUSTERS);
+    this.fillsTime = fillsTime && this.#isTimed;
     this.isBrief = sequences !== undefined;
     this.#sequences = sequences;
     this.#shrinkCommands = replay === undefined ? SHRINK_COMMANDS : 0;
@@ -78,8 +88,8 @@ export class Budget {
   readonly mayShrink = (): boolean => this.#hasTime(1) || (!this.#isTimed && this.#shrinkCommands > 0);
 
   /** Counts a case that shrinking has run. */
-  spend(commands: number): void {
-    this.#shrinkCommands -= commands + CASE_COST;
+  spend(commands: number, bytes = 0): void {
+    this.#shrinkCommands -= commands + CASE_COST + Math.floor(bytes / COMMAND_BYTES);
   }
 
   #hasTime(share: number): boolean {

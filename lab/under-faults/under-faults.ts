@@ -254,6 +254,7 @@ class Trials {
       const sequences = budget.sequencesAfter(tried.clusters, this.#subject.hasFiles);
       await this.#standalone.runSequences(this.#seed, sequences, hasTime);
     }
+    if (budget.fillsTime) await this.#standalone.runSequences(this.#seed, Infinity, hasTime);
   }
 
   #checkMinimum(): void {

@@ -61,11 +61,12 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
       seed,
       runs: undefined,
     };
-    // The search ends at its time or after its clusters, whichever comes first.
+    // With `--runs`, the search can end before its time.
     const clustersMax = runs ?? options.runs ?? Number.POSITIVE_INFINITY;
-    const { sequences, clusters, commands, faults } = await underFaultsWithin(timed, { clustersMax }).finally(
-      () => progressLine.clear(),
-    );
+    const { sequences, clusters, commands, faults } = await underFaultsWithin(timed, {
+      clustersMax,
+      fillsTime: runs === null,
+    }).finally(() => progressLine.clear());
     env.print(
       `passed: ${formatCounted(sequences, 'command sequence')} without a cluster, and ${formatCounted(clusters, 'cluster')} with ` +
         `${formatCounted(commands, 'command')} and ${formatCounted(faults, 'fault')}\n`,

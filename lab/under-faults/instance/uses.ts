@@ -1,5 +1,5 @@
 import type { Use } from '../../sandbox/environment.ts';
-import { fail } from '../fault.ts';
+import { FaultFound } from '../fault.ts';
 import { gapAdvice } from '../gaps.ts';
 
 export interface LocatedUse extends Omit<Use, 'locate'> {
@@ -37,10 +37,11 @@ export class UseLog {
   check(): void {
     const uses = [...this.#uses.values()];
     if (uses.length === 0) return;
-    fail(
-      uses[0]?.source === 'time or chance' ? 'time-or-chance' : 'not-repeatable',
-      `${this.describe().join('; ')}. Such a value can differ between servers, so put it into the command. ${gapAdvice(uses.map(({ what }) => what))}`,
-    );
+    throw new FaultFound({
+      rule: 'Replayed code uses no value that can differ between servers.',
+      kind: uses[0]?.source === 'time or chance' ? 'time-or-chance' : 'not-repeatable',
+      message: `${this.describe().join('; ')}. Put that value into the command. ${gapAdvice(uses.map(({ what }) => what))}`,
+    });
   }
 }
 

@@ -19,21 +19,22 @@ export interface StandaloneFailure {
 /** Yields smaller cases, and is told of each whether it has failed. */
 type Attempts<Result = void> = Generator<Trial, Result, boolean>;
 
-/** @param isSame - Whether a smaller case shows the same bug. Default: it has the same kind. */
+/** @param isSame - Whether a smaller case shows the same bug. Default: it breaks the same rule. */
 export async function shrink(
   arbitraries: Arbitraries,
   budget: Budget,
   first: Pick<StandaloneFailure, 'fault' | 'trial'>,
-  isSame = (fault: Fault): boolean => fault.kind === first.fault.kind,
+  isSame = (fault: Fault): boolean => fault.kind === first.fault.kind && fault.rule === first.fault.rule,
 ): Promise<StandaloneFailure> {
   const attempts = new Shrinker(arbitraries, first.trial).attempts();
   let smallest: StandaloneFailure = { ...first, shrunk: 0n };
   let next = attempts.next();
   for (let bit = 1n; !next.done && budget.mayShrink(); bit <<= 1n) {
     const trial = next.value;
-    budget.spend(trial.commands.length);
+    const { bytesHandled } = arbitraries.subject;
     // An error of the test's own functions must not hide the failure that is known.
     const fault = await faultOf(arbitraries.subject, trial).catch(() => null);
+    budget.spend(trial.commands.length, arbitraries.subject.bytesHandled - bytesHandled);
     const hasFailed = fault !== null && isSame(fault);
     if (hasFailed) smallest = { fault, trial, shrunk: smallest.shrunk | bit };
     next = attempts.next(hasFailed);

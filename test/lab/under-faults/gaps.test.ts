@@ -45,6 +45,18 @@ it.each<[string, string, RegExp, object]>([
     { stateMachine: defined({}, { day: (db) => dayOf(db.total.get()) }), queries: { day: fc.nat() } },
   ],
   [
+    'a replayed command that depends on the time zone',
+    'Date#getHours()',
+    /Date#getHours\(\) depends on the time zone/,
+    {
+      stateMachine: defineStateMachine({
+        replicate: 'commands',
+        tables: { total: cell(0) },
+        commands: { add: (db, at: number) => add(db, new Date(at).getHours()) },
+      }),
+    },
+  ],
+  [
     'a hand-written state machine that always refuses',
     'apply()',
     /every command was refused/,

@@ -100,7 +100,11 @@ it('fuzz --machine prints progress while it runs', async () => {
   );
   const machine = testMachine();
   machine.now = () => (machine.nowMs += 10_000);
-  const code = await runProgram(['fuzz', '--machine', file, '--time', '2s'], machine, noRunner);
+  const code = await runProgram(
+    ['fuzz', '--machine', file, '--runs', '1', '--time', '5m'],
+    machine,
+    noRunner,
+  );
   expect(code).toBe(exitCode.ok);
   expect(machine.errors.at(-1)).toMatch(
     /^fuzzing for \d+\.0 s so far, [\d,]+ state machine instances created\n$/,
