@@ -142,6 +142,8 @@ export const sizes = {
   snapshotPieceBytes: 64 * 1024,
   /** The storage verifies or copies a whole file, snapshot or log in pieces of this size. */
   sequentialReadBytes: 1024 * 1024,
+  /** The most blocks that a read prefetches. It bounds the heap, since all groups of a host may replay their logs at once. */
+  readAheadBlocksMax: 128,
   /**
    * The average payload size above which a message's payloads are written to the socket as separate buffers
    * instead of being copied into one. Writing one more buffer costs about as much as copying this many bytes.

@@ -77,6 +77,7 @@ const tinyValues: Values = {
   trackedEventsMax: [1, 2],
   frameFastGrowthBytes: [16, 200],
   frameFastGrowthBytesMax: [64, 512],
+  readAheadBlocksMax: [2, 4],
 };
 
 /** `cluster.sizes`. The seed chooses the values, so that scenario files do not depend on the names of internal constants. */

@@ -1,3 +1,4 @@
+import { sizes } from '../../../platform/sizes.ts';
 import type { Work } from '../../../platform/work.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { BlockDamaged } from '../../block-damaged.ts';
@@ -63,9 +64,6 @@ async function bytesOf(
   throw new BlockDamaged('the block checksum does not match');
 }
 
-/** Bounds the heap that a read takes, since all groups of a host may replay their logs at once. */
-const READ_AHEAD_BLOCKS = 128;
-
 /**
  * Prefetches the first blocks that hold entries `from` .. `to`, by number. A single sequential writer produces
  * one block per entry, and reading a million blocks one by one takes minutes. Errors are not reported here:
@@ -84,7 +82,7 @@ export async function readAhead(
     bytes += piece.block.header.bodyLength;
     if (bytes > bytesMax) break;
     blocks.push(piece.block);
-    if (piece.lastIndex >= to || blocks.length === READ_AHEAD_BLOCKS) break;
+    if (piece.lastIndex >= to || blocks.length >= sizes.readAheadBlocksMax) break;
   }
   if (blocks.length < 2) return new Map();
   const found = await backend.readTogether(blocks.map(({ location }) => location)).catch(() => []);
