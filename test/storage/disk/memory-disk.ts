@@ -1,3 +1,4 @@
+import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 import type { Disk, DiskFile, DiskSpace } from '../../../src/platform/disk.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { type FileStorageOptions, fileStorage, type Storage } from '../../../src/storage/index.ts';
@@ -11,6 +12,7 @@ export class MemoryDisk implements Disk {
   changes = 0;
   #failAt = Number.POSITIVE_INFINITY;
   #code = 'EIO';
+  #storedBytes: number | undefined;
 
   constructor(from?: MemoryDisk) {
     this.files = new Map([...(from?.files ?? [])].map(([path, bytes]) => [path, Buffer.from(bytes)]));
@@ -18,10 +20,12 @@ export class MemoryDisk implements Disk {
   }
 
   /**
-   * Makes the modifying operation with this number fail; a write is applied halfway first. All others
-   * succeed.
+   * Makes the modifying operation with this number fail. All others succeed.
+   *
+   * @param storedBytes - How much of its data a failing write stores first. Default: a part that is drawn with `change` as the seed.
    */
-  failAt(change: number, code: string): void {
+  failAt(change: number, code: string, storedBytes?: number): void {
+    this.#storedBytes = storedBytes;
     this.#failAt = change;
     this.#code = code;
   }
@@ -117,10 +121,12 @@ export class MemoryDisk implements Disk {
     const write = async (offset: number, data: Uint8Array): Promise<void> => {
       const old = this.#bytes(path);
       const fails = this.changes + 1 === this.#failAt;
-      const written = fails ? data.subarray(0, data.length >> 1) : data;
-      const bytes = Buffer.alloc(Math.max(old.length, offset + written.length));
+      const written = fails
+        ? data.subarray(0, this.#storedBytes ?? drawStoredBytes(this.#failAt, data.length))
+        : data;
+      const bytes = Buffer.alloc(Math.max(old.length, written.length > 0 ? offset + written.length : 0));
       bytes.set(old);
-      bytes.set(written, offset);
+      if (written.length > 0) bytes.set(written, offset);
       this.files.set(path, bytes);
       this.#change(path);
     };
@@ -148,6 +154,12 @@ export class MemoryDisk implements Disk {
     this.changes += 1;
     if (this.changes === this.#failAt) throw errno(this.#code, path);
   }
+}
+
+/** A third of the failing writes store nothing, as on a disk that is already full. */
+function drawStoredBytes(seed: number, length: number): number {
+  const random = SimulatedRandom.fromSeed(seed);
+  return random.chance(333) ? 0 : random.integer(0, length + 1);
 }
 
 function errno(code: string, path: string): Error {

@@ -173,16 +173,17 @@ describe('the zeros preallocated at the end of a segment file', () => {
   });
 
   it('are not written if the disk has no space for them, and the append still succeeds', async () => {
-    const appendTo = async (code: string): Promise<MemoryDisk> => {
+    const appendTo = async (code: string, storedBytes?: number): Promise<MemoryDisk> => {
       const disk = diskAhead();
       const { backend } = await open(disk);
       // The third disk operation is the write, after creating the file and syncing its name.
-      disk.failAt(disk.changes + 3, code);
+      disk.failAt(disk.changes + 3, code, storedBytes);
       await backend.append([small(1)]);
       await backend.append([small(2)]);
       return disk;
     };
-    expect(found((await open(await appendTo('ENOSPC'))).scan)).toEqual(['a1', 'a2']);
+    for (const storedBytes of [0, 10, 1000])
+      expect(found((await open(await appendTo('ENOSPC', storedBytes))).scan)).toEqual(['a1', 'a2']);
     await expect(appendTo('EIO')).rejects.toThrow('EIO');
   });
 });
