@@ -40,6 +40,8 @@ const NEVER = Number.NEGATIVE_INFINITY;
 export class QueueLedger {
   readonly #scenario: Scenario;
   readonly #nowMs: () => number;
+  /** A replica that is frozen receives a client's call late, and its timeout begins only then. */
+  readonly #frozenMs: number;
   readonly #calls = new Set<LedgerCall>();
   /** A replica works on a client's call until its timeout, even if another replica has answered it. */
   #abandoned: LedgerCall[] = [];
@@ -52,6 +54,10 @@ export class QueueLedger {
   constructor(scenario: Scenario, nowMs: () => number) {
     this.#scenario = scenario;
     this.#nowMs = nowMs;
+    const freezes = scenario.timeline.filter(
+      ({ fault }) => fault.kind === 'pause' || fault.kind === 'suspend',
+    );
+    this.#frozenMs = Math.max(0, ...freezes.map(({ forMs }) => forMs ?? scenario.durationMs));
   }
 
   onCallBegan(call: LedgerCall): void {
@@ -121,7 +127,9 @@ export class QueueLedger {
   #compareWithLimits(): void {
     const { limits } = this.#scenario.cluster;
     const nowMs = this.#nowMs();
-    this.#abandoned = this.#abandoned.filter(({ beganAtMs, timeoutMs }) => nowMs < beganAtMs + timeoutMs);
+    this.#abandoned = this.#abandoned.filter(
+      ({ beganAtMs, timeoutMs }) => nowMs < beganAtMs + timeoutMs + this.#frozenMs,
+    );
     const calls = [...this.#calls, ...this.#abandoned];
     const sizes = calls.flatMap(({ bytes }) => bytes ?? []);
     const callBytes = sumOf(sizes);
