@@ -27,6 +27,8 @@ export interface KvClientsOptions {
    */
   readonly history?: History;
   readonly bursts?: Bursts;
+  /** Gets the error of each failed attempt. */
+  readonly onError?: (error: unknown) => void;
 }
 
 /**

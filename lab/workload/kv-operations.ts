@@ -14,6 +14,7 @@ interface OperationOptions {
   readonly random: Random;
   readonly spec: WorkloadSpec;
   readonly target: ClientTarget;
+  readonly onError?: (error: unknown) => void;
 }
 
 interface OperationOwner {
@@ -116,6 +117,7 @@ export class KvOperations {
     answer.then(
       (result) => this.#ok(client, running, result),
       (error: unknown) => {
+        this.#options.onError?.(error);
         this.#recordError(running.operation, error);
         this.#end(client);
       },
@@ -146,6 +148,7 @@ export class KvOperations {
         if (!this.#losesAnswer()) this.#ok(client, running, result);
       },
       (error: unknown) => {
+        if (!(error instanceof NoSession)) this.#options.onError?.(error);
         if (client.operation === running && running.attempt === attempt)
           this.#refused(client, running, error);
       },
@@ -174,6 +177,7 @@ export class KvOperations {
     running.isSent = false;
     if (client.session === null) {
       const token = await target.openSession(replica, options).catch((error: unknown) => {
+        this.#options.onError?.(error);
         throw error instanceof NotLeader ? error : new NoSession(nameOf(error));
       });
       if (client.operation !== running || running.attempt !== attempt) throw new NoSession('too late');

@@ -5,7 +5,11 @@ import type { RaftOptions } from '../../src/raft/options.ts';
 import type { FileStorageOptions } from '../../src/storage/index.ts';
 import type { ClusterSpec } from '../scenario/scenario.ts';
 
-/** Converts a scenario's cluster settings to `RaftNode` options. */
+/**
+ * Converts a scenario's cluster settings to `RaftNode` options.
+ *
+ * @param position - The machine's position in the cluster. Every second one gets twice the weight limit.
+ */
 export function nodeSettings(
   { snapshots, sessions, limits, options, hooks, ...cluster }: ClusterSpec,
   ownRaftOptions: Partial<RaftOptions> = {},

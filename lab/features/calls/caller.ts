@@ -6,6 +6,7 @@ import type { Violation } from '../../checkers/checker.ts';
 import { hasTrueClocks } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { Bursts } from '../../workload/bursts.ts';
+import { describeUnexcused, isExcused } from '../../workload/excused-errors.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
 import type { KvCall, KvResult } from '../../workload/history.ts';
 import { isRefused, type KvCommand, READ_ONLY_KEY } from '../../workload/kv.ts';
@@ -208,6 +209,11 @@ export class Caller {
     const { error } = ending;
     if (error instanceof CommandRefused)
       this.report('outcome-is-true', `operation ${operation.id} got the refusal of another command`);
+    else if (
+      !(error instanceof Unreachable) &&
+      !isExcused(this.options.scenario, error, ['KONTIKI_TOO_STALE'])
+    )
+      this.report('requests-end', `operation ${operation.id} got ${describeUnexcused(error)}`);
     const how = call.kind === 'read' || hadNoEffect(error) ? 'failed' : 'unknown';
     history[how](operation, error instanceof Error ? error.name : String(error), this.nowMs);
     return false;

@@ -2,7 +2,7 @@ import { firstGroup } from '../../world/simulated/program.ts';
 import type { Feature } from '../contract.ts';
 import { ApiCalls } from './api-calls.ts';
 import { callProperties } from './call-properties.ts';
-import { withAdminCalls, withCalls } from './generate.ts';
+import { withAdminCalls, withCalls, withWeightLimit } from './generate.ts';
 import { serveAdminOn } from './intruder.ts';
 import { removeDelays } from './prompt-service.ts';
 import { calls } from './settings.ts';
@@ -15,6 +15,8 @@ export const callsFeature: Feature = {
   name: 'calls',
   settings: { workload: { calls } },
   generate: withCalls,
+  vary: withWeightLimit,
+  companions: ['clients'],
   isUsed: ({ workload }) => 'calls' in workload,
   situations: {
     'lab/features/calls/caller.js': {
@@ -29,6 +31,13 @@ export const callsFeature: Feature = {
         'new Set(proposals.map((one) => one.waitsForLeader)).size > 1',
       ],
       'a proposal is held during a leadership transfer': 'if (result.reason === OFFER_AGAIN.reason)',
+      "a member's own command is too heavy": ['hasRefused ||= refusal !== null;', 'refusal !== null'],
+    },
+    'src/node/proposals/forwarding/forwarded-proposals.js': {
+      'a leader refuses a forwarded command as too heavy': ['return takesRefusal ?', 'takesRefusal'],
+    },
+    'src/node/serving/clients/serving-node.js': {
+      "a client's command is too heavy": "this.countRefusal('proposal', error);",
     },
     'src/node/proposals/forwarding/forwarder.js': {
       'the leader changes under a forwarded proposal': 'const hasHandedOver =',

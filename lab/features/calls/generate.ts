@@ -34,3 +34,18 @@ export function withAdminCalls(random: SimulatedRandom, document: ScenarioDocume
   if (!('calls' in workload) || !random.chance(ADMIN_PER_MILLE)) return document;
   return { ...document, workload: { ...workload, calls: { ...Object(workload.calls), admin: true } } };
 }
+
+/** The share of the scenarios with large calls, in thousandths, that get a weight limit which those calls exceed. */
+const WEIGHT_LIMIT_PER_MILLE = 600;
+
+/** The large calls weigh between one and two such limits, or more. So some pass a follower, and are refused by its leader. */
+export function withWeightLimit(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  const { cluster, workload } = document;
+  if (!Object(workload.calls).kinds?.includes('large') || !random.chance(WEIGHT_LIMIT_PER_MILLE))
+    return document;
+  return {
+    ...document,
+    cluster: { ...cluster, limits: { ...Object(cluster.limits), 'request-weight': '12KiB' } },
+    workload: { ...workload, calls: { ...Object(workload.calls), 'per-second': 10 } },
+  };
+}

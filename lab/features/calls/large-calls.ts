@@ -10,13 +10,14 @@ import { readErrors, sessionErrors } from './request-calls.ts';
  * `commandBytesMax` and `frameBytesMax` that the fuzzer sets.
  */
 const sizes = [16_000, 16_300, 16_384, 17_000, 17_000, 32_000, 40_000, 100_000];
-/** Large calls are rare, so that they do not saturate the network. */
+/** Large calls are rare, so that they do not saturate the network. A weight limit refuses many, so it doubles this share. */
 const LARGE_PER_MILLE = 400;
 
 /** Sends a large command or asks for a large answer, on a replica or through a new external client. */
 export async function large(caller: Caller): Promise<void> {
-  if (!caller.chance(LARGE_PER_MILLE)) return;
   const { scenario, clients, connect } = caller.options;
+  const limitsWeight = scenario.cluster.limits.requestWeight !== undefined;
+  if (!caller.chance(limitsWeight ? 2 * LARGE_PER_MILLE : LARGE_PER_MILLE)) return;
   const call = clients.nextCall();
   const bytes = caller.pick(sizes);
   const { timeoutMs } = scenario.workload;
@@ -38,7 +39,9 @@ export async function large(caller: Caller): Promise<void> {
   if (!hasExternalClients(scenario.workload) || caller.chance(300)) {
     const options = { timeoutMs, ...(call.kind === 'read' ? {} : { forward: true }) };
     await caller.record(call, () =>
-      caller.call(caller.mostlyLeader(), contract, (node) => send(node, options)),
+      caller.call(limitsWeight ? caller.anyMember() : caller.mostlyLeader(), contract, (node) =>
+        send(node, options),
+      ),
     );
     return;
   }

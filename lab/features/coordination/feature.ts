@@ -66,6 +66,7 @@ export const coordinationFeature: Feature = {
     if (spec === undefined) return undefined;
     const history = new CoordinationHistory();
     const participants = new Participants({
+      scenario,
       spec,
       connect,
       cluster,

@@ -13,6 +13,7 @@ export const extendReplica: ReplicaModule['extendReplica'] = ({ scenario, nowMs,
       takePart(
         {
           name,
+          scenario,
           spec,
           cluster: node as unknown as CoordinationCluster,
           clock,

@@ -1,9 +1,11 @@
-import { Closed, KontikiError, Overloaded } from '../../../src/common/errors.ts';
+import { Closed, Overloaded } from '../../../src/common/errors.ts';
 import { type CoordinationCluster, Coordinator } from '../../../src/coordination/index.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import type { Bursts } from '../../workload/bursts.ts';
+import { describeUnexcused, isExcused } from '../../workload/excused-errors.ts';
 import { PausableThread } from './pausable-thread.ts';
 import type { Recorder } from './records.ts';
 import { makeAnswersUnreliable } from './unreliable-answers.ts';
@@ -11,6 +13,7 @@ import { makeAnswersUnreliable } from './unreliable-answers.ts';
 export interface ParticipantOptions {
   /** A name that no other participant of the run has. */
   readonly name: string;
+  readonly scenario: Scenario;
   readonly spec: CoordinationSpec;
   readonly cluster: CoordinationCluster;
   readonly clock: Clock;
@@ -28,6 +31,8 @@ export type ParticipantBursts = Readonly<Record<'store' | 'locks', Bursts>>;
 /** The reason with which a participant withdraws a request. */
 export const WITHDRAWN: Error = new Error('the participant withdrew its request');
 
+const OWN_ERRORS = ['KONTIKI_COMPACTED', 'KONTIKI_COORDINATION_REFUSED', 'KONTIKI_LEASE_LOST'];
+
 /** One `Coordinator` in a thread of its own, with what its activities have in common. */
 export class Participant {
   readonly name: string;
@@ -42,14 +47,27 @@ export class Participant {
   isClosed = false;
   /** The highest revision that the participant knows of. */
   revision = 0;
+  readonly #scenario: Scenario;
   readonly #random: Random;
   #lastId = 0;
 
-  constructor({ name, spec, cluster, clock, drifts, trueNowMs, random, record, bursts }: ParticipantOptions) {
+  constructor({
+    name,
+    scenario,
+    spec,
+    cluster,
+    clock,
+    drifts,
+    trueNowMs,
+    random,
+    record,
+    bursts,
+  }: ParticipantOptions) {
     this.name = name;
     this.spec = spec;
     this.record = record;
     this.bursts = bursts;
+    this.#scenario = scenario;
     this.#random = random;
     const clockDriftMaxRatio = spec.driftPerMille / 1000;
     this.thread = new PausableThread(clock, 1 + (drifts ? this.pick([-1, -1, 1]) * clockDriftMaxRatio : 0));
@@ -101,13 +119,14 @@ export class Participant {
     thread.clock.setTimer(delayMs, () => void thread.pause(forMs, this.chance(500)));
   }
 
-  /** Runs calls that faults can make fail. Returns undefined if they did, and records an undocumented error. */
+  /** Runs calls that faults can make fail. Returns undefined if they did, and records an error that no fault explains. */
   async attempt<Result>(calls: () => Promise<Result>): Promise<Result | undefined> {
     try {
       return await calls();
     } catch (error) {
       if (error instanceof Closed) this.isClosed = this.isLeaving = true;
-      if (!(error instanceof KontikiError) && error !== WITHDRAWN) this.complain(`a call threw ${error}`);
+      if (!isExcused(this.#scenario, error, OWN_ERRORS) && error !== WITHDRAWN)
+        this.complain(`a call threw ${describeUnexcused(error)}`);
       return undefined;
     }
   }

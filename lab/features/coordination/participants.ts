@@ -5,6 +5,7 @@ import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
 import type { Driver } from '../../world/stage.ts';
 import type { ParticipantBursts } from './participant.ts';
@@ -12,6 +13,7 @@ import type { Recorder } from './records.ts';
 import { takePart } from './take-part.ts';
 
 export interface ParticipantsOptions {
+  readonly scenario: Scenario;
   readonly spec: CoordinationSpec;
   /** An accurate clock. */
   readonly clock: Clock;

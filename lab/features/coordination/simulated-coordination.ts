@@ -27,6 +27,7 @@ export class SimulatedCoordination extends Participants implements GroupDriver {
     const name = 'participants';
     const history = new CoordinationHistory();
     super({
+      scenario,
       spec,
       cluster,
       connect: (client) => group.connect(client),
@@ -68,7 +69,7 @@ export class SimulatedCoordination extends Participants implements GroupDriver {
    */
   #takePartOn(id: NodeId, name: string): Promise<void> | null {
     const { simulation, cluster } = this.#run;
-    const { spec, trueNowMs, random, record, bursts } = this.options;
+    const { scenario, spec, trueNowMs, random, record, bursts } = this.options;
     const machine = cluster.machine(id);
     const process = new SimulatedProcess(simulation, name);
     const own = machine.clock.forProcess(process);
@@ -88,6 +89,7 @@ export class SimulatedCoordination extends Participants implements GroupDriver {
       takePart(
         {
           name,
+          scenario,
           spec,
           clock,
           cluster: node as unknown as CoordinationCluster,

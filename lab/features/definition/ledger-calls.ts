@@ -1,7 +1,8 @@
 import { CommandFailed, CommandRefused } from '../../../src/common/errors.ts';
 import type { CallTarget } from '../../../src/definition/calls.ts';
 import type { Random } from '../../../src/platform/random.ts';
-import { codeOf } from '../../../src/platform/thrown-value.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
+import { isExcused } from '../../workload/excused-errors.ts';
 import type { LedgerChecker } from './checked-ledger.ts';
 import { type CommandName, defineLedger, ledgerOptions, type Transfer } from './ledger.ts';
 import { outcomeOf } from './plain-model.ts';
@@ -19,6 +20,7 @@ const RECENT_MAX = 12;
 
 /** Draws the calls of the ledger, and checks their outcomes. A third of the commands are retries, through any target. */
 export class LedgerCalls {
+  readonly #scenario: Scenario;
   readonly #checker: LedgerChecker;
   readonly #random: Random;
   /** The callers always have the latest code, so they also send commands that are not active yet. */
@@ -29,7 +31,8 @@ export class LedgerCalls {
   readonly #recent: Request[] = [];
   #requests = 0;
 
-  constructor(checker: LedgerChecker, random: Random, hasNewCommand = false) {
+  constructor(scenario: Scenario, checker: LedgerChecker, random: Random, hasNewCommand = false) {
+    this.#scenario = scenario;
     this.#checker = checker;
     this.#random = random;
     const plain = ledgerOptions({ min: 1, max: 3 }, checker.idempotencyMs);
@@ -46,7 +49,7 @@ export class LedgerCalls {
       if (this.#random.integer(0, 6) === 0) await this.#read(calls.account, timeoutMs);
       else await this.#propose(calls, timeoutMs);
     } catch (error) {
-      if (!codeOf(error)?.startsWith('KONTIKI_')) throw error;
+      if (!isExcused(this.#scenario, error)) throw error;
     }
   }
 

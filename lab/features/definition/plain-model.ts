@@ -27,10 +27,11 @@ export interface ModelState {
 
 export type Emitted = readonly [stream: string, sequence: number, event: unknown];
 
-/** The error that a handler throws when it imitates a bug. */
+/** The error that a handler throws when it imitates a bug. Its message is the reason that the caller must get. */
 export class PlannedFailure extends Error {}
 
-const FAILED: Outcome = { refusal: 'handler-failed' };
+const isFailure = (outcome: Outcome): boolean =>
+  ['handler-failed', 'too-large'].includes(Object(outcome).refusal);
 /** The least delay before a timer that has failed runs again. */
 const RETRY_MS_MIN = 1000;
 
@@ -44,7 +45,7 @@ export function outcomeOf(call: () => unknown): Outcome {
   try {
     return copy({ result: call() });
   } catch (error) {
-    if (error instanceof PlannedFailure) return FAILED;
+    if (error instanceof PlannedFailure) return { refusal: error.message };
     if (error instanceof CommandFailed) return { refusal: error.reason };
     if (!(error instanceof CommandRefused)) throw error;
     return { refusal: Object(error.details).reason ?? copy([error.message, error.details]) };
@@ -98,7 +99,7 @@ export class PlainModel {
     const outcome = isActive
       ? this.#run(this.#options.commands[name] as Handler, copy(input), meta)
       : { refusal: 'unknown-command' };
-    const hasFailed = outcome === FAILED || (!isActive && ofLeader !== undefined);
+    const hasFailed = isFailure(outcome) || (!isActive && ofLeader !== undefined);
     if (key !== undefined && !hasFailed)
       this.state.calls[key] = {
         call: copy([name, input]),
@@ -115,7 +116,7 @@ export class PlainModel {
     delete this.state.timers[name];
     const [timer = '', id] = name.split(':');
     const outcome = this.#run(this.#options.timers?.[timer] as Handler, id, meta, true);
-    if (outcome !== FAILED) return outcome;
+    if (!isFailure(outcome)) return outcome;
     const retryAt = meta.time + RETRY_MS_MIN;
     const lastDelayMs = this.#retries.get(keyOfTimer(name, due)) ?? 0;
     this.state.timers[name] = retryAt;

@@ -3,6 +3,7 @@ import { sleep } from '../../../src/platform/timer.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, WorldObservation } from '../../checkers/checker.ts';
 import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
+import { describeUnexcused } from '../../workload/excused-errors.ts';
 import { type ExternalClient, hasExternalClients } from '../../workload/external-clients.ts';
 import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -63,7 +64,7 @@ export class SimulatedLedger implements GroupDriver {
     this.#runs =
       replicate === 'commands'
         ? null
-        : new HandlerRuns(run.simulation.random.stream("the ledger's handlers"));
+        : new HandlerRuns(run.scenario, run.simulation.random.stream("the ledger's handlers"));
     this.#changesOver = replicate === 'changeover';
   }
 
@@ -146,7 +147,12 @@ export class SimulatedLedger implements GroupDriver {
       requestTimeoutMs: scenario.workload.timeoutMs,
       platform: this.#group.platformOf(OPERATOR),
     };
-    return new RowOperator(options, this.checkers[0], simulation.random.stream("the ledger's operator"));
+    return new RowOperator(
+      scenario,
+      options,
+      this.checkers[0],
+      simulation.random.stream("the ledger's operator"),
+    );
   }
 
   get #statuses() {
@@ -157,7 +163,7 @@ export class SimulatedLedger implements GroupDriver {
   async #callUntilHealed(): Promise<void> {
     const { scenario, simulation, cluster } = this.#run;
     const random = simulation.random.stream('the ledger');
-    const calls = new LedgerCalls(this.checkers[0], random, this.#runs !== null);
+    const calls = new LedgerCalls(scenario, this.checkers[0], random, this.#runs !== null);
     const sessions =
       this.#runs !== null && scenario.workload.sessions
         ? simulation.random.stream("the ledger's sessions")
@@ -211,7 +217,7 @@ export class SimulatedLedger implements GroupDriver {
     const { scenario, cluster } = this.#run;
     return calls
       .make(besideKv(target, cluster.nowMs), scenario.workload.timeoutMs)
-      .catch((error) => this.checkers[0].report(`a call threw ${error}`));
+      .catch((error) => this.checkers[0].report(`a call threw ${describeUnexcused(error)}`));
   }
 
   #track(work: Promise<void>): void {

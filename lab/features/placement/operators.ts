@@ -1,15 +1,23 @@
-import { type Admin, connectAdmin, KontikiError, type PlacementOptions } from '../../../src/client/index.ts';
+import { type Admin, connectAdmin, type PlacementOptions } from '../../../src/client/index.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Link } from '../../faults/world.ts';
 import { pick } from '../../generators/families.ts';
 import type { PlacementSpec } from '../../scenario/feature-specs.ts';
 import type { Bursts } from '../../workload/bursts.ts';
+import { isExcused } from '../../workload/excused-errors.ts';
 import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { simulatedDial } from '../../world/simulated/network/dial.ts';
 import type { PlacementChecker } from './placement-checker.ts';
+
+const OWN_ERRORS = [
+  'KONTIKI_PLACEMENT_INCOMPLETE',
+  'KONTIKI_MEMBERSHIP_ABORTED',
+  'KONTIKI_MEMBERSHIP_REFUSED',
+  'KONTIKI_TRANSFER_FAILED',
+];
 
 interface Operator {
   readonly process: SimulatedProcess;
@@ -103,7 +111,8 @@ export class Operators {
     const running = new AbortController();
     const operate = (): Promise<unknown> =>
       this.#operate(operator.admin, running.signal).catch(
-        (error: unknown) => error instanceof KontikiError || simulation.fail(error, 'an operation'),
+        (error: unknown) =>
+          isExcused(this.#run.scenario, error, OWN_ERRORS) || simulation.fail(error, 'an operation'),
       );
     operator.running = running;
     void this.#bursts.make(operate).then(() => {

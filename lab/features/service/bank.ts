@@ -1,6 +1,8 @@
 import type { ResultSet, SqlClient, SqlTransaction } from '../../../src/sqlite/index.ts';
 import { pick } from '../../generators/families.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import type { Bursts } from '../../workload/bursts.ts';
+import { isExcused } from '../../workload/excused-errors.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { type BankCall, type FinalState, moved, type Transfer } from './sql-serializable.ts';
 
@@ -34,12 +36,14 @@ type Think = () => Promise<void>;
 /** The SQL workload: transfers between three accounts, in every way that a client can write. */
 export class Bank {
   readonly calls: BankCall[] = [];
+  readonly #scenario: Scenario;
   readonly #random: SimulatedRandom;
   readonly #wall: () => number;
   readonly #clientFloors = new WeakMap<SqlClient, number>();
   #floor = 0;
 
-  constructor(random: SimulatedRandom, wall: () => number) {
+  constructor(scenario: Scenario, random: SimulatedRandom, wall: () => number) {
+    this.#scenario = scenario;
     this.#random = random;
     this.#wall = wall;
   }
@@ -94,7 +98,7 @@ export class Bank {
       this.#clientFloors.set(db, Math.max(this.#clientFloors.get(db) ?? 0, position));
     } catch (error) {
       const { outcomeKnown, name, reason = '', code, extendedCode = code } = Object(error);
-      if (!isExplained(error)) throw error;
+      if (!isExplained(this.#scenario, error)) throw error;
       if (outcomeKnown !== false) call.outcome = outcomeKnown ? `${name} ${reason}` : extendedCode;
     }
     return call;
@@ -173,9 +177,9 @@ export class Bank {
 }
 
 /** Whether a call may fail with this error in a correct service. */
-export function isExplained(error: unknown): boolean {
-  const { outcomeKnown, code, extendedCode = code } = Object(error);
-  return outcomeKnown !== undefined || EXPECTED.test(extendedCode);
+export function isExplained(scenario: Scenario, error: unknown): boolean {
+  const { code, extendedCode = code } = Object(error);
+  return isExcused(scenario, error) || EXPECTED.test(extendedCode);
 }
 
 function recordOf(

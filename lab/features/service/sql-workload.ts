@@ -31,7 +31,7 @@ export class SqlWorkload {
     this.#newClient = newSqlClient;
     this.#bursts = run.bursts('the bank');
     this.#random = run.simulation.random.stream('bank');
-    this.bank = new Bank(this.#random, wall);
+    this.bank = new Bank(run.scenario, this.#random, wall);
   }
 
   get isIdle(): boolean {

@@ -4,6 +4,7 @@ import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker } from '../../checkers/checker.ts';
 import { pick } from '../../generators/families.ts';
 import type { TenantsSpec } from '../../scenario/feature-specs.ts';
+import { isExcused } from '../../workload/excused-errors.ts';
 import type { GroupDriver } from '../../world/simulated/checked-group.ts';
 import type { StartingProcess } from '../../world/simulated/cluster-extension.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -21,6 +22,8 @@ const LOAD = { min: 0.6, duringFaults: 0.82, max: 1 };
 /** The share of the smallest heap that the tenant with `replicate: 'commands'` may fill. */
 const UNGUARDED_SHARE = 0.12;
 const STEP_WITHIN_MS = 120_000;
+/** A group refuses an activation or a handler while its thread is short of memory. */
+const OWN_ERRORS = ['KONTIKI_ACTIVATION_REFUSED', 'KONTIKI_COMMAND_FAILED'];
 const RETRY_US = 50_000;
 /** Members exchange their capacities twice a second, so a refusal that lasts this long rests on current ones. */
 const REFUSAL_LASTS_MS = 1500;
@@ -194,7 +197,8 @@ export class SimulatedTenants implements Extension {
         try {
           return await this.#hosts.call(id, group, make);
         } catch (error) {
-          if (!codeOf(error)?.startsWith('KONTIKI_')) simulation.fail(error, `a call of ${group} on ${id}`);
+          if (!isExcused(this.#run.scenario, error, OWN_ERRORS))
+            simulation.fail(error, `a call of ${group} on ${id}`);
           if (codeOf(error) !== 'KONTIKI_NOT_LEADER') this.#lastError = error;
         }
       }

@@ -2,12 +2,14 @@ import type { ConsistencyCheck } from '../../../src/common/status/consistency.ts
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { isVoter, members } from '../../../src/raft/membership/configuration.ts';
+import { describeUnexcused, isExcused } from '../../workload/excused-errors.ts';
 import type { KvNode } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { TrueVerdicts } from './checkers/true-verdicts.ts';
-import { isDocumented, persist } from './persist.ts';
+import { persist } from './persist.ts';
 import { type Corruption, intact, probeCommand } from './versioned-kv.ts';
 
+const OWN_ERRORS = ['KONTIKI_BACKUP_FAILED', 'KONTIKI_COMMAND_REFUSED', 'KONTIKI_REPAIR_FAILED'];
 /** The number of commands that may precede the entry of a final check. */
 const BACKLOG_COMMANDS = 20;
 
@@ -59,7 +61,10 @@ export class Divergence {
   /** The source may be corrupted itself, because an operator can be wrong. */
   async repair(machine: NodeId, from: NodeId): Promise<void> {
     await this.#call(machine, (node) =>
-      node.repairState({ from, save: readAll, timeoutMs: this.#timeoutMs }),
+      node.repairState({ from, save: readAll, timeoutMs: this.#timeoutMs }).catch((error: unknown) => {
+        // A replica whose configuration is outdated may not know the source.
+        if (!String(error).includes('from: expected the id of another member')) throw error;
+      }),
     );
   }
 
@@ -164,12 +169,13 @@ export class Divergence {
     return this.#stateMachineOf(machine)?.corruption ?? intact;
   }
 
-  /** Resolves with null if the replica is down, or if the call fails with a documented error. */
+  /** Resolves with null if the replica is down, or if the call fails with an error that a fault explains. */
   async #call<T>(machine: NodeId, make: (node: KvNode) => Promise<T>): Promise<T | null> {
     try {
       return await this.#run.cluster.machine(machine).call(make);
     } catch (error) {
-      if (!isDocumented(error)) this.report(`a call on ${machine} threw ${error}`);
+      if (!isExcused(this.#run.scenario, error, OWN_ERRORS))
+        this.report(`a call on ${machine} threw ${describeUnexcused(error)}`);
       return null;
     }
   }

@@ -31,8 +31,3 @@ export async function persist(
     await runUntil(cluster.nowMs + RETRY_DELAY_MS, () => false);
   }
 }
-
-/** Whether the error is one of Kontiki's documented ones, and not a programming error. */
-export function isDocumented(error: unknown): boolean {
-  return String(Object(error).code).startsWith('KONTIKI_');
-}

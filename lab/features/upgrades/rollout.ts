@@ -1,10 +1,11 @@
 import { ActivationRefused, NotLeader, StateMachineFailed } from '../../../src/common/errors.ts';
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import { describeUnexcused, isExcused } from '../../workload/excused-errors.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import { type Versioned, VersionSwitch } from './checkers/version-switch.ts';
-import { isDocumented, persist } from './persist.ts';
+import { persist } from './persist.ts';
 import type { Trials } from './trials.ts';
 
 /** How long the last activation may wait for a learner before the clients pause. */
@@ -74,7 +75,8 @@ export class Rollout {
     return call.then(
       () => null,
       (error: unknown) => {
-        if (!isDocumented(error)) this.report(`activateVersion() threw ${error}`);
+        if (!isExcused(this.#run.scenario, error, ['KONTIKI_ACTIVATION_REFUSED']))
+          this.report(`activateVersion() threw ${describeUnexcused(error)}`);
         return `${machine} answered ${error}`;
       },
     );

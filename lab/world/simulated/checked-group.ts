@@ -12,6 +12,7 @@ import { AppliedIsAnswered } from '../../checkers/liveness/applied-is-answered.t
 import { clusterCheckers, premiseCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { Bursts } from '../../workload/bursts.ts';
+import { describeUnexcused, isExcused } from '../../workload/excused-errors.ts';
 import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
@@ -144,6 +145,11 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
       target: cluster.subject?.target ?? answers.follow(clientTarget(replicas, scenario.workload.reads)),
       connect: (client) => this.connect(client),
       bursts: options.bursts,
+      onError: (error) => {
+        if (isExcused(scenario, error)) return;
+        const message = `a client got ${describeUnexcused(error)}`;
+        this.found({ checker: 'no-failure', message, atMs: cluster.nowMs });
+      },
     });
     this.drivers = options.createDrivers(this);
     const ofReplicas = replicaCheckers(scenario, {

@@ -516,7 +516,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
           ...nodeSettings(
             cluster,
             Object.assign({}, ...extensions.map((one) => one.raftOptions?.(process))),
-            position,
+            Math.max(0, idsUpTo(cluster.replicas + cluster.spares).indexOf(this.id)),
           ),
           observer: observerOfNextNode(),
         });

@@ -21,6 +21,12 @@ it.each([
     /reported as having no effect/,
     calling('pipeline'),
   ],
+  [
+    'heavy-command-is-refused-and-appended',
+    'acknowledged-writes',
+    /reported as having no effect/,
+    calling('large', { cluster: 'limits: {request-weight: 12KiB}' }),
+  ],
   ['follower-serves-no-reads', 'serves-own-callers', /no read/, calling('probe', { seconds: 5 })],
   ['follower-serves-no-reads', 'recovery-within', /no read of its own callers/, calling('wait')],
   ['staleness-is-not-bounded', 'outcome-is-true', /maxStalenessMs/, calling('local-read', cutOff)],

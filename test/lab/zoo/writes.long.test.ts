@@ -50,6 +50,10 @@ workload: {${WORKLOAD}, outside: all, definition: {replicate: writes}}`,
 duration: 2s
 cluster: {${CLUSTER}}
 workload: {${WORKLOAD}, outside: all, definition: {replicate: changeover}}`,
+  heavy: `
+duration: 6s
+cluster: {${CLUSTER}, limits: {request-weight: 80KiB}}
+workload: {${WORKLOAD}, definition: {replicate: writes}}`,
   expiry: `
 duration: 4s
 cluster: {${CLUSTER}, sessions: {timeout: 1s}, options: {node: {sessionTimeStepMaxMs: 20}}}
@@ -70,6 +74,7 @@ const WRONG_DRAFT = /but the (draft had|model has)/;
 const UNRUN_CALL = /a call that its leader has not run/;
 const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
   'writes-are-not-activated': ['alone', /the data has the mode `replicate: 'commands'`/],
+  'heavy-handler-keeps-its-writes': ['heavy', WRONG_DRAFT],
   'draft-is-copied-early': ['changeover', /but the (draft had|model has)|has not run/],
   'calls-follow-the-changeover': ['changeover', UNRUN_CALL],
   'draft-misses-writes-in-flight': ['busy', WRONG_DRAFT],

@@ -1,8 +1,8 @@
 import { type Envelope, FORMAT, type Outcome } from '../../../../src/definition/envelope.ts';
-import { codeOf } from '../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Checker } from '../../../checkers/checker.ts';
+import { describeUnexcused, isExcused } from '../../../workload/excused-errors.ts';
 import type { CheckedGroup } from '../../../world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../world/simulated/extension.ts';
@@ -56,7 +56,8 @@ export class NewClients implements Checker {
     const client = this.#group.connect(number);
     const options = { timeoutMs: TIMEOUT_MS, consistency: 'linearizable' };
     const outcome = (await client.read(CALL as never, options as never).catch((error) => {
-      if (!codeOf(error)?.startsWith('KONTIKI_')) report(this.name, `a read threw ${error}`);
+      if (!isExcused(this.#run.scenario, error))
+        report(this.name, `a read threw ${describeUnexcused(error)}`);
     })) as Outcome | undefined;
     const tookMs = Math.round(cluster.nowMs - beganAtMs);
     if (outcome !== undefined && leader !== null && leader === this.#updatedLeader()) {

@@ -49,7 +49,7 @@ export function useTags({ tags }: CarelessDb, choice: number, isEdited: boolean,
   };
   const put = (isDated: boolean): unknown =>
     attempt(isMistyped || isElsewhere || isOccupied, () => {
-      if (isModel && isDated) throw new PlannedFailure('the index has a date');
+      if (isModel && isDated) throw new PlannedFailure('handler-failed');
       tags.put({ name, storedAs: key, isDated });
     });
   const calls = [

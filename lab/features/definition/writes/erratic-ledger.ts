@@ -1,5 +1,6 @@
 // The ledger as the fuzzer runs it with `replicate: 'writes'`. Its handlers and migrations are random, sometimes fail, and
 // differ between two editions of the code that have the same version.
+import { Weight } from '../../../../src/common/codec/weight.ts';
 import { CommandRefused } from '../../../../src/common/errors.ts';
 import type { AnyHandlerMeta } from '../../../../src/definition/handler-meta.ts';
 import type { MigrationMeta } from '../../../../src/definition/migration-meta.ts';
@@ -14,9 +15,11 @@ export interface Draw {
   /** Whether the leader has the edited code. */
   readonly isEdited: boolean;
   readonly tip: number;
-  readonly ending: 'returns' | 'throws' | 'writes-too-much';
+  readonly ending: 'returns' | 'throws' | 'writes-too-much' | 'weighs-too-much';
   readonly hasLargeResult: boolean;
   readonly entryBytesMax: number;
+  /** The largest `requestWeightMax` of any member, or 0 if the scenario sets none. */
+  readonly weightMax: number;
 }
 
 /** Where the handlers and migrations get their choices from. */
@@ -46,7 +49,7 @@ export interface Guest {
 }
 
 const tables = {
-  notes: table((note: { id: string; amount: number; padding?: string }) => note.id),
+  notes: table((note: { id: string; amount: number; padding?: string | object[] }) => note.id),
   guests: table((guest: Guest) => guest.id, { seat: (guest) => guest.seat }),
 };
 /** Only the edited code makes the seats unique, so it meets the duplicates that the other code has written. */
@@ -95,7 +98,7 @@ export function bonusIn(db: ErraticDb, version: number): number | undefined {
 
 function erratic(handler: Handler, source: DrawSource): Handler {
   return (db, input, meta) => {
-    const { draw } = source;
+    const { draw, isModel = false } = source;
     if (draw === null) return handler(db, input, meta);
     const amount = (db.notes.get('tips')?.amount ?? 0) + draw.tip * (draw.isEdited ? 2 : 1);
     db.notes.put({ id: 'tips', amount });
@@ -103,10 +106,11 @@ function erratic(handler: Handler, source: DrawSource): Handler {
     const page = turnPage(db);
     if (draw.tip % 2 === 0) changeAlarm(amount, meta);
     const result = handler(db, input, meta);
-    const tag = useTags(db, amount, draw.isEdited, source.isModel === true);
-    if (draw.ending === 'throws') fail(meta, draw.tip > 80 && !source.isModel);
+    const tag = useTags(db, amount, draw.isEdited, isModel);
+    if (draw.ending === 'throws') fail(meta, draw, isModel);
     if (draw.ending === 'writes-too-much')
       db.notes.put({ id: 'padding', amount, padding: 'x'.repeat(draw.entryBytesMax) });
+    if (draw.ending === 'weighs-too-much') return exceedWeight(db, draw, isModel);
     const padding = draw.hasLargeResult && { padding: paddingOf(amount) };
     return {
       result: result ?? null,
@@ -121,9 +125,18 @@ function erratic(handler: Handler, source: DrawSource): Handler {
   };
 }
 
+/** Exceeds the weight limit with one row, with many writes, or with the result. The model has no such limit. */
+function exceedWeight(db: ErraticDb, { tip, weightMax }: Draw, isModel: boolean): unknown {
+  if (isModel) throw new PlannedFailure('too-large');
+  const parts = Array.from({ length: Math.ceil(weightMax / Weight.object) }, () => ({}));
+  if (tip % 3 === 0) db.notes.put({ id: 'padding', amount: 0, padding: parts });
+  if (tip % 3 === 1) for (const amount of parts.keys()) db.notes.put({ id: 'padding', amount });
+  return tip % 3 === 2 ? parts : null;
+}
+
 /** The model accepts any delay, so it always throws instead. */
-function fail({ timers }: AnyHandlerMeta, usesTimestamp: boolean): void {
-  if (!usesTimestamp) throw new PlannedFailure('this handler has a bug');
+function fail({ timers }: AnyHandlerMeta, { tip }: Draw, isModel: boolean): void {
+  if (tip <= 80 || isModel) throw new PlannedFailure('handler-failed');
   timers.set('alarm', '0', TIMESTAMP_MS);
 }
 

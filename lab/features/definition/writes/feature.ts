@@ -3,8 +3,10 @@ import { pick } from '../../../generators/families.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { Feature } from '../../contract.ts';
 
-/** The shares, in thousandths, of the ledger's scenarios in this mode, and of those with a deploy that change to it. */
-const PER_MILLE = { writes: 500, changeover: 450 };
+/** The shares, in thousandths, of the ledger's scenarios in this mode, of those with a deploy that change to it, and of those with a weight limit. */
+const PER_MILLE = { writes: 500, changeover: 450, weightLimit: 300 };
+/** Only the handlers that are drawn to exceed this weight do so. A migration's largest row weighs 67 KiB. */
+const WEIGHT_LIMIT = '80KiB';
 
 /** Draws `workload.definition.replicate`, which `definitionFeature` runs. See docs/internals/lab-features.md#replicated-writes. */
 export const writesFeature: Feature = {
@@ -29,6 +31,9 @@ export const writesFeature: Feature = {
     'src/definition/writes/draft.js': {
       'a timer fails': 'const failure = asError(thrown);',
       "the leader's code lacks a command": 'if (command === undefined)',
+    },
+    'src/definition/tables/row-limits.js': {
+      'a handler exceeds the weight limit': 'throw shared.writeFailure;',
     },
     'src/definition/tables/indexes.js': {
       'a unique index refuses a row': 'if (isTaken(entries, entry, rowKey))',
@@ -71,9 +76,15 @@ function vary(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocu
   const changesOver = hasStep(document, 'upgrade') && random.chance(PER_MILLE.changeover);
   const definition = { ...Object(workload.definition), replicate: changesOver ? 'changeover' : 'writes' };
   const hasBursts = !('rate-recovers' in expect) && random.chance(600);
+  const limits = Object(cluster.limits);
+  const limitsWeight = 'request-weight' in limits || random.chance(PER_MILLE.weightLimit);
   return {
     ...document,
-    cluster: { ...cluster, ...(random.chance(600) && { slices: { steps: pick(random, [1, 2, 4]) } }) },
+    cluster: {
+      ...cluster,
+      ...(limitsWeight && { limits: { ...limits, 'request-weight': WEIGHT_LIMIT } }),
+      ...(random.chance(600) && { slices: { steps: pick(random, [1, 2, 4]) } }),
+    },
     workload: { ...workload, definition, ...(hasBursts && { bursts: { every: '2s' } }) },
     timeline: changesOver && random.chance(600) ? [...earlyRollout(random, document), ...timeline] : timeline,
   };

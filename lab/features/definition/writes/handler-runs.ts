@@ -12,6 +12,7 @@ import type { Releases } from '../../../../src/node/negotiation/release-check.ts
 import type { Index, Term } from '../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../src/storage/library-format.ts';
 import { pick } from '../../../generators/families.ts';
+import type { Scenario } from '../../../scenario/scenario.ts';
 import { isForeignCommand } from '../../../workload/kv.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { Draw, DrawSource } from './erratic-ledger.ts';
@@ -78,8 +79,11 @@ export class HandlerRuns {
   #releases: Releases | null;
   readonly #runs: HandlerRun[] = [];
   readonly #embedding: Embedding;
+  readonly #weightMax: number;
 
-  constructor(random: SimulatedRandom, embedding: Embedding = BESIDE_KV) {
+  constructor({ cluster }: Scenario, random: SimulatedRandom, embedding: Embedding = BESIDE_KV) {
+    // Every second member has twice the limit.
+    this.#weightMax = 2 * (cluster.limits.requestWeight ?? 0);
     this.#embedding = embedding;
     this.random = random;
     this.hasOldRelease = random.chance(250);
@@ -181,10 +185,13 @@ export class HandlerRuns {
   #draw(kind: 'command' | 'timer', isEdited: boolean): Draw {
     const tip = this.random.integer(0, 100);
     const fails = this.mayFail && this.random.chance(FAILURES_PER_MILLE[kind]);
-    const failure = tip < 25 ? 'writes-too-much' : 'throws';
+    const weightMax = this.#weightMax;
+    // A timer has no result that could be too heavy.
+    const isHeavy = weightMax > 0 && tip >= 40 && tip < 80 && (kind === 'command' || tip % 3 !== 2);
+    const failure = isHeavy ? 'weighs-too-much' : tip < 25 ? 'writes-too-much' : 'throws';
     const { entryBytesMax, hasLargeResults } = this.#embedding;
     const hasLargeResult = hasLargeResults && tip >= 92;
-    return { isEdited, tip, ending: fails ? failure : 'returns', hasLargeResult, entryBytesMax };
+    return { isEdited, tip, ending: fails ? failure : 'returns', hasLargeResult, entryBytesMax, weightMax };
   }
 }
 

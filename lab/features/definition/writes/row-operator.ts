@@ -1,9 +1,10 @@
 // An operator corrects and imports the ledger's guests through the admin API, as `kontiki rows` does, while handlers write the same rows.
+
 import { isDeepStrictEqual } from 'node:util';
 import { type AdminOptions, adminSettings } from '../../../../src/client/admin/admin-options.ts';
 import { AdminServers, resultOf } from '../../../../src/client/admin/admin-servers.ts';
 import { GroupCaller } from '../../../../src/client/admin/group-caller.ts';
-import { CommandRefused, InvalidOptions, KontikiError } from '../../../../src/common/errors.ts';
+import { CommandRefused } from '../../../../src/common/errors.ts';
 import {
   type Correction,
   EXAMPLES_MAX,
@@ -13,6 +14,8 @@ import {
 import { decodeRow } from '../../../../src/definition/tables/row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from '../../../../src/definition/tables/row-writer.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
+import type { Scenario } from '../../../scenario/scenario.ts';
+import { describeUnexcused, isExcused } from '../../../workload/excused-errors.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { LedgerChecker } from '../checked-ledger.ts';
 import { type Outcome, outcomeOf, type PlainModel } from '../plain-model.ts';
@@ -64,12 +67,16 @@ export function importIntoModel(model: PlainModel, { rows }: GuestImport): Outco
   return { result: counts };
 }
 
+const OWN_ERRORS = ['KONTIKI_COMMAND_REFUSED'];
+
 export class RowOperator {
+  readonly #scenario: Scenario;
   readonly #caller: GroupCaller;
   readonly #checker: LedgerChecker;
   readonly #random: SimulatedRandom;
 
-  constructor(options: AdminOptions, checker: LedgerChecker, random: SimulatedRandom) {
+  constructor(scenario: Scenario, options: AdminOptions, checker: LedgerChecker, random: SimulatedRandom) {
+    this.#scenario = scenario;
     const settings = adminSettings(options);
     this.#caller = new GroupCaller(new AdminServers(settings), settings.group, null);
     this.#checker = checker;
@@ -83,11 +90,8 @@ export class RowOperator {
         ? this.#import(request)
         : this.#correct(request, signal);
       await work.catch((error: unknown) => {
-        const isBug =
-          !(error instanceof KontikiError) ||
-          error instanceof InvalidOptions ||
-          Object(error).reason === 'operation-failed';
-        if (isBug) this.#checker.report(`a correction or an import threw ${error}`);
+        if (!isExcused(this.#scenario, error, OWN_ERRORS))
+          this.#checker.report(`a correction or an import threw ${describeUnexcused(error)}`);
       });
       do await this.#pause(signal);
       while (clients.isPaused && !signal.aborted);

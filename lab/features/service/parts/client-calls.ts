@@ -56,7 +56,9 @@ export const clientCallsPart: ServicePart = {
       checkers: [checker],
       async onReady({ service, threads: { app }, signal }) {
         while (!isStopped && !signal.aborted) {
-          await bursts.make(() => exerciseOne(service, (error) => signal.aborted || isExplained(error)));
+          await bursts.make(() =>
+            exerciseOne(service, (error) => signal.aborted || isExplained(run.scenario, error)),
+          );
           await sleep(app.clock, random.integer(1000, 6000), signal);
         }
       },
@@ -67,7 +69,7 @@ export const clientCallsPart: ServicePart = {
         step('serve other calls', async () => {
           for (const { service } of instances().flatMap(({ running }) => running ?? [])) {
             expectEqual(await service.liveness(), { ok: true, status: 200, reason: 'ok' });
-            await exerciseOne(service, isExplained);
+            await exerciseOne(service, (error) => isExplained(run.scenario, error));
           }
         }),
     };

@@ -68,7 +68,7 @@ class ServiceLedger implements ServiceDriver {
     const { run, spec } = context;
     const hasWrites = spec.replicate === 'writes';
     this.#runs = hasWrites
-      ? new HandlerRuns(run.simulation.random.stream("the ledger's handlers"), IN_SERVICE)
+      ? new HandlerRuns(run.scenario, run.simulation.random.stream("the ledger's handlers"), IN_SERVICE)
       : null;
     this.#watches = spec.watches ? new ServiceWatches(context) : null;
     this.checkers = [
@@ -77,7 +77,12 @@ class ServiceLedger implements ServiceDriver {
       ...(this.#watches === null ? [] : [this.#watches.checker]),
     ];
     this.#context = context;
-    this.#calls = new LedgerCalls(this.checkers[0], run.simulation.random.stream('the ledger'), hasWrites);
+    this.#calls = new LedgerCalls(
+      run.scenario,
+      this.checkers[0],
+      run.simulation.random.stream('the ledger'),
+      hasWrites,
+    );
     this.#bursts = run.bursts('the ledger');
   }
 

@@ -6,6 +6,7 @@ import { hasStep } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
 import { flag } from '../../../scenario/settings.ts';
 import type { Bursts } from '../../../workload/bursts.ts';
+import { isExcused } from '../../../workload/excused-errors.ts';
 import { KvStateMachine } from '../../../workload/kv.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
@@ -69,7 +70,7 @@ class OwnMachine implements ServiceDriver {
       await this.#bursts
         .make(() => this.#writeAndRead(service))
         .catch((error) => {
-          if (!String(error.code).startsWith('KONTIKI_')) throw error;
+          if (!isExcused(this.#context.run.scenario, error)) throw error;
         });
       await sleep(threads.app.clock, 900, signal);
     }

@@ -130,4 +130,16 @@ export const callMutants: readonly Mutant[] = [
     file: 'src/node/membership/membership-requests.js',
     edits: [{ find: 'pending?.succeed(configuration);', plant: ';' }],
   },
+  {
+    name: 'heavy-command-is-refused-and-appended',
+    description: 'A leader refuses a forwarded command for its weight, but also appends it.',
+    source: 'docs/reference/memory.md',
+    file: 'src/node/proposals/forwarding/forwarded-proposals.js',
+    edits: [
+      {
+        find: 'return takesRefusal ?',
+        plant: 'this.#actions.propose([proposal], from, false); return takesRefusal ?',
+      },
+    ],
+  },
 ];

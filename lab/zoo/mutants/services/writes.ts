@@ -18,6 +18,19 @@ export const writesMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'heavy-handler-keeps-its-writes',
+    description:
+      'A handler fails because it exceeds the weight limit, but its earlier writes are replicated.',
+    file: 'src/definition/writes/draft.js',
+    edits: [
+      {
+        find: 'this.#writes.length = earlierWrites;',
+        plant: "if (error.reason !== 'too-large') this.#writes.length = earlierWrites;",
+      },
+    ],
+  },
+  {
+    ...common,
     name: 'draft-is-copied-early',
     description: 'A leader copies its draft before it has applied its whole log.',
     file: EVALUATOR,

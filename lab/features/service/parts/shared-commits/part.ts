@@ -113,7 +113,8 @@ function drive({ run, spec, wall, instances, step, until, newSqlClient }: Servic
     repeat(clock, running, () => chain.burst(db, clock, bursts.take()));
   const probe = ({ service, threads, signal }: Running): Promise<void> =>
     probes.runNext(service.sql, threads.app.clock).catch((error: unknown) => {
-      if (!signal.aborted && !isExplained(error)) reportDirect(`a probe has failed: ${messageOf(error)}`);
+      if (!signal.aborted && !isExplained(run.scenario, error))
+        reportDirect(`a probe has failed: ${messageOf(error)}`);
     });
   const withWatchedClient = (running: Running, work: (db: SqlClient) => Promise<void>): Promise<void> => {
     const { worker, host } = running.threads;
