@@ -77,7 +77,7 @@ const next = () => ({ index: ++index, term: 1 });
 
 async function activate(version) {
   const stamp = { time: 1_767_225_600_000, seed: 'ab'.repeat(32) };
-  const manifest = versions.defined.manifestOf(version);
+  const manifest = versions.manifests.manifestOf(version);
   const record = encodeActivation({ format: 3, stateMachine: version, stamped: true, stamp, manifest });
   lines.push({
     activation: hex(record),
