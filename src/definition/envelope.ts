@@ -4,6 +4,8 @@
 //     a command or query                  [1, name, input]
 //     a command with an idempotency key   [1, name, input, key, hash of the name and input, lifetime in milliseconds]
 //     the answer to a query               [1, answer], or [0, message, details] for a refusal
+//     a query that asks for the version   [1, name, input, '#version', 0, 1]
+//     its answer                          [1, answer, active version]
 //
 // The first number of a call is its format. In format 1, the input is the output of the caller's schema. Format 3 has the same
 // fields, but the input as the caller gave it, so that the replica's own schema converts it. Replicas that replay commands
@@ -28,7 +30,7 @@ export type Envelope =
  * A refusal travels as data, because a client would get a thrown error as `ReadFailed`, without its details.
  */
 export type Outcome =
-  | readonly [isAnswer: 1, value: unknown]
+  | readonly [isAnswer: 1, value: unknown, version?: number]
   | readonly [isAnswer: 0, message: string, details: unknown];
 
 export const FORMAT = 1;
@@ -61,6 +63,15 @@ export function isEnvelope(call: unknown): call is Envelope {
     Array.isArray(call) && (call[0] === FORMAT || call[0] === ORIGINAL_FORMAT) && typeof call[1] === 'string'
   );
 }
+
+const VERSION_KEY = '#version';
+
+/** A query has no idempotency key, so the request takes its place. A member of 0.11.0 ignores it there, and answers as usual. */
+export function askingForVersion(query: DefinedCall): DefinedCall {
+  return [...(query as unknown as Envelope), VERSION_KEY, 0, 1] as unknown as DefinedCall;
+}
+
+export const asksForVersion = (query: Envelope): boolean => query[3] === VERSION_KEY;
 
 /** `[3, '', null]`, in the default codec. */
 const WITHOUT_INPUT = Uint8Array.of(0x93, ORIGINAL_FORMAT, 0xa0, 0xc0);

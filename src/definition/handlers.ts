@@ -4,6 +4,7 @@ import { isPromiseLike } from '../platform/promise-like.ts';
 import { isInstance, messageOf } from '../platform/thrown-value.ts';
 import { copyData } from './data.ts';
 import {
+  asksForVersion,
   type Envelope,
   isEnvelope,
   NAME_PATTERN,
@@ -112,7 +113,8 @@ export class Handlers {
       const handler = this.plan.queries.get(name);
       if (handler === undefined) throw NAME_PATTERN.test(name) ? unknownQuery(name) : malformedCall();
       const answer = handler(this.database.tables, this.#inputOfQuery(call), { version });
-      return [1, copyData(synchronous(answer), 'result')];
+      const value = copyData(synchronous(answer), 'result');
+      return asksForVersion(call) ? [1, value, version] : [1, value];
     } catch (error) {
       if (isInstance(error, CommandRefused)) return refusalOutcome(portable(error));
       throw error;

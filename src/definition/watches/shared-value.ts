@@ -29,6 +29,20 @@ export type Frozen<Value> = Value extends
 export const nextShared: unique symbol = Symbol.for('kontiki.nextShared');
 
 /**
+ * The key of an internal method that is like `nextShared`, but yields a `VersionedResult`. An activation then counts as a change.
+ * A watch must use it from its first value on.
+ */
+export const nextVersioned: unique symbol = Symbol.for('kontiki.nextVersioned');
+
+export interface VersionedResult {
+  readonly result: () => unknown;
+  /** The version that was active when the query ran. A member of 0.11.0 reports none. */
+  readonly version?: number | undefined;
+  /** Each group has its own versions. */
+  readonly clusterId?: string | null | undefined;
+}
+
+/**
  * Freezes data, and returns a function that gives one viewer its value. JavaScript cannot freeze a date or bytes, so each viewer
  * gets a copy of those, and of the objects and lists around them. All other parts are shared.
  */

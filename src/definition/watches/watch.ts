@@ -7,8 +7,8 @@ import { type WatchedResult, watchedCall } from '../../common/watches/protocol.t
 import { ownCopy } from '../../platform/bytes/own-copy.ts';
 import { type OptionTable, unchecked, validateOptions } from '../../raft/option-validation.ts';
 import { ATTEMPTS_MAX } from '../call-sender.ts';
-import { type DefinedCall, type Outcome, settle } from '../envelope.ts';
-import { nextShared, share } from './shared-value.ts';
+import { askingForVersion, type DefinedCall, type Outcome, settle } from '../envelope.ts';
+import { nextShared, nextVersioned, share, type VersionedResult } from './shared-value.ts';
 
 /** The options of `watch`. */
 export interface WatchOptions {
@@ -33,6 +33,7 @@ export interface Watch<Value> extends AsyncIterableIterator<Value>, AsyncDisposa
 }
 
 interface WatchTarget {
+  readonly clusterId?: string | null;
   subscribe(stream: string, options?: SubscribeOptions): Subscription<unknown>;
 }
 
@@ -48,7 +49,7 @@ const watchOptions: OptionTable<WatchOptions> = { signal: unchecked, timeoutMs: 
 const calls = msgpackCodec<DefinedCall>();
 const outcomes = untrustedMsgpackCodec<Outcome>();
 /** Equal watches get the same result object, so only the first of them decodes it. */
-const values = new WeakMap<WatchedResult, () => unknown>();
+const values = new WeakMap<WatchedResult, VersionedResult>();
 
 /** This is not a generator, because the `return` of one would wait for the next value. */
 export class QueryWatch implements Watch<unknown> {
@@ -60,6 +61,7 @@ export class QueryWatch implements Watch<unknown> {
   #opening: Promise<void> | null = null;
   #results: Subscription<WatchedResult> | null = null;
   #isEnded = false;
+  #asksForVersion = false;
 
   constructor(target: WatchTarget, name: string, prepare: () => WatchedCall, options: WatchOptions = {}) {
     this.#target = target;
@@ -79,7 +81,12 @@ export class QueryWatch implements Watch<unknown> {
   }
 
   [nextShared](): Promise<IteratorResult<unknown>> {
-    return this.#next(sharedIn);
+    return this.#next((result) => sharedIn(result).result);
+  }
+
+  [nextVersioned](): Promise<IteratorResult<unknown>> {
+    this.#asksForVersion = true;
+    return this.#next((result) => ({ ...sharedIn(result), clusterId: this.#target.clusterId }));
   }
 
   async #next(take: (result: WatchedResult) => unknown): Promise<IteratorResult<unknown>> {
@@ -137,8 +144,9 @@ export class QueryWatch implements Watch<unknown> {
   }
 
   async #open(): Promise<void> {
-    const call = await (await this.#call).envelope;
+    const query = await (await this.#call).envelope;
     if (this.#isEnded) return;
+    const call = this.#asksForVersion ? askingForVersion(query) : query;
     const { signal, timeoutMs } = this.#options;
     const options: WatchingOptions = { signal, timeoutMs, [watchedCall]: ownCopy(calls.encode(call)) };
     this.#results = this.#target.subscribe(`${this.#name}.watch`, options) as Subscription<WatchedResult>;
@@ -146,10 +154,13 @@ export class QueryWatch implements Watch<unknown> {
 }
 
 /** @throws CommandRefused if the query has refused. */
-function sharedIn(result: WatchedResult): () => unknown {
-  const give = values.get(result) ?? share(settle(outcomes.decode(result.outcome)));
-  values.set(result, give);
-  return give;
+function sharedIn(watched: WatchedResult): VersionedResult {
+  const known = values.get(watched);
+  if (known !== undefined) return known;
+  const outcome = outcomes.decode(watched.outcome);
+  const shared = { result: share(settle(outcome)), version: outcome[2] as number | undefined };
+  values.set(watched, shared);
+  return shared;
 }
 
-const valueIn = (result: WatchedResult): unknown => sharedIn(result)();
+const valueIn = (watched: WatchedResult): unknown => sharedIn(watched).result();
