@@ -33,6 +33,10 @@ export class ServiceHolder implements ProcessService {
     return this.#stopping.signal;
   }
 
+  get options(): SharedServiceOptions {
+    return this.#options;
+  }
+
   get logger(): PlainLogger | undefined {
     return this.#options?.logger;
   }

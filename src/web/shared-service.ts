@@ -1,5 +1,7 @@
 import type { Health, Service } from '../service/service.ts';
+import { logRepeatedFailure } from './failure-log.ts';
 import { processState } from './process-state.ts';
+import { secondServiceError } from './second-service.ts';
 import { ServiceHolder } from './service-holder.ts';
 import type { SharedServiceOptions } from './service-run.ts';
 
@@ -35,14 +37,22 @@ export function sharedService<Value = unknown, Module = unknown>(
   processState.service?.reload(options);
   processState.service ??= new ServiceHolder(options as SharedServiceOptions);
   const holder = processState.service;
+  /** A hot reload can replace the holder's options, so each use checks them. */
+  const refusal = (): Error | null => secondServiceError(options, holder.options);
   function get(): Promise<Service<Value, Module>> {
-    const service = holder.get();
+    const error = refusal();
+    if (error !== null) logRepeatedFailure(options.logger, 'error', error.message);
+    const service = error === null ? holder.get() : Promise.reject(error);
     service.catch(() => {});
     return service as Promise<Service<Value, Module>>;
   }
+  async function probe(name: 'readiness' | 'liveness'): Promise<Health> {
+    const error = refusal();
+    return error === null ? holder[name]() : { ok: false, status: 503, reason: error.message };
+  }
   return Object.assign(get, {
-    readiness: () => holder.readiness(),
-    liveness: () => holder.liveness(),
-    close: () => holder.close(),
+    readiness: () => probe('readiness'),
+    liveness: () => probe('liveness'),
+    close: async () => (refusal() === null ? holder.close() : undefined),
   });
 }

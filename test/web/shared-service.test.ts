@@ -54,14 +54,36 @@ it('in production, all evaluations get one service, which starts at its first us
   await new Promise(setImmediate);
   expect(existsSync(directory)).toBe(false);
   const [cluster, again] = await Promise.all([first(), first()]);
-  const second = shared('production', { onStarted });
+  const second = shared('production', { directory: `${directory}/../data/`, onStarted });
   expect([again === cluster, (await second()) === cluster]).toEqual([true, true]);
   expect(onStarted).toHaveBeenCalledOnce();
   expect([await second.readiness(), await second.liveness()]).toMatchObject([{ ok: true }, { ok: true }]);
 
   await first.close();
-  await expect(shared('production')()).rejects.toThrow(Closed);
+  await expect(shared('production', { directory: undefined })()).rejects.toThrow(Closed);
   expect(process.exit).not.toHaveBeenCalled();
+});
+
+it.each([{ directory: 'other' }, { endpoints: 'a=127.0.0.1:1' }, { temporary: true }])(
+  'a second service with %o is refused, and cannot close the first',
+  async (options) => {
+    const first = shared('production');
+    const second = shared('production', { directory: undefined, ...options });
+    const message = `${Object.keys(options)}: a process has one shared service`;
+    await expect(second()).rejects.toThrow(message);
+    expect([second.lines, await second.readiness()]).toMatchObject([
+      [expect.stringContaining(message)],
+      { status: 503 },
+    ]);
+    await second.close();
+    expect(await (await boxOf(first)).content()).toBe(0);
+  },
+);
+
+it('a hot reload can change the directory, and the earlier call then gets no data', async () => {
+  const [first, second] = [shared('development'), shared('development')];
+  await second();
+  await expect(first()).rejects.toThrow('a process has one shared service');
 });
 
 it('a hot reload keeps the data, ends the streams, and runs the latest handlers', async () => {
