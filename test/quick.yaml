@@ -255,6 +255,7 @@ web:
   owns: [src/web, src/browser, test/web]
   tests:
     - test/web/event-stream.test.ts
+    - test/web/live-endpoint.test.ts
     - test/web/live-value.test.ts
     - test/web/shared-service.test.ts
 

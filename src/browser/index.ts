@@ -1,41 +1,50 @@
 /**
- * The page's side of an event stream of `kontiki/web`. The built file imports nothing, so a server can send it as it is.
+ * The page's side of the event streams of `kontiki/web`. The built file imports nothing, so a server can send it as it is.
  *
  * @module kontiki/browser
  */
+import type {
+  AnyRoute,
+  ClientOptions,
+  ConnectionOptions,
+  LiveClient,
+  LiveState,
+  LiveValue,
+  StoreOptions,
+} from './types.ts';
 
 export type { QueryJson } from './query-json.ts';
+export type { LiveClient, LiveState, LiveValue } from './types.ts';
 
-/** The state of a live value in a page. Each change is a new object. */
-export interface LiveState<Value> {
-  /** The latest value, which stays during a failure. It is undefined until the first has arrived. */
-  readonly value: Value | undefined;
-  /**
-   * Whether `value` was the server's latest within the last 12 s, on a stream that is still open. The server's replica can itself
-   * be behind the cluster while it catches up on a backlog or a snapshot.
-   */
-  readonly isLive: boolean;
-  /** Why the last connection failed. It is null at first, and again once a value arrives. */
-  readonly failure: {
-    /** True if the server has refused the request, as with 401 or 404, and false for an outage. */
-    readonly isRefusal: boolean;
-    /** The HTTP status, or null if there was no answer, the browser hides it, or the stream broke off. */
-    readonly status: number | null;
-  } | null;
+type Url = string | { readonly href: string };
+type State = LiveState<unknown>;
+type Failure = NonNullable<State['failure']>;
+type Timer = ReturnType<typeof setTimeout> | undefined;
+
+// The next three types are tuples, because a minifier keeps the names of fields.
+
+/** A value that has listeners. All stores with its name and input share it. The timer runs while it is live. */
+type Entry = [state: State, listeners: Set<() => void>, timer?: Timer];
+
+/** The type of an event, as src/web/live-endpoint.ts describes it. */
+type Head = [position: number, status: number, group?: number, version?: number];
+
+type Progress = [
+  /** What the last event of each value in the text changes, by its position. */
+  events: Partial<State>[],
+  /** Whether the last event is a value that began to arrive too late. The first event of a value never is. */
+  isQueued: boolean,
+  /** How much longer the last complete event is fresh. */
+  freshMs: number,
+  /** How much longer the bytes of a value justify the connection. A late keep-alive does not. */
+  patienceMs: number,
+];
+
+interface Scope {
+  readonly document?: EventTarget & { readonly hidden: boolean };
+  /** A Web Worker has this function, and no document. */
+  readonly importScripts?: unknown;
 }
-
-/** A store for React's `useSyncExternalStore` and Svelte's `$store`. Its functions need no `this`. */
-export interface LiveValue<Value> {
-  /** Calls `listener` now and after each change, until the returned function is called. All listeners share one connection. */
-  readonly subscribe: (listener: (state: LiveState<Value>) => void) => () => void;
-  readonly get: () => LiveState<Value>;
-  /** Returns the state that a server renders. It is React's `getServerSnapshot`. */
-  readonly getInitial: () => LiveState<Value>;
-}
-
-type Failure = NonNullable<LiveState<unknown>['failure']>;
-
-declare const document: EventTarget & { readonly hidden: boolean };
 
 /** An event shows for this long after it was sent that the page is current. The server sends one at least every 5 s. */
 const FRESH_MS = 12_000;
@@ -43,181 +52,283 @@ const FRESH_MS = 12_000;
 const QUEUED_MS_MAX = 7000;
 const RETRY_FROM_MS = 1000;
 const RETRY_TO_MS = 15_000;
-const INITIAL: LiveState<never> = { value: undefined, isLive: false, failure: null };
+/** These are the limits of src/web/wanted-values.ts. */
+const VALUES_MAX = 100;
+const QUERY_LENGTH_MAX = 6000;
+const EMPTY: State = { value: undefined, isLive: false, failure: null };
+// A minifier cannot shorten the names of globals.
+const cancel = (timer: Timer): void => clearTimeout(timer);
+const soon = (task: () => void): void => queueMicrotask(task);
 const OUTAGE: Failure = { isRefusal: false, status: null };
 
 /**
- * Returns a store with the latest value of an event stream. It is connected while it has a listener and the page is visible, and
- * reconnects after any failure. On a server, it never connects. See docs/reference/web.md#livevalue.
+ * Returns an object with a method for each value of a `liveEndpoint`. The methods return stores, which all share one connection.
+ * See docs/reference/web.md#liveclient.
+ *
+ * ```ts
+ * const live = liveClient<typeof GET>('/values', { onOutdated: () => location.reload() });
+ * const todo = live.cards('todo', { initial: data.todo });
+ * ```
  */
-export function liveValue<Value = unknown>(url: string | { readonly href: string }): LiveValue<Value> {
-  const subscriptions = new Set<() => void>();
-  let state: LiveState<Value> = INITIAL;
+export function liveClient<Route = AnyRoute>(url: Url, options: ClientOptions = {}): LiveClient<Route> {
+  const storeOf = storesOn(url, options, true);
+  const methodOf = (name: string) => (input: unknown, given?: StoreOptions<unknown>) =>
+    storeOf(`&v=${encodeURIComponent(`${name}:${JSON.stringify(input) ?? ''}`)}`, given);
+  // With a method `then`, an async function that returns the client would never resolve.
+  return new Proxy({}, { get: (_, name: string) => name !== 'then' && methodOf(name) }) as LiveClient<Route>;
+}
+
+/** Returns a store with the latest value of an `eventStream`, on a connection of its own. See docs/reference/web.md#one-value. */
+export function liveValue<Value = unknown>(
+  url: Url,
+  options: ConnectionOptions & StoreOptions<Value> = {},
+): LiveValue<Value> {
+  return storesOn(url, options)('', options) as LiveValue<Value>;
+}
+
+/**
+ * Returns the function that makes the stores of one connection. That is open while a store has a listener and the page is visible,
+ * and is replaced after any failure. A store's key is its part of the query string.
+ *
+ * @param needsVersion - Whether a page that opens in a hidden tab connects for a first event, to learn the active version.
+ */
+function storesOn(
+  url: Url,
+  { fetch: ownFetch, onOutdated }: ClientOptions,
+  needsVersion?: boolean,
+): (key: string, options?: StoreOptions<unknown>) => LiveValue<unknown> {
+  const { document, importScripts } = globalThis as Scope;
+  const href = (url as Exclude<Url, string>).href ?? url;
+  const entries = new Map<string, Entry>();
+  /** The version of each group's first value. The page's code may not know the shapes of another. */
+  const versions: Record<string, number | undefined> = {};
+  let isListChanged = false;
   let connection: AbortController | undefined;
-  /** Runs until the next deadline of a connection, or until the next connection. */
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  let deadline: Timer;
+  let retry: Timer;
   let failures = 0;
 
-  /** A listener can unsubscribe or subscribe, so each caller changes the state last. */
-  function change(fields: Partial<LiveState<Value>>): void {
-    state = { ...state, ...fields };
-    for (const notify of subscriptions) notify();
-  }
-
-  function after(delayMs: number, action: () => void): void {
-    clearTimeout(timer);
-    timer = setTimeout(action, delayMs);
-  }
-
-  function fail(failure: Failure): void {
-    connection?.abort();
+  function retryLater(): void {
     // The delay is random, so that the pages of a failed server do not all return at once.
-    after((Math.min(RETRY_FROM_MS * 2 ** failures++, RETRY_TO_MS) * (1 + Math.random())) / 2, reconnect);
-    change({ isLive: false, failure });
+    retry ??= setTimeout(
+      reconnect,
+      (Math.min(RETRY_FROM_MS * 2 ** failures++, RETRY_TO_MS) * (1 + Math.random())) / 2,
+    );
   }
 
-  const giveUp = (): void => fail(OUTAGE);
-
-  /** A browser has only six HTTP/1.1 connections to a host, so a hidden tab gives its own back. */
+  /** Stores stay live meanwhile, until their last event is too old. */
   function reconnect(): void {
     connection?.abort();
-    clearTimeout(timer);
-    if (subscriptions.size > 0 && !document.hidden) {
-      connection = new AbortController();
-      const { signal } = connection;
-      void receive(signal)
-        .catch(() => OUTAGE)
-        .then((failure) => signal.aborted || fail(failure));
+    cancel(deadline);
+    cancel(retry);
+    retry = undefined;
+    const listed: Entry[] = [];
+    let query = '';
+    for (const [key, entry] of entries) {
+      // A browser has only six HTTP/1.1 connections to a host, so a hidden tab gives its own back.
+      if (document?.hidden && !needsVersion) change(entry);
+      else if (listed.length < VALUES_MAX && (query + key).length <= QUERY_LENGTH_MAX) {
+        listed.push(entry);
+        query += key;
+      } else change(entry, failed({ isRefusal: true, status: 414 }));
     }
-    if (state.isLive) change({ isLive: false });
+    if (listed.length) connect(href + (href.includes('?') ? query : query.replace('&', '?')), listed);
   }
 
-  /** Resolves when the connection ends. It uses `fetch`, because `EventSource` hides the status. */
-  async function receive(signal: AbortSignal): Promise<Failure> {
-    after(FRESH_MS, giveUp);
+  function connect(target: string, listed: Entry[]): void {
+    const own = new AbortController();
+    const { signal } = own;
     // Without `no-store`, the browser's cache makes a request wait for an equal one.
-    const request = { signal, cache: 'no-store', headers: { accept: 'text/event-stream' } } as const;
-    // CORS makes a redirect to a login on another origin look like a network error. The second request tells them apart.
-    const response = await fetch(url as string, request).catch(() =>
-      fetch(url as string, { ...request, redirect: 'manual' }),
-    );
-    if (!isEventStream(response)) return failureOf(response);
-    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-    const parse = eventParser();
-    for (;;) {
-      const { done, value: text } = await reader.read();
-      if (done || signal.aborted) return OUTAGE;
-      const [isQueued, ...progress] = parse(text);
-      apply(...progress);
-      if (isQueued) return OUTAGE;
+    const init = { signal, cache: 'no-store', headers: { accept: 'text/event-stream' } } as const;
+    // Unlike `EventSource`, `fetch` shows the status.
+    const request = ownFetch ?? fetch;
+    /** By position, whether this connection has had an event of that value. */
+    const answered: boolean[] = [];
+    const parse = eventParser(answered, fieldsOf);
+    let hasAll = false;
+
+    function fail(failure = OUTAGE): void {
+      if (signal.aborted) return;
+      own.abort();
+      cancel(deadline);
+      retryLater();
+      for (const entry of listed) change(entry, failed(failure));
     }
+
+    async function receive(): Promise<Failure | undefined> {
+      // CORS makes a redirect to a login on another origin look like a network error. The second request tells them apart.
+      const response = await request(target, init).catch(() =>
+        request(target, { ...init, redirect: 'manual' }),
+      );
+      if (
+        response.status !== 200 ||
+        !/^text\/event-stream/.test(response.headers.get('content-type') as string)
+      )
+        return failureOf(response);
+      const reader = (response.body as ReadableStream).pipeThrough(new TextDecoderStream()).getReader();
+      for (;;) {
+        const { done, value: text } = await reader.read();
+        if (done || signal.aborted || apply(parse(text))) return;
+      }
+    }
+
+    /** Returns true if the connection has fallen behind. */
+    function apply([events, isQueued, freshMs, patienceMs]: Progress): boolean {
+      // A large value on a slow link outlasts the freshness of the previous one. The page is not live then, but keeps reading.
+      cancel(deadline);
+      deadline = setTimeout(fail, Math.max(freshMs, patienceMs));
+      // The delay starts over only if more follows the first values, or a stream that always breaks there would never back off.
+      if (hasAll && !retry) failures = 0;
+      for (const [at, entry] of listed.entries()) if (answered[at]) change(entry, events[at], freshMs);
+      hasAll = listed.every((_, at) => answered[at]);
+      // A new connection asks for a failed value again. It waits for all first values, which a slow link might never finish otherwise.
+      if (hasAll && listed.some(([state]) => state.failure)) retryLater();
+      return isQueued;
+    }
+
+    connection = own;
+    deadline = setTimeout(fail, FRESH_MS);
+    receive().then(fail, () => fail());
   }
 
-  function apply(json: string | undefined, freshMs: number, patienceMs: number): void {
-    // The delay starts over only if more follows the first value, or a stream that always breaks there would never back off.
-    if (state.isLive) failures = 0;
-    const isLive = freshMs > 0;
-    // A large value on a slow link outlasts the freshness of the previous one. The page is not live then, but keeps reading.
-    if (isLive && patienceMs > freshMs)
-      after(freshMs, () => {
-        after(patienceMs - freshMs, giveUp);
-        change({ isLive: false });
-      });
-    else after(Math.max(freshMs, patienceMs), giveUp);
-    if (json) change({ value: JSON.parse(json), isLive, failure: null });
-    else if (isLive !== state.isLive) change({ isLive });
+  /** Returns what an event changes in the state of its value. */
+  function fieldsOf([, status, group, version]: Head, json: string): Partial<State> {
+    if (needsVersion && document?.hidden) soon(reconnect);
+    needsVersion = false;
+    if (status !== 200) return failed(failureOf({ status }));
+    versions[group as number] ??= version;
+    if (versions[group as number] === version) return { value: JSON.parse(json), failure: null };
+    if (onOutdated) soon(onOutdated);
+    onOutdated = undefined;
+    return failed({ isRefusal: false, status: 409 });
   }
 
-  /** Svelte subscribes while a server renders, where there is no document. */
-  function onUse(method: 'addEventListener' | 'removeEventListener'): void {
-    if (typeof document === 'undefined') return;
-    document[method]('visibilitychange', reconnect);
+  /** It runs in a microtask, so that the stores of one render share a request, and an immediate remount changes nothing. */
+  function updateList(): void {
+    for (const [key, entry] of entries)
+      if (!entry[1].size) {
+        change(entry);
+        isListChanged = entries.delete(key);
+      }
+    if (!isListChanged) return;
+    isListChanged = false;
     failures = 0;
+    document?.[`${entries.size ? 'add' : 'remove'}EventListener`]('visibilitychange', reconnect);
     reconnect();
   }
 
-  return {
-    subscribe(listener) {
-      const notify = (): void => {
-        try {
-          listener(state);
-        } catch (error) {
-          // The error of one listener must not end the stream of the others.
-          queueMicrotask(() => {
-            throw error;
-          });
+  return (key, options) => {
+    const initial: State = { ...EMPTY, value: options?.initial };
+    let unsubscribed = initial;
+    return {
+      subscribe(listener) {
+        const entry: Entry = entries.get(key) ?? [unsubscribed, new Set()];
+        const notify = (): void => {
+          try {
+            listener(entry[0]);
+          } catch (error) {
+            // The error of one listener must not end the stream of the others.
+            soon(() => {
+              throw error;
+            });
+          }
+        };
+        // Svelte subscribes while a server renders. All users of that server share this client, so it must keep nothing there.
+        if (document ?? importScripts) {
+          isListChanged ||= !entries.has(key);
+          entries.set(key, entry);
+          // The initial value belongs to the first user of the page, too.
+          unsubscribed = EMPTY;
+          soon(updateList);
         }
-      };
-      if (subscriptions.add(notify).size === 1) onUse('addEventListener');
-      notify();
-      return () => {
-        if (subscriptions.delete(notify) && subscriptions.size === 0) onUse('removeEventListener');
-      };
-    },
-    get: () => state,
-    getInitial: () => INITIAL,
+        entry[1].add(notify);
+        notify();
+        return () => {
+          entry[1].delete(notify);
+          soon(updateList);
+        };
+      },
+      get: () => entries.get(key)?.[0] ?? unsubscribed,
+      getInitial: () => initial,
+    };
   };
 }
 
-/** This is a tuple, because a minifier keeps the names of fields. */
-type Progress = [
-  /** Whether the last event is a value that began to arrive too late. The first value of a stream never is. */
-  isQueued: boolean,
-  /** The last value that the text has completed. */
-  json: string | undefined,
-  /** How much longer the last complete event is fresh. */
-  freshMs: number,
-  /** How much longer the bytes of a value justify the connection. A late keep-alive does not. */
-  patienceMs: number,
-];
+/** Changes a value's state. Unless it has failed, it is live for `freshMs`. */
+function change(entry: Entry, fields?: Partial<State>, freshMs = 0): void {
+  const state = { ...entry[0], ...fields };
+  const isLive = freshMs > 0 && !state.failure;
+  cancel(entry[2]);
+  if (isLive) entry[2] = setTimeout(change, freshMs, entry);
+  if (!fields && isLive === state.isLive) return;
+  entry[0] = { ...state, isLive };
+  for (const notify of entry[1]) notify();
+}
+
+/** After a refusal, the page may have another user. */
+function failed(failure: Failure): Partial<State> {
+  return failure.isRefusal ? { ...EMPTY, failure } : { failure };
+}
 
 /**
  * Returns the function that takes each part of a stream's text. An event has the server's elapsed time in a comment before its
  * data. The fastest event so far relates that time to the page's clock, so the two clocks need not agree. If they drift apart, or
  * only one of them stops during a suspension, events seem either early, which corrects the relation, or late, which ends the stream.
+ *
+ * @param answered - The parser marks the position of each value that has had an event.
  */
-function eventParser(): (text: string) => Progress {
+function eventParser(
+  answered: boolean[],
+  fieldsOf: (head: Head, json: string) => Partial<State>,
+): (text: string) => Progress {
   let partial = '';
+  /** The events of `eventStream` have no type. */
+  let head: Head = [0, 200];
   let isKeepAlive = false;
   let isQueued = false;
   let origin = Number.POSITIVE_INFINITY;
   let sentAt: number | undefined;
   let freshUntil = 0;
   let patientUntil = 0;
+  let now: number;
+  let events: Progress[0];
+
+  function take(line: string): void {
+    if (/^:\d+$/.test(line)) {
+      const elapsedMs = +line.slice(1);
+      origin = Math.min(origin, now - elapsedMs);
+      sentAt = origin + elapsedMs;
+      isQueued = !isKeepAlive && now - sentAt > QUEUED_MS_MAX && !!answered[head[0]];
+    } else if (/^data:/.test(line)) {
+      freshUntil = (sentAt ?? now) + FRESH_MS;
+      // A value is one line of JSON, and the data of a keep-alive is empty.
+      if (line[5]) {
+        events[head[0]] = fieldsOf(head, line.slice(5));
+        answered[head[0]] = true;
+      }
+    } else if (/^event: \[/.test(line)) head = JSON.parse(line.slice(7));
+    else isKeepAlive = line === 'event: alive';
+  }
+
   return (text) => {
-    const now = performance.now();
+    now = performance.now();
+    events = [];
     const lines = text.split('\n');
     lines[0] = partial + lines[0];
     partial = lines.pop() as string;
-    let json: string | undefined;
-    for (const line of lines) {
-      if (/^:\d+$/.test(line)) {
-        const elapsedMs = +line.slice(1);
-        origin = Math.min(origin, now - elapsedMs);
-        sentAt = origin + elapsedMs;
-        isQueued = !isKeepAlive && now - sentAt > QUEUED_MS_MAX;
-      } else if (line.startsWith('data:')) {
-        freshUntil = (sentAt ?? now) + FRESH_MS;
-        // A value is one line of JSON, and the data of a keep-alive is empty.
-        json = line.slice(5) || json;
-      } else isKeepAlive = line === 'event: alive';
-    }
-    if (json || !(isKeepAlive || lines.includes('data:'))) patientUntil = now + FRESH_MS;
-    return [isQueued, json, freshUntil - now, patientUntil - now];
+    lines.forEach(take);
+    if (events.length || !(isKeepAlive || lines.includes('data:'))) patientUntil = now + FRESH_MS;
+    return [events, isQueued, freshUntil - now, patientUntil - now];
   };
-}
-
-function isEventStream(response: Response): response is Response & { readonly body: object } {
-  return response.status === 200 && /^text\/event-stream/.test(response.headers.get('content-type') ?? '');
 }
 
 /**
  * A redirect to a page is how many servers ask for a login. A redirect that was not followed has the status 0. The statuses 408
  * and 429 ask for a retry.
  */
-function failureOf({ ok, status, redirected }: Response): Failure {
+function failureOf({ ok, status, redirected }: Partial<Response> & { readonly status: number }): Failure {
   return {
-    isRefusal: ok ? redirected : status < 500 && status !== 408 && status !== 429,
+    isRefusal: ok ? (redirected as boolean) : status < 500 && status !== 408 && status !== 429,
     status: status || null,
   };
 }

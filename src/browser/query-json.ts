@@ -23,11 +23,11 @@ type WatchedIn<Bound> = {
     : never]: Bound[Name] extends Watchable<infer Result> ? Result : never;
 };
 
-interface Watchable<Result> {
+export interface Watchable<Result> {
   readonly watch: (input: never) => AsyncIterable<Result>;
 }
 
-type Json<Value> = unknown extends Value
+export type Json<Value> = unknown extends Value
   ? Value
   : Value extends Date
     ? string

@@ -1,6 +1,6 @@
-import { once } from 'node:events';
-import type { ServerResponse } from 'node:http';
-import { type EventStreamOptions, QueryEvents, type WatchableQuery } from './query-events.ts';
+import { type EventStreamOptions, EventWriter } from './event-writer.ts';
+import { logEnd, loggedResultError, QueryResults, type WatchableQuery } from './query-results.ts';
+import { assertNodeResponse, type NodeResponse, responseOf, send } from './responses.ts';
 
 type InputOf<Query extends WatchableQuery> = Parameters<Query['watch']>[0];
 
@@ -8,18 +8,9 @@ type StreamArguments<Input> = undefined extends Input
   ? [input?: Input, options?: EventStreamOptions]
   : [input: Input, options?: EventStreamOptions];
 
-const HEADERS = {
-  'content-type': 'text/event-stream',
-  // Compression would hold events back, and so would the buffer of nginx.
-  'cache-control': 'no-store, no-transform',
-  'x-accel-buffering': 'no',
-};
-/** A server that stops would wait for the idle connection of a stream that has ended. HTTP/2 forbids this header. */
-const HTTP1_HEADERS = { ...HEADERS, connection: 'close' };
-
 /**
- * Resolves with a response that has a server-sent event for each result of a query, as JSON. `liveValue` of `kontiki/browser`
- * reads it. The watch ends when the browser leaves. See docs/reference/web.md#streams.
+ * Resolves with a response that has a server-sent event for each result of one query, as JSON. `liveValue` of `kontiki/browser`
+ * reads it. The watch ends when the browser leaves. See docs/reference/web.md#one-value.
  *
  * ```ts
  * export const GET = async () => eventStream((await getCounter()).total);
@@ -32,61 +23,54 @@ export async function eventStream<Query extends WatchableQuery>(
   query: Query,
   ...[input, options]: StreamArguments<InputOf<Query>>
 ): Promise<Response> {
-  const events = new QueryEvents(query, input, options);
-  await events.open();
-  let isCancelled = false;
-  const body = new ReadableStream<Uint8Array>(
-    {
-      async pull(controller) {
-        const chunk = await events.read();
-        if (isCancelled) return;
-        if (chunk === null) controller.close();
-        else controller.enqueue(chunk);
-      },
-      cancel() {
-        isCancelled = true;
-        events.end();
-      },
-    },
-    { highWaterMark: 0 },
-  );
-  return new Response(body, { headers: HTTP1_HEADERS });
+  const writer = new EventWriter(options);
+  await open(writer, query, input);
+  return responseOf(writer);
 }
 
 /**
- * Like `eventStream`, for a response of `node:http` or Express, or Fastify's `reply.raw`. It resolves when the stream has ended,
- * and rejects only before it has written anything.
+ * Like `eventStream`, for a response of `node:http`, `node:http2` or Express. It resolves when the stream has ended, and rejects
+ * only before it has written anything.
  */
 export async function sendEventStream<Query extends WatchableQuery>(
-  response: ServerResponse,
+  response: NodeResponse,
   query: Query,
   ...[input, options]: StreamArguments<InputOf<Query>>
 ): Promise<void> {
-  if (typeof response?.writeHead !== 'function')
-    throw new TypeError('expected a response of `node:http` first. In Fastify, that is `reply.raw`');
-  const events = new QueryEvents(query, input, options);
-  const end = (): void => events.end();
-  response.on('close', end);
-  try {
-    // The browser may have left while the route was waiting, for example to check a login. In `node:http2`, only the stream shows that.
-    if (response.destroyed || Object(response).stream?.destroyed) end();
-    await events.open();
-    response.writeHead(200, response.req.httpVersionMajor < 2 ? HTTP1_HEADERS : HEADERS);
-    if (response.req.method !== 'HEAD') await copy(events, response);
-  } finally {
-    end();
-    response.off('close', end);
-  }
-  // `end` would wait for a browser that does not read, and the server could not stop.
-  const isStalled = response.writableNeedDrain;
-  response.end();
-  if (isStalled) response.destroy();
+  assertNodeResponse(response);
+  const writer = new EventWriter(options);
+  await send(response, writer, () => open(writer, query, input));
 }
 
-async function copy(events: QueryEvents, response: ServerResponse): Promise<void> {
-  for (let chunk = await events.read(); chunk !== null; chunk = await events.read()) {
-    // Writing to a response that the application has ended would emit an uncaught error.
-    if (response.writableEnded) return;
-    if (!response.write(chunk)) await once(response, 'drain', { signal: events.ended }).catch(() => {});
+/** Resolves once the first event is ready, or the stream has ended. */
+async function open(writer: EventWriter, query: WatchableQuery, input: unknown): Promise<void> {
+  try {
+    const results = new QueryResults(writer, query, input);
+    const first = await results.next();
+    if (first === null || writer.ended.aborted) return writer.end();
+    const data = results.serialize(first);
+    if (data instanceof Error) throw data;
+    writer.open({ data });
+    void follow(writer, results);
+  } catch (error) {
+    writer.end();
+    throw loggedResultError(writer, error) ?? error;
   }
+}
+
+/** The loop does not wait for the reader, so that a failure of the watch ends the stream at once. */
+async function follow(writer: EventWriter, results: QueryResults): Promise<void> {
+  try {
+    for (;;) {
+      const next = await results.next();
+      if (next === null || writer.ended.aborted) break;
+      writer.put(0, () => {
+        const data = results.serialize(next);
+        return data instanceof Error ? null : { data };
+      });
+    }
+  } catch (error) {
+    logEnd(writer, 'an event stream', error);
+  }
+  writer.end();
 }

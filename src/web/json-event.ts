@@ -18,9 +18,10 @@ export function keepAliveAt(elapsedMs: number): Uint8Array {
   return encoder.encode(`event: alive\n${timeLine(elapsedMs)}data:\n\n`);
 }
 
-/** Puts a stream's own time before the first part of an event, which other streams share. */
-export function withTime(elapsedMs: number, part: Uint8Array): Uint8Array {
-  return Buffer.concat([Buffer.from(timeLine(elapsedMs)), part]);
+/** Puts a stream's own lines before the first part of an event's data, which other streams share. */
+export function withHead(type: string | undefined, elapsedMs: number, part: Uint8Array): Uint8Array {
+  const typeLine = type === undefined ? '' : `event: ${type}\n`;
+  return Buffer.concat([Buffer.from(typeLine + timeLine(elapsedMs)), part]);
 }
 
 /** `liveValue` measures its lag by this comment, and `EventSource` ignores it. */

@@ -136,7 +136,7 @@ describe('`import` and `require`', () => {
     const program = `import { readFileSync } from 'node:fs';
       const text = readFileSync(new URL(import.meta.resolve('kontiki/browser')), 'base64');
       console.log(JSON.stringify(Object.keys(await import('data:text/javascript;base64,' + text))));`;
-    expect(resultOf(write('page.mjs', program))).toEqual(['liveValue']);
+    expect(resultOf(write('page.mjs', program))).toEqual(['liveClient', 'liveValue']);
   });
 
   it.each([

@@ -140,7 +140,7 @@ describe('a stream', () => {
     await expect(eventStream(Promise.resolve(1))).rejects.toThrow('without calling it');
     await expect(eventStream(query, undefined, { timeout: 1 })).rejects.toThrow(InvalidOptions);
     await expect(eventStream(query, { signal: AbortSignal.abort() })).rejects.toThrow('Pass undefined');
-    await expect(sendEventStream({ raw: {} }, query)).rejects.toThrow('reply.raw');
+    await expect(sendEventStream({ raw: {} }, query)).rejects.toThrow('In Fastify, return');
     expect(query.watch).not.toHaveBeenCalled();
   });
 });
@@ -213,7 +213,7 @@ describe("the stream of a service's query", () => {
     },
   );
 
-  it('lets the route choose the status of a refusal, and ends on a later one', async () => {
+  it('lets the route choose the status of a refusal, and ends silently on a later one', async () => {
     const { logger, lines } = recordingLogger();
     await box.put('a');
     await expect(eventStream(box.matching, 'b')).rejects.toThrow(CommandRefused);
@@ -226,7 +226,7 @@ describe("the stream of a service's query", () => {
     const stream = await fetch(`${url}/a`);
     await box.put('b');
     expect(withoutTimes(await stream.text())).toBe('data: "a"\n\n');
-    expect(lines).toEqual(['an event stream has ended: it does not match']);
+    expect(lines).toEqual([]);
   });
 
   it('works in Fastify in both forms', async () => {
@@ -289,6 +289,24 @@ describe('`sendEventStream`', () => {
       expect([watch.return.mock.calls.length, warn.mock.calls]).toEqual([1, []]);
     },
   );
+
+  it('closes a stalled HTTP/2 response at its end', async () => {
+    const server = createHttp2Server().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const session = connect(`http://127.0.0.1:${server.address().port}`);
+    onTestFinished(() => {
+      session.destroy();
+      server.close();
+    });
+    const viewer = session.request().on('error', () => {});
+    const [, response] = await once(server, 'request');
+    const [{ query, emit }, stop] = [fakeQuery(), new AbortController()];
+    const sending = sendEventStream(response, query, undefined, { signal: stop.signal });
+    await Promise.all([once(viewer, 'response'), emit('x'.repeat(500_000))]);
+    stop.abort();
+    await sending;
+    expect(response.stream.destroyed).toBe(true);
+  });
 
   it('answers HEAD at once', async () => {
     const { viewer, response, query, watch, emit } = await requested('HEAD');

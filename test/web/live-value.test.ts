@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { liveValue } from 'kontiki/browser';
+import { liveClient, liveValue } from 'kontiki/browser';
 import { build } from 'rolldown';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DIST } from '../service/support.ts';
@@ -8,7 +8,7 @@ import { DIST } from '../service/support.ts';
 const OUTAGE = { isRefusal: false, status: null };
 const STREAM = { headers: { 'content-type': 'text/event-stream; charset=utf-8' } };
 let page: EventTarget & { hidden: boolean };
-let requests: (ReturnType<typeof requestWith> & { redirect?: string })[];
+let requests: (ReturnType<typeof requestWith> & { url: string; redirect?: string })[];
 
 const settled = () => new Promise(setImmediate);
 
@@ -57,10 +57,10 @@ beforeEach(() => {
   page = Object.assign(new EventTarget(), { hidden: false });
   requests = [];
   vi.stubGlobal('document', page);
-  vi.stubGlobal('fetch', async (_, { signal, redirect }) => {
+  vi.stubGlobal('fetch', async (url, { signal, redirect }) => {
     signal.throwIfAborted();
     return new Promise((resolve, reject) =>
-      requests.push({ ...requestWith(signal, resolve, reject), redirect }),
+      requests.push({ ...requestWith(signal, resolve, reject), url: decodeURIComponent(url), redirect }),
     );
   });
 });
@@ -70,10 +70,12 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-function subscribed() {
+async function subscribed() {
   const store = liveValue('/total');
   const listener = vi.fn();
-  return { ...store, listener, unsubscribe: store.subscribe(listener) };
+  const unsubscribe = store.subscribe(listener);
+  await settled();
+  return { ...store, listener, unsubscribe };
 }
 
 function setHidden(hidden: boolean): void {
@@ -82,7 +84,7 @@ function setHidden(hidden: boolean): void {
 }
 
 it('reports its state at once and after each value, and keeps the same object otherwise', async () => {
-  const { get, getInitial, listener } = subscribed();
+  const { get, getInitial, listener } = await subscribed();
   expect(listener).toHaveBeenCalledExactlyOnceWith({ value: undefined, isLive: false, failure: null });
   await requests[0].send('data: 1\n\ndata: null\n\n');
   const state = get();
@@ -94,7 +96,7 @@ it('reports its state at once and after each value, and keeps the same object ot
 });
 
 it('reads an event that arrives byte by byte', async () => {
-  const { get } = subscribed();
+  const { get } = await subscribed();
   const value = 'Zoë 🛶\u2028\n\ndata: 1';
   for (const byte of Buffer.from(`data: ${JSON.stringify(value)}\n\n`))
     await requests[0].send(Uint8Array.of(byte));
@@ -102,7 +104,7 @@ it('reads an event that arrives byte by byte', async () => {
 });
 
 it('stays live through keep-alives, and notices 12 s of silence', async () => {
-  const { get } = subscribed();
+  const { get } = await subscribed();
   await requests[0].send('data: 1\n\n');
   for (let count = 0; count < 5; count += 1) {
     vi.advanceTimersByTime(11_999);
@@ -126,7 +128,7 @@ describe('on a slow link', () => {
   }
 
   it('reconnects once its values arrive over 7 s late', async () => {
-    const { get } = subscribed();
+    const { get } = await subscribed();
     for (let count = 0; count <= 14; count += 1) await sendAfter(1000, valueAt(count * 500));
     expect(get().isLive).toBe(true);
     await sendAfter(1000, valueAt(7500));
@@ -142,7 +144,7 @@ describe('on a slow link', () => {
   it.each(['first', 'later'])(
     'reads a %s value for a minute, and is live again only with a fresh event',
     async (which) => {
-      const { get } = subscribed();
+      const { get } = await subscribed();
       await requests[0].send(`${which === 'later' ? valueAt(0) : ''}:0\ndata: "`);
       for (let seconds = 5; seconds <= 60; seconds += 5) {
         await sendAfter(5000, 'x');
@@ -156,14 +158,14 @@ describe('on a slow link', () => {
   );
 
   it('shows a large value before it skips those that have queued behind it', async () => {
-    const { get } = subscribed();
+    const { get } = await subscribed();
     await requests[0].send(':0\ndata: 1');
     await sendAfter(11_000, '2\n\n:100\ndata: 3');
     expect(get()).toEqual({ value: 12, isLive: false, failure: OUTAGE });
   });
 
   it('stays live if a route was slow to answer, or the clock of a suspended page has stopped', async () => {
-    const { get, listener } = subscribed();
+    const { get, listener } = await subscribed();
     await sendAfter(11_000, valueAt(0));
     await sendAfter(5000, aliveAt(5000));
     await sendAfter(1000, valueAt(3_600_000));
@@ -173,7 +175,7 @@ describe('on a slow link', () => {
   });
 
   it("recovers with one new connection if only the server's clock has stopped", async () => {
-    const { get } = subscribed();
+    const { get } = await subscribed();
     await requests[0].send(valueAt(0));
     const { now } = performance;
     vi.spyOn(performance, 'now').mockImplementation(() => now.call(performance) + 3_600_000);
@@ -193,7 +195,7 @@ it.each([
   ],
   ['an outage', (request) => request.breakOff(), OUTAGE],
 ])('after a network error, recognizes %s by a second request', async (_, cause, failure) => {
-  const { get } = subscribed();
+  const { get } = await subscribed();
   await requests[0].breakOff();
   await cause(requests[1]);
   expect(get().failure).toEqual(failure);
@@ -215,7 +217,7 @@ it.each([
   ['invalid JSON', (request) => request.send('data: {\n\n'), OUTAGE],
   ['a truncated value', (request) => request.send('data: 12').then(request.end), OUTAGE],
 ])('reports %s, and reconnects', async (_, cause, failure) => {
-  const { get } = subscribed();
+  const { get } = await subscribed();
   await cause(requests[0]);
   expect(get()).toEqual({ value: undefined, isLive: false, failure });
   vi.advanceTimersByTime(1000);
@@ -229,7 +231,7 @@ it.each([
   'with the random number %d, waits %j ms, as only the last stream outlasts its first value',
   async (random, expected) => {
     vi.spyOn(Math, 'random').mockReturnValue(random);
-    subscribed();
+    await subscribed();
     for (const [at] of expected.entries()) {
       await requests[at].send('data: 1\n\n');
       if (at === expected.length - 1) await requests[at].send('event: alive\ndata:\n\n');
@@ -241,7 +243,7 @@ it.each([
 );
 
 it('holds no connection or timer while the tab is hidden', async () => {
-  const { get } = subscribed();
+  const { get } = await subscribed();
   await requests[0].send('data: 1\n\n');
   setHidden(true);
   await settled();
@@ -253,7 +255,7 @@ it('holds no connection or timer while the tab is hidden', async () => {
 });
 
 it('shares one connection until the last subscription ends, even inside a listener', async () => {
-  const { subscribe, unsubscribe, listener } = subscribed();
+  const { subscribe, unsubscribe, listener } = await subscribed();
   const again = subscribe(listener);
   const last = subscribe(({ failure }) => failure && last());
   for (const end of [unsubscribe, unsubscribe, again]) end();
@@ -265,25 +267,165 @@ it('shares one connection until the last subscription ends, even inside a listen
 
 it("reports a listener's error, and goes on", async () => {
   const tasks = vi.fn();
-  const { subscribe, get } = subscribed();
+  const { subscribe, get } = await subscribed();
   await requests[0].send('data: 1\n\n');
-  vi.spyOn(globalThis, 'queueMicrotask').mockImplementationOnce(tasks);
+  vi.spyOn(globalThis, 'queueMicrotask').mockImplementationOnce(tasks).mockImplementationOnce(tasks);
   subscribe(vi.fn().mockImplementationOnce(() => JSON.parse('{')));
-  expect(tasks.mock.calls[0][0]).toThrow(SyntaxError);
+  expect(tasks.mock.lastCall[0]).toThrow(SyntaxError);
   await requests[0].send('data: 2\n\n');
   expect(get()).toMatchObject({ value: 2, isLive: true });
 });
 
-it('does not connect while a server renders', () => {
+it('does not connect while a server renders', async () => {
   vi.stubGlobal('document', undefined);
-  const { listener, unsubscribe } = subscribed();
+  const { listener, unsubscribe } = await subscribed();
   unsubscribe();
   expect([listener.mock.calls.length, requests.length, vi.getTimerCount()]).toEqual([1, 0, 0]);
 });
 
-it('is one file without imports, of less than 2 kB when minified', async () => {
+it('clears its value at a refusal, but not at an outage', async () => {
+  const { get } = await subscribed();
+  await requests[0].send('data: 1\n\n').then(requests[0].end);
+  expect(get().value).toBe(1);
+  vi.advanceTimersByTime(1000);
+  await status(401)(requests[1]);
+  expect(get()).toEqual({ value: undefined, isLive: false, failure: { isRefusal: true, status: 401 } });
+});
+
+it('keeps its value through an immediate remount, and then forgets it and the initial one', async () => {
+  const store = liveValue('/total', { initial: 0 });
+  const unsubscribe = store.subscribe(() => {});
+  expect(store.get()).toBe(store.getInitial());
+  await settled();
+  await requests[0].send('data: 1\n\n');
+  const state = store.get();
+  unsubscribe();
+  const again = store.subscribe(() => {});
+  await settled();
+  expect([store.get() === state, requests.map(({ signal }) => signal.aborted)]).toEqual([true, [false]]);
+  again();
+  await settled();
+  expect([store.get().value, requests[0].signal.aborted, vi.getTimerCount()]).toEqual([undefined, true, 0]);
+});
+
+it('connects in a Web Worker, to an `href`, and through the given `fetch`', async () => {
+  vi.stubGlobal('document', undefined);
+  vi.stubGlobal('importScripts', () => {});
+  liveValue({ href: '/total' }, { fetch: (url, init) => fetch(`${url}?token`, init) }).subscribe(() => {});
+  await settled();
+  expect(requests.map(({ url }) => url)).toEqual(['/total?token']);
+});
+
+describe('a client', () => {
+  const event = (head: number[], value: unknown = null, ms = 0) =>
+    `event: ${JSON.stringify(head)}\n:${ms}\ndata: ${JSON.stringify(value)}\n\n`;
+  const result = (at: number, value: unknown, ms = 0) => event([at, 200, 7, 1], value, ms);
+  const live = (value: unknown) => ({ value, isLive: true, failure: null });
+
+  async function watching(inputs: unknown[], options = {}) {
+    const client = liveClient('/values', options);
+    const stores = inputs.map((input) => client.cards(input));
+    const ends = stores.map((store) => store.subscribe(() => {}));
+    await settled();
+    return { client, ends, states: () => stores.map((store) => store.get()) };
+  }
+
+  it('lists each value once, in one request', async () => {
+    const { states, client } = await watching(['a', undefined, 'a', { b: '&' }]);
+    expect(requests.map(({ url }) => url)).toEqual(['/values?v=cards:"a"&v=cards:&v=cards:{"b":"&"}']);
+    await requests[0].send(result(2, 3) + result(0, 1) + result(1, 2));
+    expect(states()).toEqual([1, 2, 1, 3].map(live));
+    expect(client.cards('a', { initial: 9 }).get()).toBe(states()[0]);
+    expect(await client).toBe(client);
+  });
+
+  it('keeps its stores live while the list changes, but only for 12 s without their values', async () => {
+    const { client, states, ends } = await watching(['a', 'b', 'c']);
+    await requests[0].send(result(0, 1) + result(1, 2) + result(2, 3));
+    ends[0]();
+    client.stats().subscribe(() => {});
+    await settled();
+    expect([requests[0].signal.aborted, requests[1].url]).toEqual([
+      true,
+      '/values?v=cards:"b"&v=cards:"c"&v=stats:',
+    ]);
+    vi.advanceTimersByTime(11_000);
+    expect(states().slice(1)).toEqual([live(2), live(3)]);
+    await requests[1].send(result(0, 4));
+    vi.advanceTimersByTime(1000);
+    expect(states().slice(1)).toEqual([live(4), { ...live(3), isLive: false }]);
+  });
+
+  it('fails only a refused store, and asks again with growing delays while the others stay live', async () => {
+    vi.spyOn(Math, 'random').mockReturnValue(1);
+    const { states } = await watching(['a', 'b']);
+    await requests[0].send(result(0, 1) + result(1, 2));
+    for (const [at, delayMs] of [1000, 2000, 4000].entries()) {
+      await requests[at].send(result(0, 1) + event([1, 403]));
+      await requests[at].send(result(0, 5));
+      vi.advanceTimersByTime(delayMs - 1);
+      expect(requests).toHaveLength(at + 1);
+      vi.advanceTimersByTime(1);
+      expect(states()).toEqual([
+        live(5),
+        { value: undefined, isLive: false, failure: { isRefusal: true, status: 403 } },
+      ]);
+    }
+    await requests[3].send(result(0, 5) + result(1, 6));
+    vi.advanceTimersByTime(11_000);
+    expect([states(), requests.length]).toEqual([[live(5), live(6)], 4]);
+  });
+
+  it('reads all first values on a slow link, although one has failed and they are late', async () => {
+    const { states } = await watching(['a', 'b', 'c']);
+    await requests[0].send(event([0, 403]));
+    for (const at of [1, 2]) {
+      vi.advanceTimersByTime(10_000);
+      await requests[0].send(result(at, at));
+    }
+    expect([states().map(({ value }) => value), requests.length]).toEqual([[undefined, 1, 2], 1]);
+  });
+
+  it('withholds the values of a later version, but not those of a group with another version', async () => {
+    const onOutdated = vi.fn();
+    const { states } = await watching(['a', 'b'], { onOutdated });
+    await requests[0].send(result(0, 1) + event([1, 200, 8, 2], 2));
+    expect([states(), onOutdated.mock.calls]).toEqual([[live(1), live(2)], []]);
+    for (const value of [3, 4]) await requests[0].send(event([0, 200, 7, 2], value));
+    expect(states()).toEqual([
+      { value: 1, isLive: false, failure: { isRefusal: false, status: 409 } },
+      live(2),
+    ]);
+    expect(onOutdated).toHaveBeenCalledOnce();
+  });
+
+  it('learns the version in a tab that opens hidden, and then disconnects', async () => {
+    page.hidden = true;
+    const { states } = await watching(['a']);
+    await requests[0].send(result(0, 1));
+    expect([requests[0].signal.aborted, vi.getTimerCount()]).toEqual([true, 0]);
+    setHidden(false);
+    await requests[1].send(event([0, 200, 7, 2], 2));
+    expect(states()).toMatchObject([{ value: 1, failure: { status: 409 } }]);
+  });
+
+  it('fails only the stores beyond its limits', async () => {
+    const { states } = await watching(['x'.repeat(6000), ...Array(101).keys()]);
+    const failed = states().flatMap(({ failure }, at) => (failure?.status === 414 ? [at] : []));
+    expect([failed, requests[0].url.split('&').length]).toEqual([[0, 101], 100]);
+  });
+
+  it("does not give one user's initial value to another while a server renders", () => {
+    vi.stubGlobal('document', undefined);
+    const [client, listener] = [liveClient('/values'), vi.fn()];
+    for (const initial of ['Ada', 'Bob']) client.name(undefined, { initial }).subscribe(listener);
+    expect(listener.mock.calls.map(([{ value }]) => value)).toEqual(['Ada', 'Bob']);
+  });
+});
+
+it('is one file without imports, of less than 3 kB when minified', async () => {
   const input = join(DIST, 'src/browser/index.js');
   expect(readFileSync(input, 'utf8')).not.toMatch(/^import |^export .* from /m);
   const { output } = await build({ input, platform: 'browser', write: false, output: { minify: true } });
-  expect(Buffer.byteLength(output[0].code)).toBeLessThan(2000);
+  expect(Buffer.byteLength(output[0].code)).toBeLessThan(3000);
 });

@@ -1,7 +1,8 @@
 import type { ServerResponse } from 'node:http';
+import type { Http2ServerResponse } from 'node:http2';
 import { cell, defineStateMachine } from 'kontiki';
-import { type LiveState, liveValue, type QueryJson } from 'kontiki/browser';
-import { eventStream, sendEventStream, sharedService } from 'kontiki/web';
+import { type LiveState, liveClient, liveValue, type QueryJson } from 'kontiki/browser';
+import { eventStream, liveEndpoint, sendEventStream, sendLiveEndpoint, sharedService } from 'kontiki/web';
 import { expectTypeOf, it } from 'vitest';
 
 interface Row {
@@ -59,5 +60,38 @@ it('a stream takes the input of its query', () => {
     await eventStream(desk.date, '1');
     // @ts-expect-error
     await eventStream(desk.clear);
+  }).toBeFunction();
+});
+
+it('a client has the names, inputs and results of its route', () => {
+  expectTypeOf((desk: ReturnType<typeof machine.bind>, request: Request, response: Http2ServerResponse) => {
+    async function route(user: string | null) {
+      if (user === null) return new Response(null, { status: 401 });
+      return liveEndpoint(request, {
+        rows: () => [desk.rows],
+        date: async (at: number) => (at < 0 ? null : [desk.date, at]),
+      });
+    }
+    const live = liveClient<typeof route>('/');
+    expectTypeOf(live.date(1, { initial: null }).get()).toEqualTypeOf<LiveState<string | null>>();
+    expectTypeOf(live.rows().get().value?.[0]?.at).toEqualTypeOf<string | undefined>();
+    // @ts-expect-error
+    live.date('1');
+    // @ts-expect-error
+    live.date();
+    // @ts-expect-error
+    live.date(1, { initial: 1 });
+    // @ts-expect-error
+    live.nested();
+
+    const send = () => sendLiveEndpoint(response, { first: () => [desk.date, 0] });
+    expectTypeOf(liveClient<typeof send>('/').first().get()).toEqualTypeOf<LiveState<string | null>>();
+    void sendEventStream(response, desk.rows);
+    // @ts-expect-error The input does not suit the query.
+    liveEndpoint(request, { date: (at: string) => [desk.date, at] });
+    // @ts-expect-error The query needs an input.
+    liveEndpoint(request, { date: () => [desk.date] });
+    // @ts-expect-error A command cannot be watched.
+    liveEndpoint(request, { clear: () => [desk.clear] });
   }).toBeFunction();
 });
