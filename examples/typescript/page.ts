@@ -15,7 +15,7 @@ export const page = `<!doctype html>
 <p role="status">Connecting…</p>
 <ul></ul>
 <script type="module">
-  import { liveValue } from '/live-value.js';
+  import { liveClient } from '/live-value.js';
 
   const [status, list] = document.querySelectorAll('p, ul');
 
@@ -32,7 +32,9 @@ export const page = `<!doctype html>
     return item;
   }
 
-  liveValue('/latest').subscribe((latest) => {
+  // All values of a client share one connection. After a migration, this script may not know their shapes.
+  const live = liveClient('/values', { onOutdated: () => location.reload() });
+  live.latest().subscribe((latest) => {
     status.textContent = statusOf(latest);
     list.replaceChildren(...(latest.value ?? []).map(itemOf));
   });

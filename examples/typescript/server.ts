@@ -5,7 +5,7 @@ import { extname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
 import { type Health, start } from 'kontiki/service';
-import { sendEventStream } from 'kontiki/web';
+import { sendLiveEndpoint } from 'kontiki/web';
 import { hotel } from './hotel.ts';
 import { deliverOutbox, type Mailer } from './outbox.ts';
 import { liveValueScript, page } from './page.ts';
@@ -88,9 +88,10 @@ const server = createServer(async (request, response) => {
     if (request.url === '/') return void response.writeHead(200, { 'content-type': 'text/html' }).end(page);
     if (request.url === '/live-value.js')
       return void response.writeHead(200, { 'content-type': 'text/javascript' }).end(liveValueScript);
-    // All browsers share one run of the query. An open stream would keep the server from closing, so the signal ends it.
-    if (request.url === '/latest')
-      return await sendEventStream(response, desk.latest, undefined, { signal: stopping.signal });
+    // The page can watch only these values, and all browsers share one run of each query. An open stream would keep the server
+    // from closing, so the signal ends it.
+    if (request.url?.split('?')[0] === '/values')
+      return await sendLiveEndpoint(response, { latest: () => [desk.latest] }, { signal: stopping.signal });
     const result = await answer(request);
     send(result === undefined ? 404 : 200, result ?? { error: 'no such route' });
   } catch (error) {

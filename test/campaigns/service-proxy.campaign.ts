@@ -96,7 +96,7 @@ describe.skipIf(!hasNginx)('behind nginx', () => {
         .poll(() => page.getByRole('listitem').allTextContents(), PATIENTLY)
         .toEqual(load.acknowledged);
       expect(await page.getByRole('status').textContent()).toBe('');
-      expect(new Set(requests)).toEqual(new Set([`${url}latest`]));
+      expect(new Set(requests)).toEqual(new Set([`${url}values?v=latest%3A`]));
       expect(problems.filter((text) => !text.startsWith('Failed to load resource'))).toEqual([]);
       console.log(`${load.acknowledged.length} bookings, and ${requests.length} attempts to reconnect`);
     },

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { itInBrowser, openPage } from '../browser/browser.ts';
+import { itInBrowser } from '../browser/browser.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
 import { startServers } from './template-servers.ts';
@@ -44,15 +44,13 @@ itInBrowser(
   },
 );
 
-itInBrowser('the page says that its server is cut off, and recovers after a 503', async () => {
+itInBrowser('the page says that its server is cut off, and recovers after a failed attempt', async (open) => {
   const [shown, other] = (await startServers(2)).servers;
-  // The browser logs the 503, which `open` would count as a problem.
-  const { page } = await openPage(shown.url);
-  onTestFinished(() => page.context().close());
+  const page = await open(shown.url);
   await page.getByText('There are no bookings.').waitFor();
   await other.stop('SIGKILL');
   await page.getByText('cut off').waitFor();
-  await page.waitForResponse((response) => response.status() === 503);
+  for (let count = 0; count < 2; count += 1) await page.waitForRequest(/values/);
   await other.start();
   await book(other, '101', 'Ada');
   await page.getByText('Room 101').waitFor();
@@ -90,19 +88,28 @@ itInBrowser('hidden tabs hold no connection, and catch up when they are shown', 
   await first.getByText('Room 101').waitFor();
 });
 
-it('a removed member ends its streams and answers 503, but stays live', async () => {
+it('a removed member fails its live values and answers 503, but stays live', async () => {
   const { servers, endpoints } = await startServers(3);
   const [{ id, url }] = servers;
-  const stream = await fetch(`${url}latest`);
+  const stream = await fetch(`${url}values?v=latest`);
   expect(stream.headers.get('x-accel-buffering')).toBe('no');
   const removal = await runCli(['member', 'remove', id, '--endpoints', endpoints], testMachine({}));
   expect(removal).toMatchObject({ code: 0 });
-  expect(await stream.text()).toContain('data: []');
-  const statuses = ['latest', 'totals', 'ready', 'live'].map(
-    async (path) => (await fetch(url + path)).status,
-  );
-  expect(await Promise.all(statuses)).toEqual([503, 503, 503, 200]);
+  expect(await untilOutage(stream)).toContain('data: []');
+  expect(await untilOutage(await fetch(stream.url))).not.toContain('data: []');
+  const statuses = ['totals', 'ready', 'live'].map(async (path) => (await fetch(url + path)).status);
+  expect(await Promise.all(statuses)).toEqual([503, 503, 200]);
 });
+
+/** Returns the text of a stream up to the event that fails its value with 503. */
+async function untilOutage({ body }: Response): Promise<string> {
+  let text = '';
+  for await (const part of body.pipeThrough(new TextDecoderStream())) {
+    text += part;
+    if (text.includes('event: [0,503]')) return text;
+  }
+  throw new Error(`the stream has ended after ${text}`);
+}
 
 describe.skipIf(process.platform === 'win32')("the template's server", () => {
   const body = JSON.stringify({ room: '101', guest: 'Ada', from: 1, nights: 1 });
@@ -121,7 +128,7 @@ describe.skipIf(process.platform === 'win32')("the template's server", () => {
       connect(port, '127.0.0.1').on('error', () => {}),
       'connect',
     );
-    const stream = await fetch(`${url}latest`);
+    const stream = await fetch(`${url}values?v=latest`);
     const booking = await beginBooking(url);
     const stopped = stop('SIGINT');
     expect(await stream.text()).toContain('data: []');
