@@ -1,14 +1,31 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
-export const hasNginx = spawnSync('nginx', ['-v']).status === 0;
+/** Debian installs nginx outside the PATH of an ordinary user. */
+const env = { PATH: `${process.env.PATH}:/usr/sbin` };
+export const hasNginx = spawnSync('nginx', ['-v'], { env }).status === 0;
 
-/** Starts nginx with its default settings for a proxy, and returns its URL. */
+/** Returns the configuration of the guide to frameworks, with addresses on the loopback. */
+function guideConfiguration(port: number, ports: readonly number[]): string {
+  const guide = readFileSync(new URL('../../docs/guide/frameworks.md', import.meta.url), 'utf8');
+  const text = /```nginx\n(.*?)```/s
+    .exec(guide)[1]
+    .replace(/(?: +server [\d.:]+(.*)\n)+/, (_, rest) =>
+      ports.map((one) => `server 127.0.0.1:${one}${rest}\n`).join(''),
+    )
+    .replace('listen 80;', `listen 127.0.0.1:${port};`);
+  expect(text.match(/(?<=(?:server|listen) )[^{\s]+(?=.*;)/g)).toEqual(
+    [...ports, port].map((one) => expect.stringContaining(`127.0.0.1:${one}`)),
+  );
+  return text;
+}
+
+/** Starts nginx with the configuration of the guide, and returns its URL once `/live` answers. */
 export async function startNginx(ports: readonly number[]): Promise<string> {
   const [[port], folder] = [await freePorts(1), temporaryFolder()];
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
@@ -19,11 +36,13 @@ export async function startNginx(ports: readonly number[]): Promise<string> {
     `daemon off; master_process off; pid nginx.pid; events {}
     http {
       access_log off; ${paths.join(' ')}
-      upstream servers { ${ports.map((one) => `server 127.0.0.1:${one};`).join(' ')} }
-      server { listen 127.0.0.1:${port}; location / { proxy_pass http://servers; } }
+      ${guideConfiguration(port, ports)}
     }`,
   );
-  const nginx = spawn('nginx', ['-p', folder, '-c', 'nginx.conf', '-e', 'error.log'], { stdio: 'ignore' });
+  const nginx = spawn('nginx', ['-p', folder, '-c', 'nginx.conf', '-e', 'error.log'], {
+    env,
+    stdio: 'ignore',
+  });
   const exited = once(nginx, 'exit');
   onTestFinished(async () => {
     nginx.kill('SIGKILL');

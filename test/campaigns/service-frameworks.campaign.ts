@@ -8,6 +8,7 @@ import { itInBrowser } from '../browser/browser.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { Instance, PATIENTLY } from './frameworks/instance.ts';
 import { frameworkProject, NEXT, next, VITE } from './frameworks/project.ts';
+import { ScoresPage } from './frameworks/scores-page.ts';
 import { openViewer, type Viewer } from './frameworks/viewer.ts';
 import { Writer } from './frameworks/writer.ts';
 import { hasNginx, startNginx } from './nginx.ts';
@@ -15,6 +16,12 @@ import { hasNginx, startNginx } from './nginx.ts';
 const STALE_MS_MAX = 15_000;
 /** nginx closes a stream that is silent for 60 s. */
 const IDLE_MS = 65_000;
+const KONTIKI = 'node_modules/kontiki/dist/cli/main.js';
+/** A variable selects the code, so that a deploy needs no second build. */
+const VERSION_2 = `versions: !process.env.VERSION_2 ? {} : { 2: {
+  migrate(db) { for (const score of db.scores.list()) db.scores.put({ ...score, points: score.points * 1000 }); },
+} },
+`;
 const project = frameworkProject();
 
 /** Waits until the page is live with a write that is later than all that are acknowledged now. */
@@ -40,12 +47,16 @@ async function expectRightTotal(viewer: Viewer, writer: Writer): Promise<void> {
   expect(staleMs).toBeLessThanOrEqual(STALE_MS_MAX);
 }
 
-async function startMembers(args: readonly string[]): Promise<Instance[]> {
+async function startMembers(args: readonly string[]): Promise<Instance[] & { endpoints: string }> {
   const ports = await freePorts(6);
   const KONTIKI_ENDPOINTS = [0, 1, 2].map((at) => `n${at}=127.0.0.1:${ports[3 + at]}`).join();
   const instances = [0, 1, 2].map((at) => {
     const member = { KONTIKI_ENDPOINTS, KONTIKI_ID: `n${at}`, KONTIKI_DIRECTORY: temporaryFolder() };
-    return new Instance(project, args, ports[at], { ...member, NODE_ENV: 'production' });
+    return new Instance(project, args, ports[at], {
+      ...member,
+      NODE_ENV: 'production',
+      PROTOCOL_HEADER: 'x-forwarded-proto',
+    });
   });
   const [first, ...others] = instances;
   first.start();
@@ -54,7 +65,7 @@ async function startMembers(args: readonly string[]): Promise<Instance[]> {
   // The others get no request yet, so only their start-up hooks can start the members that the first waits for.
   for (const instance of others) instance.start();
   for (const instance of instances) await instance.answers('ready');
-  return instances;
+  return Object.assign(instances, { endpoints: KONTIKI_ENDPOINTS });
 }
 
 /** Returns the instance to which nginx has passed the page's stream. */
@@ -114,8 +125,77 @@ describe.skipIf(!hasNginx).each([
     await expectRightTotal(viewer, writer);
     const shown = viewer.history.map(({ total }) => total);
     expect(shown).toEqual(shown.toSorted((a, b) => a - b));
-    expect(new Set(viewer.requests.slice(loaded))).toEqual(new Set([`${url}total`]));
+    expect(new Set(viewer.requests.slice(loaded))).toEqual(new Set([`${url}values?v=total%3A`]));
     expect(viewer.problems()).toEqual([]);
+  });
+
+  itInBrowser('twenty values and a form outlast a kill, a deploy, an activation and a logout', async () => {
+    project.edit('counter.js', '  queries: {', `${VERSION_2}  queries: {`);
+    await project.node(tool, 'build');
+    const instances = await startMembers(args);
+    const url = await startNginx(instances.map(({ port }) => port));
+    const ada = await ScoresPage.open(url);
+    await ada.logIn('Ada');
+    await ada.shows({});
+    await serverOfPage(instances);
+    expect(await ada.add(1, 11)).toBe('at most 10 points');
+    expect(await ada.add(1, 7)).toBe('saved');
+    await ada.shows({ 1: 7 });
+    expect(await ada.renderedByServer()).toMatch(/<li[^>]*>7</);
+
+    const killed = await serverOfPage(instances);
+    await killed.stop('SIGKILL');
+    await ada.addUntilSaved(2, 2);
+    await ada.shows({ 1: 7, 2: 2 });
+    killed.start();
+    await killed.answers('ready');
+
+    const statuses: (number | string)[] = [];
+    const visit = () => fetch(`${url}live`).then(({ status }) => status, String);
+    const visits = setInterval(async () => statuses.push(await visit()), 100);
+    onTestFinished(() => clearInterval(visits));
+    ada.statuses.length = 0;
+    for (const instance of instances) {
+      await instance.stop('SIGTERM');
+      instance.start({ VERSION_2: 'true' });
+      await instance.answers('ready');
+      await ada.addUntilSaved(3, 1);
+    }
+    clearInterval(visits);
+    await ada.shows({ 1: 7, 2: 2, 3: 3 });
+    expect(new Set(statuses)).toEqual(new Set([200]));
+    expect(ada.statuses).not.toContain(502);
+    await serverOfPage(instances);
+
+    // The first document must not show a migrated score, and is replaced by a reload.
+    await project.node(KONTIKI, 'upgrade', '2', '--group', 'machine', '--endpoints', instances.endpoints);
+    await ada.shows({ 1: 7000, 2: 2000, 3: 3000 });
+    expect(ada.shown.map((texts) => [...texts].includes('7000'))).toEqual([false, true]);
+
+    const bob = await ScoresPage.open(url);
+    await bob.logIn('Bob');
+    await bob.shows({});
+    const edited = await bob.firstEvents(
+      `score:${JSON.stringify({ round: 1, user: 'Ada' })}`,
+      'score:1',
+      'logins:',
+    );
+    expect(edited).toEqual([
+      [400, null],
+      [200, 0],
+      [404, null],
+    ]);
+
+    // The logout comes from another tab, so only the stream can tell this page.
+    await ada.logOutElsewhere();
+    await expect.poll(() => ada.scores(), PATIENTLY).toEqual(Array(20).fill('… (not live)'));
+    await ada.logOut();
+    ada.shown.at(-1).clear();
+    await ada.logIn('Bob');
+    await ada.shows({});
+    expect([ada.shown.length, [...ada.shown.at(-1)]]).toEqual([2, ['0']]);
+    expect([...ada.problems(), ...bob.problems()]).toEqual([]);
+    console.log(`${statuses.length} visits during the deploy, all with the status 200`);
   });
 });
 

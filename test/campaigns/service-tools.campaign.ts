@@ -40,11 +40,13 @@ async function serveWith(args: readonly string[], variables: object) {
     add: async (amount: number) => (await post(amount)).json(),
     /** Returns the function that reads the next event other than a keep-alive. That is undefined at the end of the stream. */
     async watch() {
-      const reader = (await fetch(url)).body.pipeThrough(new TextDecoderStream()).getReader();
+      const reader = (await fetch(new URL('values?v=total:', url))).body
+        .pipeThrough(new TextDecoderStream())
+        .getReader();
       return async () => {
         for (;;) {
           const event = (await reader.read()).value
-            ?.replace(/^:\d+\n/gm, '')
+            ?.replace(/^(:\d+|event: \[.*)\n/gm, '')
             .replaceAll('event: alive\ndata:\n\n', '');
           if (event !== '') return event;
         }

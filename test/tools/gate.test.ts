@@ -24,7 +24,7 @@ function gate(args, env = {}) {
     cpSync(join(root, path), join(folder, path));
   for (const path of ['bin', 'test', 'scenarios/found/one-seed'])
     mkdirSync(join(folder, path), { recursive: true });
-  for (const name of ['node', 'npm', 'npx', 'chromium', 'promtool'])
+  for (const name of ['node', 'npm', 'npx', 'chromium', 'nginx', 'promtool'])
     writeFileSync(join(folder, 'bin', name), PROGRAM, { mode: 0o755 });
   writeFileSync(join(folder, 'scenarios/found/one-seed/bug.yaml'), '# Seed 13 fails without the fix.');
   writeFileSync(join(folder, 'calls'), '');

@@ -15,7 +15,7 @@ export class Instance {
   readonly url: string;
   /** How many streams it had open when it last ran. */
   streams = 0;
-  readonly #spawn: () => ChildProcess;
+  readonly #spawn: (further: object) => ChildProcess;
   #child: ChildProcess | null = null;
 
   constructor({ cwd, env }: FrameworkProject, args: readonly string[], port: number, variables: object = {}) {
@@ -23,10 +23,10 @@ export class Instance {
     this.url = `http://127.0.0.1:${port}/`;
     const NODE_OPTIONS = `${env.NODE_OPTIONS} --require ${JSON.stringify(PRELOAD)}`;
     // `next dev` has a child, so each server gets a process group.
-    this.#spawn = () =>
+    this.#spawn = (further) =>
       spawn(process.execPath, args, {
         cwd,
-        env: { ...env, ...variables, NODE_OPTIONS, PORT: String(port) },
+        env: { ...env, ...variables, ...further, NODE_OPTIONS, PORT: String(port) },
         stdio: ['ignore', 'pipe', 2],
         detached: true,
       });
@@ -35,8 +35,9 @@ export class Instance {
     });
   }
 
-  start(): void {
-    this.#child = this.#spawn().on('close', () => {
+  /** @param further - Variables for this run only. */
+  start(further: object = {}): void {
+    this.#child = this.#spawn(further).on('close', () => {
       this.#child = null;
       this.streams = 0;
     });

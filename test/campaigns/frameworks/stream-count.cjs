@@ -2,7 +2,7 @@
 let count = 0;
 
 require('node:diagnostics_channel').subscribe('http.server.request.start', ({ request, response }) => {
-  if (request.method !== 'GET' || request.url !== '/total') return;
+  if (request.method !== 'GET' || !request.url.startsWith('/values?')) return;
   console.log(`open streams: ${++count}`);
   response.on('close', () => console.log(`open streams: ${--count}`));
 });
