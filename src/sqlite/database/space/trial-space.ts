@@ -154,8 +154,9 @@ export class TrialSpace {
     if (blockedWalBytes === 0 || (trial.kind === 'statement' && trial.texts.every(isQuery))) return null;
     const marginBytes = CHECKPOINTS_BEFORE_REFUSAL * size.checkpointBytes;
     if (size.databaseBytes + blockedWalBytes + marginBytes <= this.#own.filesBytesMax) return null;
+    // The log stores this refusal, so it names no path of this member.
     return (
-      `the write-ahead log of ${this.#database.path} has taken ${inKiB(blockedWalBytes)}, and the disk has no room for ` +
+      `the write-ahead log of the SQL database has taken ${inKiB(blockedWalBytes)}, and the disk has no room for ` +
       'more: end the long reader that keeps it from its checkpoint, or enlarge the disk'
     );
   }
