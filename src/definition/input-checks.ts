@@ -4,10 +4,10 @@ import { CommandFailed, CommandRefused } from '../common/errors.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { copyData } from './data.ts';
 import { type Envelope, ORIGINAL_FORMAT } from './envelope.ts';
-import type { Waits } from './internals.ts';
 import type { Plan } from './plan.ts';
 import { malformedCall } from './refusals.ts';
 import { outputOf, type Validation } from './standard-schema.ts';
+import type { Waits } from './tables/trial-loops.ts';
 
 /** Returns the input for the handler. It throws the schema's refusal, or what the schema has thrown. */
 export type CheckedInput = () => unknown;

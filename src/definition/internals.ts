@@ -3,6 +3,11 @@
 import type { StateMachineHooks } from '../node/base/state-machine.ts';
 import { definitionMark } from '../node/runtime/plugin.ts';
 import type { Index } from '../raft/log/entry.ts';
+import type { Plan } from './plan.ts';
+import type { Slips } from './slips.ts';
+import type { Database } from './tables/database.ts';
+import type { ReadSet } from './tables/readers.ts';
+import type { Waits } from './tables/trial-loops.ts';
 import type { EvaluationHooks } from './writes/evaluation.ts';
 
 /** The key of the `DefinedHooks` among a state machine's hooks, and of the internals of a definition. */
@@ -10,6 +15,9 @@ export const definedKey: typeof definitionMark = definitionMark;
 
 /** `ManifestHooks` describes the manifests. */
 export interface DefinedHooks {
+  readonly plan: Plan;
+  readonly database: Database;
+  readonly idempotent: { readonly memoryBytes: number };
   /** Called before a node with these options opens. @throws InvalidOptions if they do not suit the state machine. */
   checkNodeOptions(options: { readonly stateMachine: object }): void;
   /** Only a node of 0.11.0 or earlier calls this. @throws InvalidOptions */
@@ -17,53 +25,26 @@ export interface DefinedHooks {
   manifestOf(version: number): string;
   /** See `ManifestHooks.accept`. */
   prepare(version: number, manifest: string | undefined, index: Index): () => void;
-  /**
-   * Called for each pending timer of a snapshot. @throws StateMachineFailed if this code lacks its handler.
-   */
+  /** See `TimerHooks.check`. */
   readonly checkTimer: (name: string) => void;
   attach(waits: Waits): void;
-  /** Returns what a leader logs for an encoded call while the cluster replays commands. That is usually the call itself. */
-  readonly loggedCall: (call: Uint8Array) => Uint8Array;
   /** @param mayRunPrevious - Whether a member of the previous release may be running. Each boot replaces it. */
   watchReleases(mayRunPrevious: () => boolean): void;
   /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */
   prepareQuery(call: unknown): Promise<void> | undefined;
   /** Describes slips in this code, and where it disagrees with the applied state. A text stays the same while its cause lasts. */
   warnings(): string[];
+  /** These two make up `warnings`. */
+  stateWarnings(): string[];
+  readonly slips: Slips;
   /** Estimates the memory of the rows and the idempotency records. */
   memoryBytes(): number;
-  /** Divides `memoryBytes` for an operator. It always has the records and the timers. */
-  memoryParts(): MemoryPart[];
   readonly evaluation: EvaluationHooks | undefined;
-  /** Counts the rows that handlers have read from the applied tables. */
-  rowsRead(): number;
-  /** Returns undefined unless the call is that of a query of the definition. */
-  nameOfQuery(call: unknown): string | undefined;
   /**
    * Calls `query`, which must be synchronous, and records what it reads. `onStale` is called once, during the first write that
    * can change its result, so it must only take note.
    */
-  track(query: () => void, onStale: () => void): TrackedReads;
-}
-
-export interface TrackedReads {
-  /** An estimate of the memory that the record takes. */
-  readonly memoryBytes: number;
-  release(): void;
-}
-
-/** A table with its indexes, all idempotency records, or the timers with a date. */
-export type MemoryPart = { readonly bytes: number } & (
-  | { readonly kind: 'table'; readonly name: string }
-  | { readonly kind: 'records' | 'timers' }
-);
-
-/** The ways in which a definition's restores and migrations let the event loop run. */
-export interface Waits {
-  /** Called after each step. Returns a promise once the slice is over. */
-  pause(): Promise<void> | undefined;
-  /** Resolves after the delay, or as soon as the signal is aborted. */
-  sleep(delayMs: number, signal: AbortSignal): Promise<void>;
+  track(query: () => void, onStale: () => void): Pick<ReadSet, 'memoryBytes' | 'release'>;
 }
 
 export function definedHooksOf(hooks: StateMachineHooks | undefined): DefinedHooks | undefined {

@@ -15,12 +15,11 @@ import type { Index } from '../raft/log/entry.ts';
 import { readRows } from './admin/read-rows.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
-import { type DefinedCall, loggedCall, type Outcome } from './envelope.ts';
+import type { DefinedCall, Outcome } from './envelope.ts';
 import { Handlers } from './handlers.ts';
-import type { DefinedHooks, definedKey, MemoryPart } from './internals.ts';
+import type { DefinedHooks, definedKey } from './internals.ts';
 import { type Plan, whyNoReplay } from './plan.ts';
 import { internalHooks } from './replica/plugin.ts';
-import type { Slips } from './slips.ts';
 import type { Database } from './tables/database.ts';
 import { digestOf, restore, snapshotOf } from './tables/snapshot.ts';
 import { CELL, type Store } from './tables/store.ts';
@@ -30,15 +29,6 @@ import type { EvaluationHooks } from './writes/evaluation.ts';
 import { LoggedWrites } from './writes/logged-writes.ts';
 import { splitEntry } from './writes/split-entry.ts';
 import { changeoverWarnings, tableWarnings } from './writes/warnings.ts';
-
-/** The hooks of a defined state machine, with what the lab reads. */
-export interface MachineInternals extends DefinedHooks {
-  readonly plan: Plan;
-  readonly database: Database;
-  /** These two make up `warnings`. */
-  stateWarnings(): string[];
-  readonly slips: Slips;
-}
 
 type Mode = ReplayedCommands | LoggedWrites;
 /** Only the manifest of `LoggedWrites` is stored with an index. See `EvaluationHooks.changeoverIndex`. */
@@ -52,7 +42,7 @@ const FOREIGN_LOG = 'the log was not written for a state machine from defineStat
  * entry is applied. The option `replicate` only decides which manifests this code accepts, and which one the next activation gets.
  */
 export class DefinedMachine implements StateMachine<DefinedCall, unknown, DefinedCall, unknown> {
-  readonly [hooks]: StateMachineHooks & { readonly [definedKey]: MachineInternals };
+  readonly [hooks]: StateMachineHooks & { readonly [definedKey]: DefinedHooks };
   readonly #plan: Plan;
   readonly #handlers: Handlers;
   readonly #database: Database;
@@ -88,26 +78,23 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       digest: () => digestOf(database),
       migrate: (migration) => this.#migrate(migration),
       tryMigrate: (migration) => this.#migrate({ ...migration, isTrial: true }),
-      ...internalHooks<MachineInternals>({
+      ...internalHooks<DefinedHooks>({
         plan,
         database,
+        idempotent: handlers.idempotent,
         checkNodeOptions: (options) => this.#checkOptions(options),
         checkOptions() {
           throw otherRelease(RELEASE, `${PREVIOUS_RELEASE} or earlier`);
         },
         manifestOf: (version) => (writes === null ? manifestOf(plan, version) : WRITES_MANIFEST),
         prepare: (version, manifest, index) => this.#prepare(version, manifest, index),
-        loggedCall,
         checkTimer: (name) => this.#replayed?.checkTimer(name),
         // The parts of a migration use the reserve for a second copy.
         memoryBytes: () => database.memoryBytes() - (writes?.migrations.partsBytes ?? 0),
-        memoryParts: () => this.#memoryParts(),
         warnings: () => [...this.#stateWarnings(), ...handlers.slips],
         stateWarnings: () => this.#stateWarnings(),
         slips: handlers.slips,
         evaluation: writes === null ? undefined : this.#evaluationHooks(writes),
-        rowsRead: () => database.shared.rowsRead,
-        nameOfQuery: (call) => (plan.queries.has(Object(call)[1]) ? Object(call)[1] : undefined),
         track: (query, onStale) => database.track(query, onStale),
         attach(waits) {
           database.waits = waits;
@@ -175,24 +162,12 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       limitMigrations(bytesMax) {
         writes.migrations.bytesMax = bytesMax;
       },
-      limitWeights: (limit) => {
-        this.#database.shared.weights = limit;
-      },
       watchDelays(hasDelay) {
         writes.migrations.hasDelay = hasDelay;
       },
       failingTimers: () => writes.retries.status(),
       inspect: (call) => readRows(this.#handlers, call),
     };
-  }
-
-  #memoryParts(): MemoryPart[] {
-    const tables = this.#database.filled().filter(({ isInternal }) => !isInternal);
-    return [
-      ...tables.map(({ name, memoryBytes }) => ({ kind: 'table', name, bytes: memoryBytes }) as const),
-      { kind: 'records', bytes: this.#handlers.idempotent.memoryBytes },
-      { kind: 'timers', bytes: this.#writes?.dates.memoryBytes ?? 0 },
-    ];
   }
 
   #stateWarnings(): string[] {

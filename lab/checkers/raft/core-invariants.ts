@@ -1,7 +1,7 @@
-import { checkProposalInvariants, type WaitingProposals } from '../../../src/node/proposals/invariants.ts';
 import { checkEntireLog, checkInvariants } from '../../../src/raft/invariants.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
+import { checkProposalInvariants, type WaitingProposals } from './proposal-invariants.ts';
 
 /** The checks whose cost grows with the log run once in this many steps. */
 const STEPS_PER_LOG_CHECK = 50;

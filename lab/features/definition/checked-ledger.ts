@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import { type DefinedCall, type Envelope, FORMAT, settle } from '../../../src/definition/envelope.ts';
 import { EXPIRY_TIMER } from '../../../src/definition/idempotency.ts';
-import { definedHooksOf } from '../../../src/definition/internals.ts';
-import { DefinedMachine, type MachineInternals } from '../../../src/definition/machine.ts';
+import { type DefinedHooks, definedHooksOf } from '../../../src/definition/internals.ts';
+import { DefinedMachine } from '../../../src/definition/machine.ts';
 import { type Options, planOf } from '../../../src/definition/plan.ts';
 import {
   type ApplyMeta,
@@ -89,7 +89,7 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
   /** Whether this replica answers `NEW_QUERY`, with a view. Otherwise the definition refuses it. */
   hasNewQuery = false;
   protected readonly machine: StateMachine<DefinedCall, unknown, DefinedCall, unknown>;
-  protected readonly internals: MachineInternals;
+  protected readonly internals: DefinedHooks;
   protected readonly model: PlainModel;
   protected readonly checker: LedgerChecker;
 
@@ -105,7 +105,7 @@ export class CheckedLedger implements StateMachine<DefinedCall, unknown, Defined
     this.model = new PlainModel((code?.model ?? plain) as unknown as Options, checker.retries);
     this.checker = checker;
     const own = this.machine[hooks] as Required<StateMachineHooks>;
-    this.internals = definedHooksOf(own) as MachineInternals;
+    this.internals = definedHooksOf(own) as DefinedHooks;
     this[hooks] = {
       ...own,
       timers: {

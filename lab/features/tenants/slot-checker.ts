@@ -1,5 +1,5 @@
+import type { DefinedHooks } from '../../../src/definition/internals.ts';
 import { definedHooksOf } from '../../../src/definition/internals.ts';
-import type { MachineInternals } from '../../../src/definition/machine.ts';
 import { internalHooks } from '../../../src/definition/replica/plugin.ts';
 import type { EvaluationHooks } from '../../../src/definition/writes/evaluation.ts';
 import type { StateMachineHooks } from '../../../src/node/base/state-machine.ts';
@@ -40,7 +40,7 @@ export class SlotChecker implements Checker {
 
   /** Follows the trials, parts and activations of a state machine that no node has yet. */
   follow(host: HostProcess, group: GroupId, hooks: StateMachineHooks): void {
-    const internals = definedHooksOf(hooks) as MachineInternals;
+    const internals = definedHooksOf(hooks) as DefinedHooks;
     const { evaluation, database } = internals;
     let isRunning = false;
     const holdsCopy = (): boolean => isRunning || (evaluation?.migrationProgress() ?? null) !== null;

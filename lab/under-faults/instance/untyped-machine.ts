@@ -1,6 +1,6 @@
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
+import type { DefinedHooks } from '../../../src/definition/internals.ts';
 import { definedHooksOf } from '../../../src/definition/internals.ts';
-import type { MachineInternals } from '../../../src/definition/machine.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -29,6 +29,6 @@ export function hasTimers(machine: UntypedStateMachine): boolean {
 }
 
 /** Returns undefined unless the state machine comes from a definition. */
-export function internalsOf(machine: UntypedStateMachine): MachineInternals | undefined {
-  return definedHooksOf(machine[hooks]) as MachineInternals | undefined;
+export function internalsOf(machine: UntypedStateMachine): DefinedHooks | undefined {
+  return definedHooksOf(machine[hooks]) as DefinedHooks | undefined;
 }

@@ -1,5 +1,5 @@
+import type { DefinedHooks } from '../../../src/definition/internals.ts';
 import { definedHooksOf, type definedKey } from '../../../src/definition/internals.ts';
-import type { MachineInternals } from '../../../src/definition/machine.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
 import { internalHooks } from '../../../src/definition/replica/plugin.ts';
 import type {
@@ -43,8 +43,8 @@ export interface LeaderSurroundings {
 export function leaderHooks(
   given: StateMachineHooks,
   around: LeaderSurroundings,
-): StateMachineHooks & { readonly [definedKey]: MachineInternals } {
-  const defined = definedHooksOf(given) as MachineInternals;
+): StateMachineHooks & { readonly [definedKey]: DefinedHooks } {
+  const defined = definedHooksOf(given) as DefinedHooks;
   const inner = defined.evaluation as EvaluationHooks;
   const evaluation: EvaluationHooks = {
     ...inner,

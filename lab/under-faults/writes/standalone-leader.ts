@@ -1,4 +1,4 @@
-import type { MachineInternals } from '../../../src/definition/machine.ts';
+import type { DefinedHooks } from '../../../src/definition/internals.ts';
 import type { Draft, Evaluated, EvaluationHooks } from '../../../src/definition/writes/evaluation.ts';
 import { hooks, type Migration } from '../../../src/node/base/state-machine.ts';
 import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
@@ -24,7 +24,7 @@ export interface RepeatedChance {
  */
 export class StandaloneLeader {
   readonly instance: Instance;
-  readonly #internals: MachineInternals;
+  readonly #internals: DefinedHooks;
   readonly #evaluation: EvaluationHooks;
   readonly #environment: Environment;
   readonly #draft: Draft;
@@ -36,7 +36,7 @@ export class StandaloneLeader {
   constructor(instance: Instance, version: number, environment: Environment) {
     const { timers } = instance.time.timed.tables;
     this.instance = instance;
-    this.#internals = internalsOf(instance.machine) as MachineInternals;
+    this.#internals = internalsOf(instance.machine) as DefinedHooks;
     this.#evaluation = this.#internals.evaluation as EvaluationHooks;
     this.#environment = this.#capturing(environment);
     this.#draft = this.#evaluation.draft({

@@ -1,6 +1,7 @@
 import { withCommand } from '../../common/sessions/session-record.ts';
 import type { Appender } from '../../node/base/leader-stage.ts';
 import type { PluginBoot, PluginNode, RunningPlugin } from '../../node/runtime/plugin.ts';
+import { loggedCall } from '../envelope.ts';
 import type { DefinedHooks } from '../internals.ts';
 import type { EvaluationHooks } from '../writes/evaluation.ts';
 import { DefinitionWarnings } from './definition-warnings.ts';
@@ -17,7 +18,7 @@ const MARGINS_PER_ELECTION_TIMEOUT = 3;
 export function startBoot(defined: DefinedHooks, node: PluginNode, boot: PluginBoot): RunningPlugin {
   const { core, clock, actions } = boot;
   defined.watchReleases(() => boot.releases.pollForPrevious());
-  const replayed = loggingCalls(boot.stamps ?? core, defined.loggedCall);
+  const replayed = loggingCalls(boot.stamps ?? core);
   const { stage, services } = defined.evaluation
     ? startHandlers(defined.evaluation, node, boot, replayed)
     : { stage: replayed, services: [] };
@@ -54,7 +55,7 @@ function startHandlers(
 }
 
 /** Returns the stage that the calls pass while the cluster replays commands. */
-function loggingCalls(next: Appender, loggedCall: (call: Uint8Array) => Uint8Array): Appender {
+function loggingCalls(next: Appender): Appender {
   return {
     propose(now, proposals, ...rest) {
       const logged = proposals.map((proposal) => {

@@ -1,5 +1,5 @@
 import type { Support, VersionRange } from '../../common/status/node-status.ts';
-import type { LoggedMigrations, ManifestHooks, MigrationPermit } from '../../node/base/manifests.ts';
+import type { ManifestHooks, MigrationPermit } from '../../node/base/manifests.ts';
 import type { Features } from '../../node/negotiation/feature-report.ts';
 import { supportIn } from '../../node/versions/reported-support.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
@@ -16,14 +16,13 @@ export class Manifests implements ManifestHooks {
   slot: MigrationPermit | null = null;
   readonly manifestOf: ManifestHooks['manifestOf'];
   readonly accept: ManifestHooks['accept'];
-  readonly logged: LoggedMigrations | undefined;
-  readonly #evaluation: DefinedHooks['evaluation'];
+  readonly logged: DefinedHooks['evaluation'];
   readonly #active: () => ActiveVersions;
 
   constructor({ manifestOf, prepare, evaluation }: DefinedHooks, active: () => ActiveVersions) {
     this.manifestOf = manifestOf;
     this.accept = prepare;
-    this.logged = this.#evaluation = evaluation;
+    this.logged = evaluation;
     this.#active = active;
   }
 
@@ -31,18 +30,18 @@ export class Manifests implements ManifestHooks {
     const features = new Map<string, VersionRange>();
     for (let version = min; version <= max; version += 1)
       features.set(this.#featureOf(version), { min: 1, max: 1 });
-    const since = this.#evaluation?.writesSince;
+    const since = this.logged?.writesSince;
     return since === undefined ? features : features.set(WRITES_SINCE, { min: since, max: since });
   }
 
   whyLacking(features: Features, version: number): string | null {
     if (features.has(this.#featureOf(version))) return null;
-    if (this.#evaluation !== undefined) return LACKS_WRITES;
+    if (this.logged !== undefined) return LACKS_WRITES;
     return `has other commands in version ${version} than the leader, so deploy the same code to every member`;
   }
 
   whyCannotJoin(features: Features, version: number): string | null {
-    const [evaluation, active] = [this.#evaluation, this.#active()];
+    const [evaluation, active] = [this.logged, this.#active()];
     // All versions of such code have the same manifest.
     if (evaluation !== undefined && (evaluation.isActive() || version > active.stateMachine))
       return this.whyLacking(features, supportIn(features).stateMachine.max);
@@ -53,11 +52,11 @@ export class Manifests implements ManifestHooks {
   }
 
   wouldChangeOver(): boolean {
-    return this.#evaluation?.isActive() === false && this.#active().index > 0;
+    return this.logged?.isActive() === false && this.#active().index > 0;
   }
 
   changeoverIndex(): Index {
-    return this.#evaluation?.changeoverIndex() ?? 0;
+    return this.logged?.changeoverIndex() ?? 0;
   }
 
   #featureOf(version: number): string {

@@ -91,7 +91,7 @@ class DefinitionPlugin implements NodePlugin {
       new MigrationPause(clock, 10 * electionTimeoutMaxMs, (written) => applier.pauseUntil(written));
     this.watches = new NodeWatches(node, this.#defined);
     this.operator = operatorHooks(evaluation, node);
-    evaluation?.limitWeights(node.weights);
+    this.#defined.database.shared.weights = node.weights;
     this.#defined.attach({
       pause: () => {
         this.#slot?.onStep();

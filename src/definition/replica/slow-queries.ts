@@ -28,7 +28,7 @@ const RECURRENCE_MS = 60_000;
 /** Returns a function that runs a query of a definition, for a read or a watch, and reports it if it is slow. */
 export function reportingSlowQueries<Query, Answer>(
   stateMachine: { query(query: Query, context?: QueryContext): Answer },
-  defined: DefinedHooks,
+  { plan, database }: DefinedHooks,
   node: () => SlowQueryParts,
 ): (query: Query, context?: QueryContext) => Answer {
   const histories = new Map<string, History>();
@@ -57,13 +57,14 @@ export function reportingSlowQueries<Query, Answer>(
 
   return (query, context) => {
     const { clock } = node();
-    const handler = defined.nameOfQuery(query);
+    const handler = Object(query)[1];
     const beganAt = clock.now();
-    const rowsBefore = defined.rowsRead();
+    const rowsBefore = database.shared.rowsRead;
     try {
       return stateMachine.query(query, context);
     } finally {
-      if (handler !== undefined) onRun(handler, clock.now() - beganAt, defined.rowsRead() - rowsBefore);
+      if (plan.queries.has(handler))
+        onRun(handler, clock.now() - beganAt, database.shared.rowsRead - rowsBefore);
     }
   };
 }

@@ -1,5 +1,4 @@
 import { copyData } from '../data.ts';
-import type { Waits } from '../internals.ts';
 import { invalidValue } from '../refusals.ts';
 import { Cursors } from './cursor.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
@@ -10,7 +9,7 @@ import { asRow } from './row-limits.ts';
 import { decodeRow } from './row-reader.ts';
 import { PREFIX_END } from './sort-key.ts';
 import { CELL, type Keys, type Shared, Store } from './store.ts';
-import { parkedLoop, TrialLoops } from './trial-loops.ts';
+import { parkedLoop, TrialLoops, type Waits } from './trial-loops.ts';
 
 export type Declaration =
   | TableDeclaration<never, unknown, Record<string, unknown>>

@@ -1,7 +1,6 @@
 // Records which watched queries have read which keys, so that a write finds them without visiting the others.
 
 import { type RangeEntry, RangeIndex } from '../../node/events/range-index.ts';
-import type { TrackedReads } from '../internals.ts';
 
 /** A query that reads more keys and ranges of one tree is given a single range that covers them all. */
 const RANGES_MAX = 4096;
@@ -88,7 +87,7 @@ export class ReadLog {
 }
 
 /** All that one run of a query has read. It reports the first write into that. */
-export class ReadSet implements TrackedReads {
+export class ReadSet implements ReadSet {
   memoryBytes = 0;
   #onStale: (() => void) | null;
   readonly #joined: (readonly [Readers, Group])[] = [];

@@ -1,4 +1,10 @@
-import type { Waits } from '../internals.ts';
+/** The ways in which a definition's restores and migrations let the event loop run. */
+export interface Waits {
+  /** Called after each step. Returns a promise once the slice is over. */
+  pause(): Promise<void> | undefined;
+  /** Resolves after the delay, or as soon as the signal is aborted. */
+  sleep(delayMs: number, signal: AbortSignal): Promise<void>;
+}
 
 /** How long a trial waits to see whether an open loop goes on. The body of a loop may be waiting for I/O. */
 const OPEN_LOOP_WAIT_MS = 1000;

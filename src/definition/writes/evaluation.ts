@@ -2,7 +2,6 @@
 // They pass encoded calls in, and append the encoded entries that come out.
 
 import type { CommandRefused } from '../../common/errors.ts';
-import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { FailingTimers } from '../../common/status/node-status.ts';
 import type { SplitEntry } from '../../node/apply/applier.ts';
 import type { LoggedMigrations } from '../../node/base/manifests.ts';
@@ -30,8 +29,6 @@ export interface EvaluationHooks extends LoggedMigrations, LeaderTimers {
   areCursorsBehind(releases: Releases): boolean;
   /** @param bytesMax - Returns the memory that the writes of a trial may take. */
   limitMigrations(bytesMax: () => number): void;
-  /** Gives the leader's handlers the limit for their rows, events and writes. */
-  limitWeights(limit: WeightLimit): void;
   failingTimers(): FailingTimers | null;
   /** Answers an operator from the state as it is now. Each value is made in a short step, when it is read. */
   inspect(call: OperatorCall): Iterable<unknown>;
@@ -64,6 +61,7 @@ export type OpenedCall = (index: Index) => Evaluated;
 /** The timers that wait for the leader's wall clock. The state machine stores them, and `Draft.fire` runs them. */
 export interface PendingDates {
   readonly size: number;
+  readonly memoryBytes: number;
   /** Returns the earliest date in milliseconds since the Unix epoch, or infinity if there is none. */
   nextDateMs(): number;
   /** Returns the name of the timer with that date. */

@@ -14,7 +14,6 @@ import { bootOf } from '../../raft/replication/boots.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
-import { latestConfiguration } from '../base/leader.ts';
 import { type BootService, Change } from '../base/service.ts';
 import { AddressAnnouncer } from './address-announcer.ts';
 import { Bootstrapping } from './bootstrapping.ts';
@@ -94,7 +93,7 @@ export class ClusterStartup implements BootService {
         },
         removed: () => {
           actions.stopAfterDrain(new Removed());
-          actions.emit('removed', { configuration: latestConfiguration(boot.core.state) });
+          actions.emit('removed', { configuration: currentConfiguration(boot.core.state) });
           actions.wake();
         },
         hintsChanged: () => this.#setHints(),

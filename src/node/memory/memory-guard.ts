@@ -74,11 +74,6 @@ export class MemoryGuard implements BootService {
     });
   }
 
-  /** See `ThreadMemory.limitDraft`. */
-  limitDraft(bytes: number): number {
-    return this.#memory.limitDraft(bytes);
-  }
-
   /** The most memory that the writes of a migration may take, so that every member can hold them beside the state. */
   migrationBytesMax(): number {
     this.#size = this.#memory.measure();

@@ -1,21 +1,13 @@
 import { sumOf } from '../../metrics/histogram.ts';
-import type { ClusterId, GroupId } from '../../raft/identity.ts';
-import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 import { entryBytes } from '../../raft/log/entry-size.ts';
 import type {
-  LogPosition,
   LogStorage,
-  OpenLogOptions,
-  RecoveredLog,
-  SnapshotStorage,
   Storage,
-  StorageIdentity,
   StorageInstance,
   StorageOpenRequest,
   StorageStats,
   WriteRequest,
 } from '../../storage/contract.ts';
-import type { StorageFailed } from '../../storage/errors.ts';
 import { type LocalFiles, localFilesOf } from '../../storage/local-files.ts';
 import { channels } from '../base/channels.ts';
 import type { Instruments } from '../base/instruments.ts';
@@ -41,7 +33,7 @@ export class ObservedStorage implements Storage {
     const instance = await this.#storage.open(request);
     this.#before = this.#instance === null ? null : this.stats();
     this.#instance = instance;
-    return new ObservedInstance(instance, this.#instruments);
+    return observedInstance(instance, this.#instruments);
   }
 
   /**
@@ -67,97 +59,49 @@ export class ObservedStorage implements Storage {
   }
 }
 
-class ObservedInstance implements StorageInstance {
-  readonly #instance: StorageInstance;
-  readonly #instruments: Instruments;
-
-  constructor(instance: StorageInstance, instruments: Instruments) {
-    this.#instance = instance;
-    this.#instruments = instruments;
-  }
-
-  get identity(): StorageIdentity {
-    return this.#instance.identity;
-  }
-
-  get groups(): readonly GroupId[] | undefined {
-    return this.#instance.groups;
-  }
-
-  get localFiles(): LocalFiles | undefined {
-    return localFilesOf(this.#instance);
-  }
-
-  get failed(): Promise<StorageFailed> {
-    return this.#instance.failed;
-  }
-
-  adoptCluster(clusterId: ClusterId): Promise<void> {
-    return this.#instance.adoptCluster(clusterId);
-  }
-
-  async openLog(group: GroupId, options?: OpenLogOptions): Promise<LogStorage> {
-    return new ObservedLog(await this.#instance.openLog(group, options), this.#instruments);
-  }
-
-  snapshots(group: GroupId): SnapshotStorage {
-    return this.#instance.snapshots(group);
-  }
-
-  stats(): StorageStats {
-    return this.#instance.stats();
-  }
-
-  close(): Promise<void> {
-    return this.#instance.close();
-  }
+function observedInstance(instance: StorageInstance, instruments: Instruments): StorageInstance {
+  const observed: StorageInstance & { readonly localFiles: LocalFiles | undefined } = {
+    get identity() {
+      return instance.identity;
+    },
+    get groups() {
+      return instance.groups;
+    },
+    get localFiles() {
+      return localFilesOf(instance);
+    },
+    get failed() {
+      return instance.failed;
+    },
+    adoptCluster: (clusterId) => instance.adoptCluster(clusterId),
+    openLog: async (group, options) => observedLog(await instance.openLog(group, options), instruments),
+    snapshots: (group) => instance.snapshots(group),
+    stats: () => instance.stats(),
+    close: () => instance.close(),
+  };
+  return observed;
 }
 
-class ObservedLog implements LogStorage {
-  readonly #log: LogStorage;
-  readonly #instruments: Instruments;
-
-  constructor(log: LogStorage, instruments: Instruments) {
-    this.#log = log;
-    this.#instruments = instruments;
-  }
-
-  get recovered(): RecoveredLog {
-    return this.#log.recovered;
-  }
-
-  read(range: Parameters<LogStorage['read']>[0]): ReturnType<LogStorage['read']> {
-    return this.#log.read(range);
-  }
-
-  termAt(index: Index): Term | null {
-    return this.#log.termAt(index);
-  }
-
-  saveCommitted(position: LogPosition): void {
-    this.#log.saveCommitted?.(position);
-  }
-
-  onTooLong(listener: () => void): void {
-    this.#log.onTooLong?.(listener);
-  }
-
-  repair(entries: readonly Entry[]): Promise<RecoveredLog | null> {
-    return this.#log.repair(entries);
-  }
-
-  write(request: WriteRequest): Promise<void> {
-    if (!channels.storageWrite.hasSubscribers) return this.#write(request);
-    let bytes = 0;
-    for (const entry of request.entries) bytes += entryBytes(entry);
-    const { id, group } = this.#instruments.node;
-    const message = { id, group, entries: request.entries.length, bytes };
-    return channels.storageWrite.tracePromise(() => this.#write(request), message);
-  }
-
-  #write(request: WriteRequest): Promise<void> {
-    const { clock, latencies } = this.#instruments;
+function observedLog(log: LogStorage, { clock, latencies, node }: Instruments): LogStorage {
+  const timedWrite = (request: WriteRequest): Promise<void> => {
     const beganAt = clock.now();
-    return this.#log.write(request).then(() => latencies.storageWrite.observe(clock.now() - beganAt));
-  }
+    return log.write(request).then(() => latencies.storageWrite.observe(clock.now() - beganAt));
+  };
+  return {
+    get recovered() {
+      return log.recovered;
+    },
+    read: (range) => log.read(range),
+    termAt: (index) => log.termAt(index),
+    saveCommitted: (position) => log.saveCommitted?.(position),
+    onTooLong: (listener) => log.onTooLong?.(listener),
+    repair: (entries) => log.repair(entries),
+    write(request) {
+      if (!channels.storageWrite.hasSubscribers) return timedWrite(request);
+      let bytes = 0;
+      for (const entry of request.entries) bytes += entryBytes(entry);
+      const message = { id: node.id, group: node.group, entries: request.entries.length, bytes };
+      return channels.storageWrite.tracePromise(() => timedWrite(request), message);
+    },
+  };
 }

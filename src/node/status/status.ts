@@ -6,7 +6,7 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isFreshnessSuspended } from '../../raft/quiescence.ts';
 import { currentWithinMs, isKeepingUp } from '../../raft/reads/keeping-up.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { latestConfiguration, leaderOf } from '../base/leader.ts';
+import { leaderOf } from '../base/leader.ts';
 import { noQuorum, quorumOf } from '../base/quorum-status.ts';
 import { whyNoLeader } from '../base/why-no-leader.ts';
 import type { Replica } from '../runtime/replica.ts';
@@ -66,7 +66,7 @@ export function statusOf({
     durableIndex: last?.durable.index ?? 0,
     floorIndex: last?.log.floorIndex ?? 0,
     snapshot: last === null ? null : snapshotOf(last),
-    configuration: last === null ? emptyConfiguration : latestConfiguration(last),
+    configuration: last === null ? emptyConfiguration : currentConfiguration(last),
     quorum: state === null ? noQuorum : quorumOf(state),
     stalenessMs,
     change: state === null ? null : changeOf(state),
@@ -106,7 +106,7 @@ function peersOf(state: RaftState, now: number): PeerStatus[] {
 
 /** Returns the nodes that asked to join, omitting those that have since become members. */
 function newcomersOf(state: RaftState): NewcomerStatus[] {
-  const configuration = latestConfiguration(state);
+  const configuration = currentConfiguration(state);
   const nonMembers = state.newcomers.filter(({ member }) => !isMember(configuration, member));
   return nonMembers.map(({ member, address, metadata, answer, heardAt }) => ({
     id: member.id,

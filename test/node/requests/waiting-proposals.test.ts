@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { checkProposalInvariants } from '../../../lab/checkers/raft/proposal-invariants.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { PRIORITY_RESERVE } from '../../../src/common/requests/priority.ts';
-import { checkProposalInvariants } from '../../../src/node/proposals/invariants.ts';
 import type { OutgoingProposals } from '../../../src/node/proposals/outgoing-proposals.ts';
 import type { ProposalList } from '../../../src/node/proposals/proposal-list.ts';
 import type { ProposalQueue } from '../../../src/node/proposals/proposal-queue.ts';

@@ -1,5 +1,7 @@
 import { digestIn, type WatchRequest } from '../../../common/watches/protocol.ts';
-import type { TrackedReads } from '../../internals.ts';
+import type { ReadSet } from '../../tables/readers.ts';
+
+type Reads = Pick<ReadSet, 'memoryBytes' | 'release'>;
 
 /** Receives the messages of watches, for one client or for the node's own process. */
 export interface WatchOutlet {
@@ -57,7 +59,7 @@ export class WatchedQuery {
   /** True while the next run waits for an asynchronous schema. It then finds its input in `preparedCall`. */
   isPreparing = false;
   preparedCall: unknown = null;
-  #reads: TrackedReads | null = null;
+  #reads: Reads | null = null;
 
   constructor(key: string) {
     this.key = key;
@@ -72,7 +74,7 @@ export class WatchedQuery {
     return false;
   }
 
-  setResult(result: Uint8Array, reads: TrackedReads): void {
+  setResult(result: Uint8Array, reads: Reads): void {
     this.release();
     this.result = result;
     this.digest = digestIn(result);

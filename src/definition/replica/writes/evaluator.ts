@@ -30,6 +30,7 @@ export interface EvaluatorParts {
   readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'readableIndex' | 'pauseUntil'>;
   readonly sessions: { readonly applied: AppliedSessions };
   readonly queue: { readonly limits: { readonly commandBytesMax: number } };
+  readonly memory: { limitDraft(bytes: number): number } | null;
   readonly versions: AppliedVersions;
   readonly timed: TimedState;
 }
@@ -236,7 +237,7 @@ export class Evaluator implements Appender {
   /** Also reports the draft's size, on which the limits of the other groups of this thread depend. */
   #limitDraft(): void {
     const { uncommittedBytesMax, diskBacklogBytesMax } = this.#boot.core.state.options;
-    const allowed = this.#boot.memory?.limitDraft(this.#draft?.bytes ?? 0) ?? DRAFT_BYTES_MAX;
+    const allowed = this.#parts.memory?.limitDraft(this.#draft?.bytes ?? 0) ?? DRAFT_BYTES_MAX;
     const share = Math.max(DRAFT_BYTES_MIN, allowed);
     this.#bytesMax = Math.min(DRAFT_BYTES_MAX, share, uncommittedBytesMax, diskBacklogBytesMax);
   }

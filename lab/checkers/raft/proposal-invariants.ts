@@ -1,7 +1,7 @@
-import type { RaftState } from '../../raft/state.ts';
-import type { ProposalList } from './proposal-list.ts';
-import type { ProposalQueue } from './proposal-queue.ts';
-import { bytesOf, type QueuedProposal } from './queued-proposal.ts';
+import type { ProposalList } from '../../../src/node/proposals/proposal-list.ts';
+import type { ProposalQueue } from '../../../src/node/proposals/proposal-queue.ts';
+import { bytesOf, type QueuedProposal } from '../../../src/node/proposals/queued-proposal.ts';
+import type { RaftState } from '../../../src/raft/state.ts';
 
 /** The places in which a member's own commands wait. The docs list them under "Where a command can wait". */
 export type WaitingProposals = Pick<
@@ -11,8 +11,7 @@ export type WaitingProposals = Pick<
 
 /**
  * Checks the invariants of a member's waiting commands, and returns one message per violation. A callback at
- * the end of a drain can break the last one until the next drain. The cost grows with the number of commands,
- * so only the lab calls this.
+ * the end of a drain can break the last one until the next drain.
  */
 export function checkProposalInvariants(queue: WaitingProposals, state: RaftState): string[] {
   const findings: string[] = [];
