@@ -36,8 +36,8 @@ export const callsFeature: Feature = {
     'src/node/proposals/forwarding/forwarded-proposals.js': {
       'a leader refuses a forwarded command as too heavy': ['return takesRefusal ?', 'takesRefusal'],
     },
-    'src/node/serving/clients/serving-node.js': {
-      "a client's command is too heavy": "this.countRefusal('proposal', error);",
+    'src/node/clients/client-commands.js': {
+      "a client's command is too heavy": "this.#parts.instruments.requestRefused('proposal', error);",
     },
     'src/node/proposals/forwarding/forwarder.js': {
       'the leader changes under a forwarded proposal': 'const hasHandedOver =',

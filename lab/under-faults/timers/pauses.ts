@@ -44,4 +44,4 @@ export function lengthOf({ ms, shareOfTimer }: Pause, untilTimerMs: number | nul
 }
 
 /** All instances of a case apply the same bytes, and so get the same pauses, wherever they begin. */
-export const pausesOfCommands = new WeakMap<Uint8Array, Pause>();
+export const pausesOfCommands: WeakMap<Uint8Array, Pause> = new WeakMap();
