@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { upgradeCommand } from '../../../../cli/operate/cluster/upgrade.ts';
-import { ReplicaMemory } from '../../../../src/node/memory/replica-memory.ts';
+import { AppliedVersions } from '../../../../src/node/versions/applied-versions.ts';
 import { deploy } from '../../../definition/cluster.ts';
 import { shop } from '../../../definition/writes/shop.ts';
 import { restartWithHeaps } from '../../../definition/writes/small-heaps.ts';
@@ -77,7 +77,7 @@ it('the command waits while another group of the leader has the migration slot',
       // A simulated replica without a heap has no migration slot.
       const granted = cluster.sleep(200_000).then(() => void Object.assign(slot, { isWaiting: false }));
       const slot = { isWaiting: true, take: () => (slot.isWaiting ? granted : undefined), leave() {} };
-      const spy = vi.spyOn(ReplicaMemory.prototype, 'slot', 'get').mockReturnValue(slot as never);
+      const spy = vi.spyOn(AppliedVersions.prototype, 'slot', 'get').mockReturnValue(slot as never);
       onTestFinished(() => spy.mockRestore());
       expect(await upgrade()).toMatchObject({
         code: 0,
