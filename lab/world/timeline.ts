@@ -260,6 +260,9 @@ export class Timeline {
       () => resolveTargets(fault, world, random),
       (targets) => {
         if (this.#withdrawn.has(step)) return this.#miss(step, 'was withdrawn', 0);
+        // Nothing would heal a fault without a duration any more.
+        if (this.#isOver)
+          return this.#miss(step, 'was never injected: the scenario ended before it could begin', 0);
         const { on } = targets;
         const atMs = nowMs();
         this.#options.onInject({ step, on, atMs });
