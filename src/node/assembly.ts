@@ -157,6 +157,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.sessions = new NodeSessions(this, options, codec);
     const memory = plugin?.memory?.(heap);
     this.memory = memory === undefined ? null : new ReplicaMemory(memory, heap);
+    this.weights.valuesIn = (command) => memory?.valuesIn?.(codec.decode(command)) ?? [];
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(
       observed,

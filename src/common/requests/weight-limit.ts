@@ -26,6 +26,8 @@ const threads = new WeakMap<object, { weight: number }>();
 export class WeightLimit {
   /** Returns the smallest known heap of the other members while this replica leads, and otherwise null. */
   smallestPeer: () => MemberHeap | null = () => null;
+  /** See `MemoryHooks.valuesIn`. */
+  valuesIn: (command: Uint8Array) => Uint8Array[] = () => [];
   readonly heap: Heap | null;
   readonly #option: number | undefined;
   readonly #reserved: { weight: number };
@@ -49,9 +51,8 @@ export class WeightLimit {
   }
 
   /** @throws The error of `refusalOf`. */
-  check(kind: RequestKind, encoded: Uint8Array, subject?: string): void {
-    const refusal =
-      this.mayExceed(kind, encoded.length) && this.refusalOf(kind, weightOfEncoded(encoded), subject);
+  check(kind: RequestKind, encoded: Uint8Array): void {
+    const refusal = this.mayExceed(kind, encoded.length) && this.refusalOf(kind, weightOfEncoded(encoded));
     if (refusal) throw refusal;
   }
 

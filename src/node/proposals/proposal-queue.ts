@@ -6,7 +6,6 @@ import {
   Overloaded,
   ProposalDropped,
 } from '../../common/errors.ts';
-import type { MemoryHooks } from '../../common/memory-hooks.ts';
 import { AwaitingCaller, type Caller, settleFromPromise } from '../../common/requests/caller.ts';
 import { PRIORITY_RESERVE, validatePriority } from '../../common/requests/priority.ts';
 import { giveUpProposal, type ProposeOptions, Request, refusalOf } from '../../common/requests/request.ts';
@@ -55,7 +54,6 @@ interface ProposalQueueParts extends TallyParts {
   readonly clock: Clock;
   readonly pending: PendingRequests;
   readonly commandWeights: WeightLimit | null;
-  readonly memory: { readonly hooks: MemoryHooks } | null;
 }
 
 /**
@@ -157,19 +155,11 @@ export class ProposalQueue<Command, Result> implements ProposalTally {
       const shortage = isRetry ? null : this.parts.replica.running?.memory?.refusalOf(command);
       if (shortage) throw shortage;
       payload = this.#codec.encode(command);
-      if (!isRetry) this.#checkValues(command, payload);
     } catch (error) {
       this.parts.instruments.requestRefused('proposal', error);
       throw error;
     }
     return this.checkSize(payload);
-  }
-
-  #checkValues(command: Command, payload: Uint8Array): void {
-    const { commandWeights: limit, memory } = this.parts;
-    if (!limit?.mayExceed('command', payload.length)) return;
-    for (const value of memory?.hooks.valuesIn?.(command) ?? [])
-      limit.check('command', value, 'the value weighs');
   }
 
   /** Fails the queued proposals that exceed the weight limit. That falls when this replica is elected, so it is checked this late. */

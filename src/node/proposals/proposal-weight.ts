@@ -6,12 +6,14 @@ import type { CommandProposal } from '../../raft/log/proposal.ts';
 /** A large proposal can be offered in many turns. */
 const weights = new WeakMap<CommandProposal, number>();
 
-/** Returns the weight of the command in a proposal or an entry, or 0 if it has none. */
-export function weightOfProposal({ kind, payload }: CommandProposal): number {
-  if (kind === 'command') return weightOfEncoded(payload);
+/** Returns the weight of a proposal's command, or 0 if it has none. With `limit`, a heavier value in that command counts instead. */
+export function weightOfProposal({ kind, payload }: CommandProposal, limit?: WeightLimit): number {
   try {
-    const record = parseSessionRecord(payload);
-    return record.kind === 'command' ? weightOfEncoded(record.command) : 0;
+    const record = kind === 'command' ? { kind, command: payload } : parseSessionRecord(payload);
+    if (record.kind !== 'command') return 0;
+    const weight = weightOfEncoded(record.command);
+    const values = limit && weight <= limit.maxOf('command') ? limit.valuesIn(record.command) : [];
+    return values.reduce((most, value) => Math.max(most, weightOfEncoded(value)), weight);
   } catch {
     return 0;
   }
@@ -25,7 +27,7 @@ export function weightOfProposal({ kind, payload }: CommandProposal): number {
  */
 export function refusalOfWeight(proposal: CommandProposal, limit: WeightLimit | null): Error | null {
   if (!limit?.mayExceed('command', proposal.payload.length)) return null;
-  const weight = weights.get(proposal) ?? weightOfProposal(proposal);
+  const weight = weights.get(proposal) ?? weightOfProposal(proposal, limit);
   weights.set(proposal, weight);
   return limit.refusalOf('command', weight);
 }
