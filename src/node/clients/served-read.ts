@@ -67,12 +67,14 @@ export class ServedRead implements ReadRecipient {
     if (!(query instanceof EncodedQuery) || this.#node.longQueries !== 'some')
       return this.#node.isLong(query);
     const isLong = this.#node.isLong(query.decode());
-    this.#release();
+    this.release();
     return isLong;
   }
 
   finish(outcome: RequestOutcome): void {
-    this.#release();
+    // A query that still runs holds its input. A light one stops counting, because an abandoned long poll may never end.
+    const limit = this.#state === 'running' ? this.#node.queryWeights : null;
+    if (limit === null || this.#reservedWeight <= EARLY_SHARE * limit.maxOf('query')) this.release();
     this.#client.finish(this.#accepted, outcome);
   }
 
@@ -116,7 +118,7 @@ export class ServedRead implements ReadRecipient {
     return this.#node.queries.decode(query);
   }
 
-  #release(): void {
+  release(): void {
     this.#node.queryWeights?.release(this.#reservedWeight);
     this.#reservedWeight = 0;
   }

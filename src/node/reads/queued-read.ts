@@ -46,6 +46,8 @@ export interface ReadRecipient {
   onAbortable(request: SignalWatcher): void;
   /** Called when the query has returned a promise. */
   onPending(): void;
+  /** Called when the query has ended, even if the read has ended earlier. */
+  release(): void;
   /** Called before the read fails with what the query threw or rejected with. */
   onQueryThrew(): void;
   /** Called as soon as the answer exists, before the next query runs. Must not throw. */
@@ -109,6 +111,7 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
 
   /** Fails the read with what its query threw or rejected with. */
   failInQuery(error: unknown): void {
+    this.recipient?.release();
     if (this.request.settled) return;
     this.queryContext = null;
     this.recipient?.onQueryThrew();

@@ -523,6 +523,7 @@ export class ReadQueue<Query, Answer> {
 
   /** A client's answer is encoded at once, so it needs no copy. */
   #succeed(read: QueuedRead<Query, Answer>, answer: Answer): void {
+    read.recipient?.release();
     const isShared = read.recipient !== undefined || read.query instanceof Inspection;
     read.request.succeed(isShared ? answer : this.#forCaller(answer));
   }
