@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { shallowCopyOf } from './codec/index-keys.ts';
+import { shallowCopyOf } from '../platform/index-keys.ts';
 
 /**
  * Returns a deep copy of plain objects, arrays, maps, sets, dates and bytes. It keeps cycles and shared parts. Any other object,

@@ -4,8 +4,8 @@
 
 import { types } from 'node:util';
 import { isFakeDatePrototype } from '../common/codec/fake-date.ts';
-import { prepareForKey } from '../common/codec/index-keys.ts';
 import { losesMark } from '../common/codec/value-packer.ts';
+import { prepareForKey } from '../platform/index-keys.ts';
 import { fieldOf, invalidValue } from './refusals.ts';
 
 /**
@@ -134,8 +134,10 @@ function isRoot(prototype: object): boolean {
 }
 
 function copyArray(items: readonly unknown[], depth: number, keeps: Kept): unknown[] {
-  // An array that grows has room to spare. A sparse one of any length must not get that room before its first hole is found.
-  const copied = new Array<unknown>(keeps !== 'none' && items.length - 1 in items ? items.length : 0);
+  // An array that grows has room to spare. A sparse one, which may have any length, gets room only up to its first hole.
+  let room = 0;
+  while (keeps !== 'none' && room < items.length && room in items) room += 1;
+  const copied = new Array<unknown>(room);
   let at = 0;
   try {
     for (; at < items.length; at += 1) {

@@ -7,6 +7,7 @@
  */
 import { types } from 'node:util';
 import { deserialize, serialize } from 'node:v8';
+import { objectOf } from './index-keys.ts';
 
 const CONSTANTS: readonly unknown[] = [null, undefined, false, true];
 /** The tags of the constants are their positions. V8 serializes an `other` value. */
@@ -136,8 +137,8 @@ class ValueReader {
     if (tag === TAG.bigint) return buffer.readBigInt64LE(this.#skip(8));
     const size = buffer.readUInt32LE(this.#skip(LENGTH_BYTES));
     if (tag === TAG.array) return this.#array(size);
-    if (tag === TAG.object) return this.#object(size);
-    if (tag === TAG.map) return new Map(Array.from({ length: size }, () => [this.value(), this.value()]));
+    if (tag === TAG.object) return objectOf(this.#pairs(size));
+    if (tag === TAG.map) return new Map(this.#pairs(size));
     const start = this.#skip(size);
     if (tag === TAG.text) return buffer.toString('utf8', start, start + size);
     const bytes = buffer.subarray(start, start + size);
@@ -151,10 +152,10 @@ class ValueReader {
     return items;
   }
 
-  #object(size: number): object {
-    const object: Record<string, unknown> = {};
-    for (let left = size; left > 0; left -= 1) object[this.value() as string] = this.value();
-    return object;
+  #pairs(size: number): [string, unknown][] {
+    const pairs: [string, unknown][] = [];
+    while (pairs.length < size) pairs.push([this.value() as string, this.value()]);
+    return pairs;
   }
 
   /** Moves past this many bytes, and returns their offset. */

@@ -63,3 +63,11 @@ it('a schema may give the steps of a path as keys or as objects', () => {
   const issues = [{ message: 'is wrong', path: ['a', { key: 'b' }, { key: 2 }, 3] }];
   expect(refusalOf(() => outputOf({ issues })).field).toBe('input.a.b[2][3]');
 });
+
+it('refuses a sparse array before it allocates room for its length', () => {
+  const byId: number[] = [];
+  byId[30_000_000] = 1;
+  const before = process.memoryUsage().heapUsed;
+  expect(() => copyData(byId, 'result')).toThrow('result[0] is a hole');
+  expect(process.memoryUsage().heapUsed - before).toBeLessThan(50e6);
+});

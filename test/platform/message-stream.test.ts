@@ -19,3 +19,12 @@ it.each([3, 1000, 1e6])('returns every value unchanged from chunks of %i bytes',
   for (let at = 0; at < bytes.length; at += size) reader.push(bytes.subarray(at, at + size));
   expect(received).toStrictEqual(messages);
 });
+
+it('builds objects with numeric keys without room for the lower keys', () => {
+  const bytes = encodeMessage(Array(20_000).fill({ 1000: 1 }));
+  const read: unknown[][] = [];
+  const before = process.memoryUsage().heapUsed;
+  new MessageReader((message) => read.push(message)).push(bytes);
+  expect(process.memoryUsage().heapUsed - before).toBeLessThan(50e6);
+  expect(read[0]?.[19_999]).toEqual({ 1000: 1 });
+});

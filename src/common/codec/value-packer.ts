@@ -334,7 +334,6 @@ export class ValuePacker {
   }
 }
 
-/** `Object.keys` lists array indexes first and in order, so checking the count and the last key is enough. */
 function hasOnlyItems(values: readonly unknown[]): boolean {
   // `Object.keys` would make a string for each item.
   if (Object.values(values).length !== values.length) return false;

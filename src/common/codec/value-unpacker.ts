@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { pack, Unpackr } from 'msgpackr';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
-import { prepareForKey } from './index-keys.ts';
+import { prepareForKey } from '../../platform/index-keys.ts';
 import { checkPacked, isArrayTag, PREFIX_EXTENSIONS, SELF_CONTAINED_EXTENSIONS } from './packed-check.ts';
 import { fieldName, NAME_LENGTH_MAX, shortText } from './short-texts.ts';
 import { DEPTH_MAX, losesMark } from './value-packer.ts';

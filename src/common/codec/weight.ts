@@ -41,7 +41,8 @@ export function weightOfEncoded(bytes: Uint8Array): number {
 
 /**
  * Returns the weight of plain data, or a figure above `stopAt` once it has passed that. It is at most the weight of the encoded data,
- * because it counts a text's characters. It is NaN for a value that is circular, or otherwise deeper than a definition's data may be.
+ * because it counts a text's characters and no field that is `undefined`.
+ * It is NaN for a value that is circular, or otherwise deeper than a definition's data may be.
  */
 export function weightOfData(value: unknown, stopAt: number = Number.POSITIVE_INFINITY, depth = 0): number {
   let weight = weightWithoutParts(value);
@@ -53,8 +54,7 @@ export function weightOfData(value: unknown, stopAt: number = Number.POSITIVE_IN
   else if (isPlain(value))
     for (const key in value) {
       if (!(weight <= stopAt)) break;
-      weight += Weight.field + weightOfText(key.length);
-      weight += weightOfData(value[key as never], stopAt - weight, depth + 1);
+      weight += weightOfField(key, value[key as never], stopAt - weight, depth + 1);
     }
   return weight;
 }
@@ -77,9 +77,13 @@ function isPlain(value: object): boolean {
   return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-function weightOfText(length: number): number {
-  return Weight.text + Weight.character * length;
+function weightOfField(key: string, field: unknown, stopAt: number, depth: number): number {
+  return field === undefined
+    ? 0
+    : Weight.field + weightOfText(key.length) + weightOfData(field, stopAt, depth);
 }
+
+const weightOfText = (length: number): number => Weight.text + Weight.character * length;
 
 class Scale extends PackedReader {
   weight = 0;
@@ -122,10 +126,7 @@ class Scale extends PackedReader {
     else this.weight += (type === Extension.error ? Weight.error : Weight.object) + 4 * length;
     super.extension(type, length, depth);
     // The constructor of that class makes a list of the characters of the message.
-    if (
-      type === Extension.error &&
-      AGGREGATE.equals(this.bytes.subarray(start + 1, start + 1 + AGGREGATE.length))
-    )
-      this.weight += Weight.scalar * (this.at - start);
+    const name = type === Extension.error && this.bytes.subarray(start + 1, start + 1 + AGGREGATE.length);
+    if (name && AGGREGATE.equals(name)) this.weight += Weight.scalar * (this.at - start);
   }
 }

@@ -1,4 +1,4 @@
-import { prepareForKey } from '../codec/index-keys.ts';
+import { prepareForKey } from '../../platform/index-keys.ts';
 import { fieldName, NAME_LENGTH_MAX, shortText } from '../codec/short-texts.ts';
 import { BINARY_TYPES, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
 

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
+import { shallowCopyOf } from '../../platform/index-keys.ts';
 import type { CommandCodec } from '../codec/command-codec.ts';
-import { shallowCopyOf } from '../codec/index-keys.ts';
 
 /** Larger events are not remembered, which bounds the memory that an idle decoder keeps alive. */
 const REMEMBERED_BYTES_MAX = 16 * 1024;

@@ -1,5 +1,5 @@
-import { prepareForKey } from '../../common/codec/index-keys.ts';
 import { Tag } from '../../common/items/item-tags.ts';
+import { prepareForKey } from '../../platform/index-keys.ts';
 import { BUFFER, type Encoded } from './row-writer.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { shallowCopyOf } from '../../common/codec/index-keys.ts';
+import { shallowCopyOf } from '../../platform/index-keys.ts';
 import { copyData } from '../data.ts';
 
 /** The type of a value of a watch. It is frozen, because equal watches share it. */

@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { objectOf } from '../../platform/index-keys.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from '../base/connection.ts';
@@ -160,7 +161,7 @@ export class SqlRunner {
         shape.hasBigInts && typeof value === 'bigint' ? value : readValue(value);
       if (shape.isRaw) return convertCells(rows, read);
       const columns = statement.columns();
-      return rows.map((row) => Object.fromEntries(columns.map(({ name }, at) => [name, read(row[at])])));
+      return rows.map((row) => objectOf(columns.map(({ name }, at) => [name, read(row[at])])));
     });
   }
 

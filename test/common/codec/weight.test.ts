@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
-import { shallowCopyOf } from '../../../src/common/codec/index-keys.ts';
 import { WEIGHT_PER_BYTE_MAX, weightOfData, weightOfEncoded } from '../../../src/common/codec/weight.ts';
+import { shallowCopyOf } from '../../../src/platform/index-keys.ts';
 import { drawShape, ordinary } from './shapes.mjs';
 
 const { encode, decode } = msgpackCodec();

@@ -243,6 +243,54 @@ it('the value of a key is weighed, although no member decodes it', () =>
     },
   ));
 
+it('a leader weighs the values that a follower with a larger heap forwards', () =>
+  play(
+    () => coordination({ platform: { [simulatedHeap]: heapWithLimit(512 * MIB) } }).stateMachine,
+    [512, 512, 40],
+    async ({ cluster, follower }) => {
+      const coordinator = new Coordinator(follower, { platform: cluster.clientPlatform });
+      const { kv } = coordinator;
+      const inTransaction = (mib: number) => kv.transaction({ success: [{ put: 'b', value: inputOf(mib) }] });
+      await expect(kv.put('a', inputOf(11))).rejects.toMatchObject({ reason: 'too-large' });
+      await expect(inTransaction(11)).rejects.toMatchObject({ reason: 'too-large' });
+      await Promise.all([kv.put('a', inputOf(9)), kv.put('c', inputOf(9)), inTransaction(9)]);
+      await coordinator.close();
+    },
+  ));
+
+it("a member's own call is not refused for fields that are undefined, because they are not sent", () =>
+  play(counting('writes'), [40, 40, 40], async ({ leader }) => {
+    const input = Array(20_000).fill({ a: undefined, b: undefined, c: undefined });
+    expect(await outcomeOf(definitionOf('writes').bind(leader).count(input))).toBe(1);
+  }));
+
+it('a heavy query that its client has given up counts until it ends, and a light one does not', () => {
+  const running: (() => void)[] = [];
+  const query = (input: unknown) => input && new Promise<void>((resolve) => running.push(resolve));
+  return play(
+    () => ({ apply() {}, query }),
+    [40, 40, 40],
+    async ({ cluster }) => {
+      const client = connect({ members: cluster.members.slice(0, 1), platform: cluster.clientPlatform });
+      const read = (mib: number) => outcomeOf(client.read(inputOf(mib), { timeoutMs: 50 }));
+      // These long polls together outweigh the limit.
+      for (let round = 0; round < 3; round += 1) {
+        const outcomes = await Promise.all(Array.from({ length: 40 }, () => read(0.1)));
+        expect(new Set(outcomes)).toEqual(new Set(['ReadFailed timed-out']));
+        await cluster.settle();
+      }
+      for (let round = 0; round < 2; round += 1) {
+        expect(await read(6)).toBe('ReadFailed timed-out');
+        await cluster.settle();
+        expect(await read(6)).toBe('Overloaded short-of-memory');
+        expect(await client.read(null)).toBeNull();
+        running.at(-1)?.();
+      }
+      await client.close();
+    },
+  );
+});
+
 it('queries that run together are limited by their sum', () => {
   const running: (() => void)[] = [];
   const create = () => ({ apply() {}, query: () => new Promise<void>((resolve) => running.push(resolve)) });

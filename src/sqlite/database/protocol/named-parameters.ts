@@ -1,3 +1,4 @@
+import { objectOf } from '../../../platform/index-keys.ts';
 import { statementsOf, visitTokens } from '../../rules/sql-text.ts';
 import type { WireStatement, WireValue } from './protocol.ts';
 
@@ -21,9 +22,7 @@ export function withArray(sql: string, values: readonly WireValue[]): WireStatem
   });
   if (numbers.size === 0) return [sql, values];
   // An object leaves the text as it is, and with it the names of the columns.
-  const byName = Object.fromEntries(
-    [...numbers].map(([name, number]) => [name.slice(1), values[number - 1] ?? null]),
-  );
+  const byName = objectOf([...numbers].map(([name, number]) => [name.slice(1), values[number - 1] ?? null]));
   const [{ parameters = [] } = {}] = statementsOf(sql);
   const fitsObject =
     parameters.every((key) => typeof key === 'string') && Object.keys(byName).length === highest;

@@ -1,9 +1,9 @@
 // Converts between the statements and results of libSQL's interface and those that are sent.
 
 import { types } from 'node:util';
-import { prepareForKey } from '../../../common/codec/index-keys.ts';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
 import { keepNames, recognizeAcrossCopies } from '../../../platform/copies.ts';
+import { objectOf, prepareForKey } from '../../../platform/index-keys.ts';
 import { formatValue } from '../../../raft/option-validation.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
 import { kindOf } from '../../rules/statement-rules.ts';
@@ -138,7 +138,7 @@ export function encodeStatement(
   if (typeof sql !== 'string' || typeof given !== 'object' || given === null)
     throw new TypeError(`expected SQL text or { sql, args }, found ${formatValue(statement)}`);
   if (Array.isArray(given)) return withArray(sql.trimStart(), Array.from(given, encodeValue));
-  const values = Object.fromEntries(
+  const values = objectOf(
     Object.entries(given).map(([name, each]) => [name.replace(/^[:@$]/, ''), encodeValue(each)]),
   );
   return [sql.trimStart(), values];

@@ -498,22 +498,14 @@ async function closeSegment(segment: Segment): Promise<void> {
  * their last block.
  */
 function recordStrays({ blocks, strays }: SegmentScan, stray: StrayBytes): void {
-  const rest = strays.toReversed();
+  let next = 0;
   for (const block of blocks) {
     if (!block.intact) continue;
-    for (
-      let next = rest.at(-1);
-      next !== undefined && next.offset <= block.location.offset;
-      next = rest.at(-1)
-    ) {
-      stray.addStray(next.stray);
-      rest.pop();
-    }
+    for (let one = strays[next]; one && one.offset <= block.location.offset; one = strays[++next])
+      stray.addStray(one.stray);
     stray.addIntactBlock(block.header.group);
   }
-  for (const last of rest.reverse()) stray.addStray(last.stray);
+  for (const one of strays.slice(next)) stray.addStray(one.stray);
 }
 
-function isAllIntact({ blocks }: SegmentScan): boolean {
-  return blocks.filter(({ intact }) => !intact).next().done === true;
-}
+const isAllIntact = ({ blocks }: SegmentScan): boolean => !blocks.filter((one) => !one.intact).next().value;

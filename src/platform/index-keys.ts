@@ -3,14 +3,14 @@
 // takes 208. Every decoder and copy of users' data builds its objects with these functions, because a value's weight relies on it.
 
 const HIGH_INDEX = 2 ** 30;
-const DIGITS = /^\d+$/;
+const isIndex = (key: string): boolean => key.charCodeAt(0) <= 0x39 && /^\d+$/.test(key);
 
 /**
  * Prepares an object for a field with this key. Call it before each assignment, until it has returned true: the object then takes
  * any key.
  */
 export function prepareForKey(object: Record<string, unknown>, key: string): boolean {
-  if (key.charCodeAt(0) > 0x39 || !DIGITS.test(key)) return false;
+  if (!isIndex(key)) return false;
   object[HIGH_INDEX] = 0;
   delete object[HIGH_INDEX];
   return true;
@@ -23,4 +23,10 @@ export function shallowCopyOf(fields: object): Record<string, unknown> {
   if (!prepareForKey(copy, Object.keys(fields)[0] ?? '')) return { ...fields };
   // Without a prototype, a field named `__proto__` is assigned as any other.
   return Object.setPrototypeOf(Object.assign(Object.setPrototypeOf(copy, null), fields), Object.prototype);
+}
+
+/** Returns what `Object.fromEntries` returns. */
+export function objectOf<Value>(entries: readonly (readonly [string, Value])[]): Record<string, Value> {
+  const object = Object.fromEntries(entries);
+  return entries.some(([key]) => isIndex(key)) ? (shallowCopyOf(object) as typeof object) : object;
 }
