@@ -70,11 +70,11 @@ interface Stored extends JobProgress {
 const INTERRUPTIONS_MAX = 10;
 const POLL_MS = 10;
 /**
- * A job keeps its turn for this many times as long as the request for its lock took, but at most for `TURN_MS`. A quick run
+ * A job keeps its slot for this many times as long as the request for its lock took, but at most for `SLOT_MS`. A quick run
  * ends within that, and a long one, here or on another instance, must not hold up other jobs while the cluster is idle.
  */
-const TURN_REQUESTS = 5;
-const TURN_MS = 250;
+const SLOT_REQUESTS = 5;
+const SLOT_MS = 250;
 const ERROR_LENGTH_MAX = 200;
 
 /**
@@ -170,23 +170,23 @@ export class JobRunner {
       release();
       return this.#wait(stored, verdict !== null);
     }
-    await this.#claimInTurn(release);
+    await this.#claimInSlot(release);
     this.#time.afterLock();
   }
 
-  #claimInTurn(release: () => void): Promise<void> {
+  #claimInSlot(release: () => void): Promise<void> {
     const { connection, locks } = this.#context;
     const { clock, lockChanges } = connection;
     const { signal } = this.#stopped;
-    const [turn, askedAt] = [new Timer(clock), clock.now()];
-    turn.start(TURN_MS, release);
+    const [slot, askedAt] = [new Timer(clock), clock.now()];
+    slot.start(SLOT_MS, release);
     const claimed = locks.request(jobLockOf(this.#job.name), { signal }, (lock) => this.#claim(lock));
     void lockChanges.after({}, async () => {
       const tookMs = clock.now() - askedAt;
-      if (turn.isRunning && TURN_REQUESTS * tookMs < TURN_MS)
-        turn.start(Math.ceil((TURN_REQUESTS - 1) * tookMs), release);
+      if (slot.isRunning && SLOT_REQUESTS * tookMs < SLOT_MS)
+        slot.start(Math.ceil((SLOT_REQUESTS - 1) * tookMs), release);
     });
-    return claimed.finally(() => turn.stop());
+    return claimed.finally(() => slot.stop());
   }
 
   /** Sleeps until the next occurrence by this instance's clock, and from then on polls for the votes of the others. */

@@ -84,7 +84,7 @@ export class Sqlite<Command, Result, Query, Answer>
   #current: OpenState | null = null;
   #sqliteVersion: string | null = null;
   /** Settles when the latest operation that opens, syncs or closes the database has ended. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #lastOperation: Promise<unknown> = Promise.resolve();
   /** Resolves when all digests that have begun have ended. */
   #digests: Promise<void> = Promise.resolve();
   #hasOpened = false;
@@ -411,7 +411,7 @@ export class Sqlite<Command, Result, Query, Answer>
 
   async #close(): Promise<void> {
     this.#isClosed = true;
-    await this.#turn;
+    await this.#lastOperation;
     await this.#closeCurrent()
       .finally(() => this.#directory.close())
       .finally(() => this.#pin?.release());
@@ -420,8 +420,8 @@ export class Sqlite<Command, Result, Query, Answer>
   #inOrder<T>(operation: () => Promise<T>): Promise<T> {
     if (this.#isClosed)
       return Promise.reject(new Error('the SQLite state machine is closed: create a new one'));
-    const result = this.#turn.then(operation);
-    this.#turn = result.catch(() => {});
+    const result = this.#lastOperation.then(operation);
+    this.#lastOperation = result.catch(() => {});
     return result;
   }
 }

@@ -23,7 +23,7 @@ interface Place {
   readonly arrivedAt: number;
 }
 
-interface Turn extends Offer {
+interface TakenOffer extends Offer {
   readonly place: Place;
   /** The proposals without their substitutes. */
   readonly taken: readonly Proposed[];
@@ -104,23 +104,23 @@ export class CommandTrials implements BootService, LeaderStage {
   }
 
   #admit(): void {
-    const turns: Turn[] = [];
+    const offers: TakenOffer[] = [];
     for (const place of this.#waiting.values()) {
       const { batch, arrivedAt } = place;
       const taken = batch.take();
       this.#recallSubstitute(place.source, taken[0]);
       if (taken.length === 0) this.#waiting.delete(place.source);
       else
-        turns.push({
+        offers.push({
           place,
           taken,
           arrivedAt,
           proposals: this.#currentFormsOf(taken),
         });
     }
-    if (turns.every(({ proposals }) => this.#areHarmless(proposals)))
-      for (const { place, taken } of turns) this.#release(place, taken, null);
-    else this.#try(turns).catch(this.#with.actions.stop);
+    if (offers.every(({ proposals }) => this.#areHarmless(proposals)))
+      for (const { place, taken } of offers) this.#release(place, taken, null);
+    else this.#try(offers).catch(this.#with.actions.stop);
   }
 
   /** The writer knows how its own trials change the schema, but not what an activation or an earlier leader has done. */
@@ -133,42 +133,42 @@ export class CommandTrials implements BootService, LeaderStage {
     });
   }
 
-  async #try(turns: readonly Turn[]): Promise<void> {
+  async #try(offers: readonly TakenOffer[]): Promise<void> {
     const { writer, agreement, actions } = this.#with;
     const [state, { settings }] = [this.#state, this.#parts];
     const { lastIndex } = state.log;
     const stamp = newStamp(settings);
-    const candidates = candidatesOf(turns, { state, stamp, now: settings.clock.now() }, this.#parts);
+    const candidates = candidatesOf(offers, { state, stamp, now: settings.clock.now() }, this.#parts);
     this.#phase = 'trying';
     const verdict = await writer.try(candidates.filter(({ mustWait }) => !mustWait));
     this.#phase = 'idle';
     if (actions.isOver()) return;
     actions.wake();
     // A leader that stepped down has released its batches already.
-    if (!turns.every(({ place }) => this.#waiting.get(place.source) === place)) return;
+    if (!offers.every(({ place }) => this.#waiting.get(place.source) === place)) return;
     for (const [at, substitute] of verdict.substitutes)
       this.#replace(candidates[at] as OfferedCandidate, substitute);
     const isSameState = agreement.foreignIndex <= lastIndex && !agreement.pausesProposals;
     const isSameSeed = !verdict.usesSeed || state.log.lastIndex === lastIndex;
-    if (isSameState && isSameSeed) this.#appendUpTo(candidates[verdict.passed], turns, stamp);
-    for (const { place } of turns) place.batch.putBack?.();
+    if (isSameState && isSameSeed) this.#appendUpTo(candidates[verdict.passed], offers, stamp);
+    for (const { place } of offers) place.batch.putBack?.();
   }
 
   /** Appends the proposals that precede a candidate, or all of them. */
-  #appendUpTo(end: OfferedCandidate | undefined, turns: readonly Turn[], stamp: Stamp): void {
-    for (const turn of turns) {
-      const isCut = end?.offer === turn;
+  #appendUpTo(end: OfferedCandidate | undefined, offers: readonly TakenOffer[], stamp: Stamp): void {
+    for (const one of offers) {
+      const isCut = end?.offer === one;
       if (isCut && end.position === 0) return;
-      if (isCut) this.#keepSubstitute(turn, end.position);
-      const expectedIndex = this.#state.log.lastIndex + 1 + turn.taken.length;
-      this.#release(turn.place, isCut ? turn.taken.slice(0, end.position) : turn.taken, stamp);
+      if (isCut) this.#keepSubstitute(one, end.position);
+      const expectedIndex = this.#state.log.lastIndex + 1 + one.taken.length;
+      this.#release(one.place, isCut ? one.taken.slice(0, end.position) : one.taken, stamp);
       // The core can refuse a batch, and the following ones were tried after it.
       if (isCut || this.#state.log.lastIndex !== expectedIndex) return;
     }
   }
 
   #replace({ offer, position }: OfferedCandidate, substitute: unknown): void {
-    const { taken, place } = offer as Turn;
+    const { taken, place } = offer as TakenOffer;
     const proposal = taken[position] as Proposed;
     const record = proposal.kind === 'session' ? parseSessionRecord(proposal.payload) : null;
     const command = this.#parts.codec.encode(substitute);
@@ -181,7 +181,7 @@ export class CommandTrials implements BootService, LeaderStage {
   }
 
   /** A follower sends the rest of a divided batch again, and a refused statement in it must not get a second trial. */
-  #keepSubstitute({ place: { source }, taken }: Turn, position: number): void {
+  #keepSubstitute({ place: { source }, taken }: TakenOffer, position: number): void {
     const proposal = taken[position] as Proposed;
     if (source !== this.#state.self.id && this.#substitutes.has(proposal))
       this.#returned.set(source, proposal);

@@ -67,8 +67,8 @@ export class Multiplexer {
   /** Closes a channel without notifying the other side, and discards its queued records. */
   drop(channel: SharedChannel, reason: string): void {
     this.#forget(channel);
-    const turn = this.#ready.indexOf(channel);
-    if (turn >= 0) this.#ready.splice(turn, 1);
+    const position = this.#ready.indexOf(channel);
+    if (position >= 0) this.#ready.splice(position, 1);
     channel.queue.length = 0;
     channel.queuedBytes = 0;
     channel.end(reason);
@@ -111,8 +111,8 @@ export class Multiplexer {
   #nextFrame(): Uint8Array {
     const records: ChannelRecord[] = [];
     let bytes = 0;
-    let turn = 0;
-    for (let channel = this.#ready[0]; channel && bytes < pieceBytes; channel = this.#ready[turn]) {
+    let position = 0;
+    for (let channel = this.#ready[0]; channel && bytes < pieceBytes; channel = this.#ready[position]) {
       let taken = 0;
       for (const record of channel.queue) {
         if (bytes >= pieceBytes || !this.#claim(channel, record)) break;
@@ -123,14 +123,14 @@ export class Multiplexer {
       }
       if (taken === 0) {
         // The channel keeps its place, so that it goes first once the other channel's request is complete.
-        turn += 1;
+        position += 1;
         continue;
       }
       channel.queue.splice(0, taken);
-      this.#ready.splice(turn, 1);
+      this.#ready.splice(position, 1);
       if (channel.queue.length > 0) this.#ready.push(channel);
       else if (channel.isClosed) this.#forget(channel);
-      if (this.#partial === null) turn = 0;
+      if (this.#partial === null) position = 0;
     }
     return encodeRecords(records);
   }

@@ -28,7 +28,7 @@ export function serveWriter(
 ): void {
   let writer: Writer;
   let failure: { readonly error: unknown } | null = null;
-  let turn: Promise<unknown> = Promise.resolve();
+  let lastRequest: Promise<unknown> = Promise.resolve();
   let latest: Request | undefined;
   const reply = (...message: Reply): Promise<void> => parent.send(message);
   const explain = async (error: unknown, method: string): Promise<unknown> => {
@@ -71,7 +71,7 @@ export function serveWriter(
       // No call waits for direct steps, other than for one that is running.
       latest = request;
       writer.endDirect();
-      turn = turn.then(() => (CONCURRENT.has(method) ? void serve(request) : serve(request)));
+      lastRequest = lastRequest.then(() => (CONCURRENT.has(method) ? void serve(request) : serve(request)));
     }
   });
 }
