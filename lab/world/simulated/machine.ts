@@ -88,6 +88,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   #failedBeforeStart = 0;
   #thrownBeforeStart = 0;
   #rotsBeforeStart = 0;
+  #startedAtUs = 0;
   #hasClockJumped = false;
   #process: SimulatedProcess | null = null;
   #program: Program<Command, Result, Query, Answer> | null = null;
@@ -170,7 +171,15 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   explainsFailedStart(failure: unknown): boolean {
     if (this.hasThrown && failure instanceof StateMachineFailed) return true;
     const wasHit = this.#hadIoError || this.#rots.length > this.#rotsBeforeStart;
-    return wasHit && (this.explainsFailure(firstGroup, failure) || reportsLostData(failure));
+    if (wasHit && reportsLostData(failure)) return true;
+    return (wasHit || this.#mayHaveScrubbed) && this.explainsFailure(firstGroup, failure);
+  }
+
+  /** A start that outlasts the scrub interval can meet older rot, which the next start then repairs. */
+  get #mayHaveScrubbed(): boolean {
+    const { cluster, simulation } = this.#options;
+    const intervalUs = 1000 * cluster.scrubIntervalMs;
+    return intervalUs > 0 && simulation.nowUs - this.#startedAtUs >= intervalUs;
   }
 
   get #hadIoError(): boolean {
@@ -263,6 +272,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     this.#failedBeforeStart = this.device.failedOperations;
     this.#thrownBeforeStart = this.stateMachineFaults.thrown;
     this.#rotsBeforeStart = this.#rots.length;
+    this.#startedAtUs = this.#options.simulation.nowUs;
     this.#subject = this.#options
       .extensions()
       .find(({ subject }) => subject)
