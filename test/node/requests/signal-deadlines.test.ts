@@ -31,6 +31,7 @@ it.each([
   [`answered 2000, ${THRICE}`, Infinity],
   [`waiting 0, ${THRICE}`, Infinity],
   [`${THRICE}, waiting 1100`, 1020],
+  ['aborted 950, aborted 950, aborted 950, waiting 1045', 950],
   [`${THRICE}, waiting 1200`, Infinity],
   [`${THRICE}, open 0`, Infinity],
   [`${THRICE}, waiting 0, open 10`, 1020],

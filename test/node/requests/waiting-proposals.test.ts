@@ -169,3 +169,17 @@ it.each([
   damage(queue);
   expect(checkProposalInvariants(queue, state).join()).toContain(message);
 });
+
+it('the queue offers nothing more in a turn once the leader has left a part of a batch', () => {
+  const { queue, propose } = loneQueue();
+  propose(3);
+  const offered: number[] = [];
+  queue.flush(
+    ({ length }) => {
+      offered.push(length);
+      return { accepted: true, from: offered.length, term: 1, left: length - 1 };
+    },
+    () => null,
+  );
+  expect([offered, queue.queued.length]).toEqual([[3], 2]);
+});
