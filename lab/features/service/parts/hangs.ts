@@ -25,7 +25,7 @@ export const hangsPart: ServicePart = {
   steps: { hang },
   situations: {
     'src/sqlite/replica/command-trials.js': {
-      'a leader steps down during a trial': 'if (!turns.every(({ place })',
+      'a leader steps down during a trial': 'if (!offers.every(({ place })',
     },
   },
   generate(random, document) {
