@@ -19,9 +19,11 @@ type Choice = readonly [query: WatchableQuery, input?: unknown] | null;
 // The parameter of a method may be narrowed, and is `unknown` without an annotation.
 type LiveValues = Record<string, { choose(input: unknown): Choice | Promise<Choice> }['choose']>;
 
-/** Requires that each input suits its query. */
+/** Requires that each input suits its query. If a parameter has no declared type, the compiler infers no names to check. */
 type Checked<Values extends LiveValues> = {
-  readonly [Name in keyof Values]: (input: never) => Suited<ReturnType<Values[Name]>>;
+  readonly [Name in keyof Values]: string extends Name
+    ? Values[Name]
+    : (input: never) => Suited<ReturnType<Values[Name]>>;
 };
 
 type Suited<Chosen> =
