@@ -1,7 +1,7 @@
-import { hasStep } from '../../generators/document.ts';
+import { hasStep, type StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import { generateForgottenBoot, generateOldVolume } from '../../generators/generate-loss.ts';
-import { hasFault } from '../../scenario/fault-traits.ts';
+import { hasFault, isRedundant } from '../../scenario/fault-traits.ts';
 import type { Fault } from '../../scenario/scenario.ts';
 import { flag, section, selector } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
@@ -36,7 +36,7 @@ export const volumesFeature: Feature = {
         timeline: generateForgottenBoot(random, on, on === 'n2' ? 'n3' : 'n2', duration),
       };
     const steps = generateOldVolume(random, on, duration);
-    return { ...document, timeline: [...steps, ...timeline] };
+    return { ...document, timeline: [...steps, ...timeline.map(withHarmlessRot)] };
   },
   isUsed: (document) => hasStep(document, 'old-volume'),
   // A server that has forgotten a membership change can vote by an outdated configuration, which Raft does not tolerate.
@@ -58,3 +58,10 @@ export const volumesFeature: Feature = {
   }),
   simulate: (run) => (hasFault(run.scenario, 'old-volume') ? new OldVolumes(run) : undefined),
 };
+
+/** The fault model allows one loss of data in a run. Beside an old volume, it would therefore drop nearly all other rot. */
+function withHarmlessRot(step: StepDocument): StepDocument {
+  const disk = Object(step.fault.disk);
+  if (!('rot' in disk) || isRedundant(disk.rot)) return step;
+  return { ...step, fault: { ...step.fault, disk: { ...disk, rot: 'hard-state-copy', places: 1 } } };
+}
