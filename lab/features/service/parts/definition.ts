@@ -165,6 +165,8 @@ class ServiceLedger implements ServiceDriver {
   }
 }
 
+/** A handler may draw an invalid index key even after the faults (`useTags`), and the model then checks its failure. */
 function ignoreRefusal(error: unknown): void {
-  if (Object(error).code !== 'KONTIKI_COMMAND_REFUSED') throw error;
+  const isPlanned = String(error).includes('the index tags.day');
+  if (!isPlanned && Object(error).code !== 'KONTIKI_COMMAND_REFUSED') throw error;
 }
