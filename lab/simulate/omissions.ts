@@ -1,11 +1,7 @@
 import type { Fault, Scenario } from '../scenario/scenario.ts';
-import { QueryErrors } from '../under-faults/calls/query-errors.ts';
 import { tolerableFaults } from '../under-faults/cluster/search-clusters.ts';
-import { generatorsOf } from '../under-faults/definition.ts';
-import type { Subject } from '../under-faults/instance/subject.ts';
 import { ignoredExpectations } from '../under-faults/warnings.ts';
 import { unsupportedIn } from '../world/subjects/limits.ts';
-import { isLoad } from './failure.ts';
 import { type AnyOptions, timedFaultsOf } from './options.ts';
 import type { ScriptRun } from './script-run.ts';
 
@@ -15,7 +11,6 @@ export class Omissions {
   readonly #ofRuns = new Set<string>();
   /** The faults of the options that began in some run. The repetitions of a step share one. */
   readonly #begun = new Set<Fault>();
-  #queryErrors: QueryErrors | null = null;
   #lostAnswers = 0;
   #lateAnswers = 0;
   #lateValues = 0;
@@ -24,15 +19,7 @@ export class Omissions {
     this.#options = options;
   }
 
-  /** Makes the replicas of a run report the errors of their queries. An error then fails the run if the load meets it. */
-  watchQueries(subject: Subject, run: ScriptRun): void {
-    this.#queryErrors ??= new QueryErrors(subject);
-    this.#queryErrors.isOfScript = (query) => run.hasUnanswered(query);
-    subject.queryErrors = this.#queryErrors;
-  }
-
   add(run: ScriptRun): void {
-    this.#countAnswers(run);
     this.#lostAnswers += run.lostAnswers.count;
     this.#lateAnswers += run.lateAnswers.count;
     this.#lateValues += run.lateValues.count;
@@ -42,14 +29,10 @@ export class Omissions {
   }
 
   describe(): Set<string> {
-    const { scenario, faults = [], gaps = [] } = this.#options;
+    const { scenario, faults = [] } = this.#options;
     const sentences = new Set([
       ...(scenario === undefined ? [] : [...ignoredExpectations(scenario), ...this.#ignoredSteps(scenario)]),
       ...this.#ofRuns,
-      ...(this.#queryErrors?.leftToScript ?? []),
-      ...[...(generatorsOf(this.#options)?.skipped() ?? []), ...(this.#queryErrors?.gaps() ?? [])]
-        .filter(({ name }) => !gaps.includes(name))
-        .map(({ message }) => message),
     ]);
     const why = this.#whyNoRandomFault();
     if (why !== null) sentences.add(`no random fault began in any seed: ${why}`);
@@ -62,16 +45,6 @@ export class Omissions {
     if (faults.includes('late-value') && this.#lateValues === 0)
       sentences.add('no value was late in any seed: let the script watch or subscribe to more changes');
     return sentences;
-  }
-
-  /** A script can assert that its query is refused, so only the load's refusals count as errors. */
-  #countAnswers({ cluster, calls }: ScriptRun): void {
-    for (const [at, shown] of calls.entries()) {
-      const call = cluster.clients.calls[at];
-      if (call?.kind !== 'query' || shown.outcome?.kind !== 'ok') continue;
-      const { text } = shown.outcome;
-      this.#queryErrors?.note(call.value, isLoad(shown) && text.startsWith('the refusal') ? text : null);
-    }
   }
 
   #whyNoRandomFault(): string | null {

@@ -5,8 +5,8 @@ import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
 import { describeStep } from '../under-faults/cluster/rollout.ts';
 import { CONVERGES_WITHIN_MS, WitnessedCluster } from '../under-faults/cluster/witnessed-cluster.ts';
 import { abbreviate } from '../under-faults/describe-failure.ts';
-import { FaultFound, ruleOf, StateMachineAtFault } from '../under-faults/fault.ts';
-import { print, printBriefly, printedAsCall } from '../under-faults/instance/print.ts';
+import { type Fault, FaultFound, ruleOf, StateMachineAtFault } from '../under-faults/fault.ts';
+import { printBriefly } from '../under-faults/instance/print.ts';
 import type { Subject } from '../under-faults/instance/subject.ts';
 import { blameOutsideState } from '../under-faults/outside-state.ts';
 import { describeWritten } from '../under-faults/written-rows.ts';
@@ -136,18 +136,6 @@ export class ScriptRun {
     );
   }
 
-  /** Returns whether the script has made this query without an answer. A node can still run a query that has timed out. */
-  hasUnanswered(query: unknown): boolean {
-    const text = print(printedAsCall(query));
-    return this.cluster.clients.calls.some(
-      (call) =>
-        call.kind === 'query' &&
-        !isLoad(call) &&
-        call.response?.kind !== 'answer' &&
-        print(call.value) === text,
-    );
-  }
-
   async run(script: Script): Promise<void> {
     try {
       await this.#play(script);
@@ -172,11 +160,14 @@ export class ScriptRun {
 
   async #play(script: Script): Promise<void> {
     const { cluster } = this;
-    const { hasPrevious, versions, logsWrites } = this.#subject;
+    const { hasPrevious, versions, logsWrites, queryErrors } = this.#subject;
     const newClock = (): SimulatedClock =>
       new SimulatedClock({ simulation: cluster.simulation, name: 'script' });
     // A timer with a date needs the script's clock to agree with the nodes'. Any other script starts at midnight.
     const clockOfNodes = logsWrites ? newClock() : null;
+    // A query's error fails the run only after the script, because Vitest would wait forever for an `expect(call).rejects`.
+    const queryFaults: Fault[] = [];
+    if (queryErrors !== null) queryErrors.defer = (fault) => void queryFaults.push(fault);
     await cluster.start(hasPrevious ? versions.before : versions.after);
     const hasAllVoters = (): boolean => cluster.world.replicas.length === this.#scenario.cluster.replicas;
     await cluster.runUntil(
@@ -193,6 +184,7 @@ export class ScriptRun {
     for (const failure of this.lostAnswers.unused) this.#thread.fail(failure);
     this.#faults.healAll();
     await cluster.converge();
+    if (queryFaults[0] !== undefined) throw new FaultFound(queryFaults[0]);
     this.#report(this.#checkers.finish(cluster.nowMs));
     if (this.failure === null) await checkCalls(this.#subject, cluster, this.seed);
   }

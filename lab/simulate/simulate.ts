@@ -15,6 +15,7 @@ import { examineNewInstances } from '../under-faults/instance/new-instances.ts';
 import { Subject } from '../under-faults/instance/subject.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../under-faults/options.ts';
 import { describeThrown, errorOf } from './failure.ts';
+import { LoadGaps } from './load-gaps.ts';
 import { Omissions } from './omissions.ts';
 import {
   type AnyOptions,
@@ -50,7 +51,7 @@ const BLOCKED_MAX_MS = 10_000;
  * ```
  *
  * @throws ScriptFailed if the script throws or is stuck, or a check fails.
- * @throws TestUndecided if `timeMs` is too short.
+ * @throws TestUndecided if a handler of the load never succeeds, or if `timeMs` is too short.
  * @throws InvalidOptions listing every problem in the options.
  */
 export function simulate<Machine extends AnyStateMachine>(
@@ -87,9 +88,10 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
   const untilMs = realNow() + (timeMs ?? 0);
   const report = { seed, clusters: 0, commands: 0, faults: 0 };
   const untested = new Omissions(options);
+  const load = new LoadGaps(options);
   for (let isLast = false; !isLast; ) {
     const beganAt = realNow();
-    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, untested, context);
+    const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, load, context);
     if (run.failure !== null)
       throw errorOf({ ...run.failure, site: run.failure.site ?? site }, run, reportFailure(run, options));
     report.clusters += 1;
@@ -101,11 +103,12 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
       run.lateAnswers.count +
       run.lateValues.count;
     untested.add(run);
+    load.add(run);
     isLast = runs === null ? realNow() - beganAt > untilMs - realNow() : report.clusters === runs;
     if (isLast) writeReport(run, options);
   }
   if (runs === null && report.clusters < RUNS_MIN) throw outOfTime('simulate', `${RUNS_MIN} runs`);
-  const warnings = [...untested.describe()];
+  const warnings = [...untested.describe(), ...(await load.judge(seed))];
   if (warnings.length > 0)
     emitWarning('simulate passed, but tested less than it was asked to.', {
       code: 'KONTIKI_TESTED_LITTLE',
@@ -119,7 +122,7 @@ async function runSeed(
   options: AnyOptions,
   script: Script,
   seed: number,
-  untested: Omissions,
+  load: LoadGaps,
   context: TestContext,
 ): Promise<ScriptRun> {
   const subject = new Subject(options as UnderFaultsOptions<AnyStateMachine>);
@@ -127,7 +130,7 @@ async function runSeed(
     try {
       examineNewInstances(subject);
       const run = new ScriptRun(subject, options, seed, context);
-      untested.watchQueries(subject, run);
+      load.watchQueries(subject);
       await run.run(script);
       return run;
     } finally {

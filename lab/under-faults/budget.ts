@@ -14,6 +14,9 @@ const CASE_COST = 5;
 /** A case counts as one more command for each so many bytes of its commands, results and state. */
 const COMMAND_BYTES = 1_500;
 
+/** A handler counts as always refused or skipped only after this many times the usual number of sequences. */
+export const GAP_SEARCH_FACTOR = 5;
+
 /** The fractions of `timeMs` at which the searches end. The rest is kept for shrinking. */
 export const SEQUENCES_UNTIL = 0.3;
 export const WALKS_UNTIL = 0.4;

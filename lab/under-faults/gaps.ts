@@ -16,10 +16,10 @@ export function gapAdvice(names: readonly string[]): string {
   return `If that is intended, add the option gaps: [${list}]`;
 }
 
-export function undecidedFor(gaps: readonly Gap[], seed: number): TestUndecided {
+export function undecidedFor(test: string, gaps: readonly Gap[], seed: number): TestUndecided {
   return new TestUndecided(
     [
-      `underFaults is undecided with seed ${seed}, because it has not tested every handler:`,
+      `${test} is undecided with seed ${seed}, because it has not tested every handler:`,
       ...gaps.map(({ message }) => `  ${message}`),
       gapAdvice(gaps.map(({ name }) => name)),
     ].join('\n'),

@@ -7,7 +7,7 @@ import { defaultSeed, SEEDS } from '../support/default-seed.ts';
 import { warnOfOtherRelease } from '../support/replay-release.ts';
 import { outOfTime } from '../support/undecided.ts';
 import type { RunResult } from '../world/results/run-result.ts';
-import { Budget, type Limits, SEARCH_UNTIL } from './budget.ts';
+import { Budget, GAP_SEARCH_FACTOR, type Limits, SEARCH_UNTIL } from './budget.ts';
 import { QueryErrors } from './calls/query-errors.ts';
 import {
   type ClusterOutcome,
@@ -50,9 +50,6 @@ import { repeatShrunk, type StandaloneFailure, shrink } from './standalone/shrin
 import { StandalonePhase } from './standalone/standalone-phase.ts';
 import { validateOptions } from './validate-options.ts';
 import { ignoredExpectations, OTHER_VALUES, refusedCommands, warningsOf } from './warnings.ts';
-
-/** A handler counts as always refused or skipped only after this many times the usual number of sequences. */
-const GAP_SEARCH_FACTOR = 5;
 
 /**
  * Tests a state machine in two phases. It first runs standalone on random command sequences, which exposes
@@ -273,7 +270,7 @@ class Trials {
       () => hasTime() && this.#gaps().some(({ isByChance }) => isByChance),
     );
     const gaps = this.#gaps();
-    if (gaps.length > 0) throw undecidedFor(gaps, this.#seed);
+    if (gaps.length > 0) throw undecidedFor('underFaults', gaps, this.#seed);
   }
 
   /** If the shrunk cluster passes, the whole one runs too, because a partial fix may leave it failing. */

@@ -8,14 +8,12 @@ import { describeQuery, printBriefly, printedAsCall } from '../instance/print.ts
 
 /** Judges the errors of queries. Every instance throws the same ones, so no comparison notices them. */
 export class QueryErrors {
-  /** Returns whether a script has made this query, and has not got an answer. */
-  isOfScript: (query: unknown) => boolean = () => false;
+  /** Set if a cluster's fault must not end its run at once. It then gets that fault. */
+  defer: ((fault: Fault) => void) | null = null;
   readonly #isDefined: boolean;
   readonly #gaps: readonly string[];
   /** For each query, its last error, or null once it has answered. */
   readonly #errors = new Map<string, string | null>();
-  /** For each query, the first fault that was left to a script. */
-  readonly #leftToScript = new Map<string, string>();
 
   constructor({ isDefined, gaps }: { readonly isDefined: boolean; readonly gaps: readonly string[] }) {
     this.#gaps = gaps;
@@ -45,27 +43,10 @@ export class QueryErrors {
     };
   }
 
-  /** Turns the fault of a query into a warning if its error goes to a script, which may assert it. Returns whether it did. */
-  leaveToScript(query: unknown, { message }: Fault): boolean {
-    if (!this.isOfScript(query)) return false;
-    const name = this.#nameOf(query);
-    if (!this.#leftToScript.has(name))
-      this.#leftToScript.set(
-        name,
-        `${message.split('\n')[0]}. If that is intended, throw CommandRefused instead`,
-      );
-    return true;
-  }
-
-  /** Returns the faults that were left to a script. */
-  get leftToScript(): string[] {
-    return [...this.#leftToScript.values()];
-  }
-
   /** Returns the queries that have never answered. */
   gaps(): Gap[] {
     return [...this.#errors].flatMap(([name, error]) => {
-      if (error === null || this.#leftToScript.has(name)) return [];
+      if (error === null) return [];
       const query = this.#isDefined ? `the query ${name}` : name;
       return {
         name,

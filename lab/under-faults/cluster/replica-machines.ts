@@ -151,7 +151,7 @@ export class ReplicaMachines {
   }
 
   /**
-   * Makes a query, and judges its error, which the load would ignore. The previous code's queries count only if it
+   * Makes a query, and judges its error, which the load would ignore and a script may catch. The previous code's queries count only if it
    * replicates writes, because otherwise it meets no rows of the new code.
    */
   #judged(query: unknown, code: Code, call: () => unknown): unknown {
@@ -166,7 +166,8 @@ export class ReplicaMachines {
         { kind: 'refusal', value: null, error },
         { code, context },
       );
-      if (fault && !subject.queryErrors?.leaveToScript(query, fault)) this.#recordFault(fault);
+      if (fault && subject.queryErrors?.defer) subject.queryErrors.defer(fault);
+      else if (fault) this.#recordFault(fault);
       throw error;
     }
   }

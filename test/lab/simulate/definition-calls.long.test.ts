@@ -31,12 +31,11 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
     await expect(loading(async (db) => misspelled(db))).rejects.toThrow('returned a promise');
   });
 
-  it('a load warns only if it skips every call of a handler', async () => {
-    expect((await loading(() => undefined)).warnings).toEqual([
-      expect.stringContaining('returned undefined'),
-    ]);
-    const { warnings } = await loading(misspelled, { previous: defineStateMachine(deployed) });
-    expect(warnings).toEqual([expect.stringContaining('add was skipped, because its function threw')]);
+  it('a load fails the test only if it skips every call of a handler', async () => {
+    await expect(loading(() => undefined)).rejects.toThrow(/undecided.*returned undefined/s);
+    await expect(loading(misspelled, { previous: defineStateMachine(deployed) })).rejects.toThrow(
+      'commands.add: the function threw TypeError',
+    );
     expect((await loading((db) => (db.tasks.size === 0 ? 1 : undefined))).warnings).toBeUndefined();
   });
 });

@@ -21,27 +21,20 @@ describe.each(['writes', 'commands'])('the queries of a definition that replicat
 
   const typeError = /the query idOf\(1\) threw TypeError.*query-errors.long.test.ts:\d+/;
 
-  it('fail the run with a TypeError that the load meets, even if the script catches another', async () => {
-    const load = { commands: { add: fc.nat(9) }, queries: { idOf: fc.constant(1) } };
-    const run = simulate({ ...options, ...load }, async (cluster) => {
-      await stateMachine
-        .bind(cluster.client())
-        .idOf(2)
-        .catch(() => {});
-      await cluster.sleep(1500);
-    });
-    await expect(run).rejects.toThrow(typeError);
+  it('fail the run with a TypeError that the load meets', async () => {
+    await expect(loading({ idOf: fc.constant(1) })).rejects.toThrow(typeError);
   });
 
   it.each(['client', 'leader'])(
-    'leave a TypeError to a script that calls a %s, and warn once',
+    'fail the run even if a script that calls a %s catches the error',
     async (route) => {
-      const { warnings } = await simulate({ ...options, runs: 2 }, async (cluster) => {
-        const calls = stateMachine.bind(await cluster[route]());
-        for (const id of [1, 2, { at: new Date(0) }]) await expect(calls.idOf(id)).rejects.toThrow();
-      });
-      expect(warnings?.[0]).toMatch(typeError);
-      expect(warnings).toHaveLength(1);
+      const script = async (cluster) => {
+        await expect(stateMachine.bind(await cluster[route]()).digits(-1)).rejects.toThrow();
+      };
+      await expect(simulate(options, script)).rejects.toThrow(
+        /the query digits\(-1\) threw RangeError.*gaps: \['RangeError'\]/s,
+      );
+      expect(await simulate({ ...options, gaps: ['RangeError'] }, script)).not.toHaveProperty('warnings');
     },
   );
 
@@ -49,11 +42,10 @@ describe.each(['writes', 'commands'])('the queries of a definition that replicat
     await expect(calling((calls) => calls.idOf(1))).rejects.toThrow(/the script threw.*reading 'id'/);
   });
 
-  it('cause a warning for any other error that the script meets, and if every call of the load is refused', async () => {
-    const { warnings } = await calling((calls) => calls.digits(-1).catch(() => {}));
-    expect(warnings).toEqual([expect.stringMatching(/the query digits\(-1\) threw RangeError/)]);
-    const loaded = await loading({ secret: fc.nat(), total: fc.nat() });
-    expect(loaded.warnings).toEqual([expect.stringContaining('the query secret')]);
+  it('leave the test undecided if every call of the load is refused', async () => {
+    await expect(loading({ secret: fc.nat(), total: fc.nat() })).rejects.toThrow(
+      /simulate is undecided.*the query secret.*gaps: \['secret'\]/s,
+    );
   });
 
   it('may rely on earlier commands, refuse the script, and answer in only one seed', async () => {
