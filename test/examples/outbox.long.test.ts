@@ -13,7 +13,10 @@ async function testOutbox(edit = (code: string) => code): Promise<string> {
     writeFileSync(join(cwd, file), change(readFileSync(join(cwd, file), 'utf8')));
   cpSync(join(DIST, 'examples/typescript'), cwd, { recursive: true });
   rewrite('outbox.js', edit);
-  rewrite('outbox.test.js', (code) => code.replace('rounds: 1', 'rounds: 1, seed: 1, html: false'));
+  rewrite('outbox.test.js', (code) => {
+    expect(code).toContain('serviceUnderFaults({');
+    return code.replace('serviceUnderFaults({', '$& seed: 1, html: false,');
+  });
   const run = promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap', 'outbox.test.js'], {
     cwd,
   });

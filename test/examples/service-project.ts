@@ -21,7 +21,7 @@ export function serviceProject() {
   expect(Object.keys(dependencies)).toEqual(expect.arrayContaining(['fastify', 'prom-client']));
   // Inside the package, and without a manifest of its own, the project imports the build as `kontiki`.
   rmSync(join(cwd, 'package.json'));
-  replace('app.test.mjs', 'rounds:', 'seed: 1, html: false, rounds:');
+  replace('app.test.mjs', '...short }', '...short, seed: 1, html: false }');
   const test = async (): Promise<string> => {
     const running = promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap'], { cwd });
     return (await running.catch((error) => error)).stdout;

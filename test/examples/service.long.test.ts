@@ -11,7 +11,7 @@ import { serviceProject } from './service-project.ts';
 // `npm run campaign service` makes all runs, and checks that they find a missing fence.
 it('the tests of the service template pass', async () => {
   const project = serviceProject();
-  project.replace('app.test.mjs', 'rounds: 1', 'runs: 1');
+  project.replace('app.test.mjs', 'seed: 1', 'seed: 1, runs: 1');
   expect(await project.test()).toContain('# pass 2');
 });
 

@@ -57,7 +57,8 @@ it.each<[string, (cluster: Service) => Promise<unknown>]>([
     check: async ({ kv, sql }) =>
       Boolean((await kv.get('key')) ?? (await sql.execute('SELECT a FROM t')).rows[0]),
   });
-  expect(failures).toBe(1);
+  // The round has one run for this call site, and eight with combined faults.
+  expect(failures).toBe(1 + 8);
 });
 
 it('a round lets a lock return to its first holder', async () => {
