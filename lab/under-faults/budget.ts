@@ -1,7 +1,7 @@
 // A test counts its work, so that a seed gives one verdict on every machine. Real time matters only if the user sets `timeMs`.
 import { realNow } from '../sandbox/real-clock.ts';
 
-/** The work of a default search. The README's program needs about three processor seconds for it. */
+/** The work of a default search. The README's program needs about three seconds of its main thread for it. */
 const SEQUENCES = 200;
 const CLUSTERS = 3;
 /** A sequence of a state machine with files opens dozens of databases. */

@@ -14,7 +14,6 @@ import {
 import { briefly } from './briefly.ts';
 import { FileCounters } from './file-counters.ts';
 
-// With no time, only the first test case runs, and nothing is shrunk.
 const run = (stateMachine: () => AnyStateMachine, more: object = {}) =>
   briefly({ stateMachine, commands: fc.constant('a'), seed: 1, runs: 0, ...more } as never);
 
