@@ -88,3 +88,16 @@ it('a query that refuses some inputs passes', async () => {
   const options = { stateMachine: () => ({ apply() {}, query }), commands: fc.nat(), queries: fc.nat(1) };
   expect(await test(options)).not.toHaveProperty('warnings');
 });
+
+it('a hand-written query fails the test if it throws, or if it always refuses', async () => {
+  const withQuery = (query: (key: never) => unknown) =>
+    briefly({
+      stateMachine: () => ({ apply() {}, query }),
+      commands: fc.nat(),
+      queries: fc.nat(),
+      seed: 1,
+      runs: 0,
+    });
+  await expect(withQuery((key: { a: { b: 1 } }) => key.a.b)).rejects.toThrow(/threw TypeError/);
+  await expect(withQuery(refuse)).rejects.toThrow("gaps: ['query()']");
+});
