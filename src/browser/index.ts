@@ -73,7 +73,8 @@ const OUTAGE: Failure = { isRefusal: false, status: null };
 export function liveClient<Route = AnyRoute>(url: Url, options: ClientOptions = {}): LiveClient<Route> {
   const storeOf = storesOn(url, options, true);
   const methodOf = (name: string) => (input: unknown, given?: StoreOptions<unknown>) =>
-    storeOf(`&v=${encodeURIComponent(`${name}:${JSON.stringify(input) ?? ''}`)}`, given);
+    // `encodeURIComponent` would leave apostrophes for the browser to encode, after the limit has been checked.
+    storeOf(`&${new URLSearchParams({ v: `${name}:${JSON.stringify(input) ?? ''}` })}`, given);
   // With a method `then`, an async function that returns the client would never resolve.
   return new Proxy({}, { get: (_, name: string) => name !== 'then' && methodOf(name) }) as LiveClient<Route>;
 }
@@ -90,7 +91,7 @@ export function liveValue<Value = unknown>(
  * Returns the function that makes the stores of one connection. That is open while a store has a listener and the page is visible,
  * and is replaced after any failure. A store's key is its part of the query string.
  *
- * @param needsVersion - Whether a page that opens in a hidden tab connects for a first event, to learn the active version.
+ * @param needsVersion - Whether a page that opens in a hidden tab connects for the first event of each value, to learn the active version.
  */
 function storesOn(
   url: Url,
@@ -100,7 +101,7 @@ function storesOn(
   const { document, importScripts } = globalThis as Scope;
   const href = (url as Exclude<Url, string>).href ?? url;
   const entries = new Map<string, Entry>();
-  /** The version of each group's first value. The page's code may not know the shapes of another. */
+  /** The version of each group's first answer. The page's code may not know the shapes of another. */
   const versions: Record<string, number | undefined> = {};
   let isListChanged = false;
   let connection: AbortController | undefined;
@@ -130,7 +131,7 @@ function storesOn(
       else if (listed.length < VALUES_MAX && (query + key).length <= QUERY_LENGTH_MAX) {
         listed.push(entry);
         query += key;
-      } else change(entry, failed({ isRefusal: true, status: 414 }));
+      } else change(entry, failed(failureOf({ status: 414 })));
     }
     if (listed.length) connect(href + (href.includes('?') ? query : query.replace('&', '?')), listed);
   }
@@ -181,8 +182,7 @@ function storesOn(
       if (hasAll && !retry) failures = 0;
       for (const [at, entry] of listed.entries()) if (answered[at]) change(entry, events[at], freshMs);
       hasAll = listed.every((_, at) => answered[at]);
-      // A new connection asks for a failed value again. It waits for all first values, which a slow link might never finish otherwise.
-      if (hasAll && listed.some(([state]) => state.failure)) retryLater();
+      if (hasAll) afterFirstEvents(listed);
       return isQueued;
     }
 
@@ -191,16 +191,24 @@ function storesOn(
     receive().then(fail, () => fail());
   }
 
+  /** Runs only once each listed value has had an event, because a slow link might never finish them otherwise. */
+  function afterFirstEvents(listed: Entry[]): void {
+    // A new connection asks for a failed value again.
+    if (listed.some(([state]) => state.failure)) retryLater();
+    needsVersion = false;
+    if (document?.hidden) reconnect();
+  }
+
   /** Returns what an event changes in the state of its value. */
   function fieldsOf([, status, group, version]: Head, json: string): Partial<State> {
-    if (needsVersion && document?.hidden) soon(reconnect);
-    needsVersion = false;
-    if (status !== 200) return failed(failureOf({ status }));
     versions[group as number] ??= version;
-    if (versions[group as number] === version) return { value: JSON.parse(json), failure: null };
-    if (onOutdated) soon(onOutdated);
-    onOutdated = undefined;
-    return failed({ isRefusal: false, status: 409 });
+    if (versions[group as number] !== version) {
+      if (onOutdated) soon(onOutdated);
+      onOutdated = undefined;
+      // A refusal still clears the value, because it may be a logout.
+      if (status === 200) return failed({ ...OUTAGE, status: 409 });
+    }
+    return status === 200 ? { value: JSON.parse(json), failure: null } : failed(failureOf({ status }));
   }
 
   /** It runs in a microtask, so that the stores of one render share a request, and an immediate remount changes nothing. */

@@ -5,7 +5,7 @@
 //     a command with an idempotency key   [1, name, input, key, hash of the name and input, lifetime in milliseconds]
 //     the answer to a query               [1, answer], or [0, message, details] for a refusal
 //     a query that asks for the version   [1, name, input, '#version', 0, 1]
-//     its answer                          [1, answer, active version]
+//     its answer                          [1, answer, active version], or [0, message, details, active version]
 //
 // The first number of a call is its format. In format 1, the input is the output of the caller's schema. Format 3 has the same
 // fields, but the input as the caller gave it, so that the replica's own schema converts it. Replicas that replay commands
@@ -31,7 +31,7 @@ export type Envelope =
  */
 export type Outcome =
   | readonly [isAnswer: 1, value: unknown, version?: number]
-  | readonly [isAnswer: 0, message: string, details: unknown];
+  | readonly [isAnswer: 0, message: string, details: unknown, version?: number];
 
 export const FORMAT = 1;
 export const ORIGINAL_FORMAT = 3;

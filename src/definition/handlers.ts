@@ -116,8 +116,11 @@ export class Handlers {
       const value = copyData(synchronous(answer), 'result');
       return asksForVersion(call) ? [1, value, version] : [1, value];
     } catch (error) {
-      if (isInstance(error, CommandRefused)) return refusalOutcome(portable(error));
-      throw error;
+      if (!isInstance(error, CommandRefused)) throw error;
+      const refusal = portable(error);
+      return isEnvelope(query) && asksForVersion(query)
+        ? [0, refusal.message, refusal.details, version]
+        : refusalOutcome(refusal);
     }
   }
 

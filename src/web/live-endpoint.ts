@@ -1,7 +1,8 @@
 // The stream of an endpoint has one event for each result or failure of a value. Its type is a JSON array:
 //
-//     [position in the request, 200, group, version]   a result, which is the event's data
-//     [position in the request, status]                a failure, after which the stream has no more events for that value
+//     [position in the request, 200, group, version]      a result, which is the event's data
+//     [position in the request, status, group, version]   a refusal of the query, or a result that has no JSON form
+//     [position in the request, status]                   another failure
 //
 // `group` is a hash of the cluster's id. Both it and `version` are null if the watch cannot report the active version.
 import { CommandRefused, KontikiError } from '../common/errors.ts';
@@ -9,7 +10,7 @@ import { hashData } from '../definition/tables/row-writer.ts';
 import type { VersionedResult } from '../definition/watches/shared-value.ts';
 import { type EventStreamOptions, EventWriter, type StreamEvent } from './event-writer.ts';
 import { resultErrorOf } from './json-event.ts';
-import { isShutdown, logEnd, QueryResults, type WatchableQuery } from './query-results.ts';
+import { isShutdown, logEnd, loggedResultError, QueryResults, type WatchableQuery } from './query-results.ts';
 import { assertNodeResponse, type NodeResponse, responseOf, send } from './responses.ts';
 import { type WantedValue, wantedValuesOf } from './wanted-values.ts';
 
@@ -67,7 +68,7 @@ export function liveEndpoint<Values extends LiveValues>(
     throw new TypeError('expected the request first, with its `url` and `method`');
   assertValues(values);
   if (request.method === 'HEAD') return responseOf(null);
-  const wanted = wantedValuesOf(request.url);
+  const wanted = wantedValuesOf(request.url, Object.keys(values));
   if (typeof wanted === 'string') return new Response(wanted, { status: 400, headers: TEXT });
   const writer = new EventWriter(options);
   open(writer, values, wanted);
@@ -88,7 +89,7 @@ export async function sendLiveEndpoint(
   assertNodeResponse(response);
   assertValues(values);
   const { method, url = '' } = response.req;
-  const wanted = method === 'HEAD' ? [] : wantedValuesOf(url);
+  const wanted = method === 'HEAD' ? [] : wantedValuesOf(url, Object.keys(values));
   if (typeof wanted === 'string') {
     response.writeHead(400, TEXT);
     response.end(wanted);
@@ -104,7 +105,7 @@ function assertValues(values: LiveValues): void {
     throw new TypeError('expected a function for each value, as in `{ total: () => [counter.total] }`');
 }
 
-function open(writer: EventWriter, values: LiveValues, wanted: readonly WantedValue[]): void {
+function open(writer: EventWriter, values: LiveValues, wanted: readonly (WantedValue | null)[]): void {
   if (writer.ended.aborted) return;
   writer.open();
   for (const [at, one] of wanted.entries()) void follow(writer, values, one, at);
@@ -114,11 +115,12 @@ function open(writer: EventWriter, values: LiveValues, wanted: readonly WantedVa
 async function follow(
   writer: EventWriter,
   values: LiveValues,
-  { name, input }: WantedValue,
+  wanted: WantedValue | null,
   at: number,
 ): Promise<void> {
   const fail = (status: number): void => writer.put(at, () => failureEvent(at, status));
-  if (!Object.hasOwn(values, name)) return fail(404);
+  if (wanted === null) return fail(404);
+  const { name, input } = wanted;
   try {
     const choice = await values[name]?.(input);
     if (choice === null) return fail(403);
@@ -127,6 +129,10 @@ async function follow(
     for (;;) {
       const next = await results.nextVersioned();
       if (next === null || writer.ended.aborted) return fail(503);
+      if (next.refusal !== undefined) {
+        loggedResultError(writer, next.refusal);
+        return writer.put(at, () => ({ type: typeOf(at, statusOf(next.refusal), next), data: NO_DATA }));
+      }
       writer.put(at, () => resultEvent(at, results, next));
     }
   } catch (error) {
@@ -139,10 +145,13 @@ async function follow(
 
 function resultEvent(at: number, results: QueryResults, result: VersionedResult): StreamEvent {
   const data = results.serialize(result);
-  if (data instanceof Error) return failureEvent(at, 500);
-  const { version, clusterId } = result;
+  if (data instanceof Error) return { type: typeOf(at, 500, result), data: NO_DATA };
+  return { type: typeOf(at, 200, result), data };
+}
+
+function typeOf(at: number, status: number, { version, clusterId }: VersionedResult): string {
   const group = version === undefined ? null : hashData(clusterId ?? null);
-  return { type: JSON.stringify([at, 200, group, version]), data };
+  return JSON.stringify([at, status, group, version]);
 }
 
 function failureEvent(at: number, status: number): StreamEvent {

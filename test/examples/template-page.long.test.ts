@@ -91,7 +91,7 @@ itInBrowser('hidden tabs hold no connection, and catch up when they are shown', 
 it('a removed member fails its live values and answers 503, but stays live', async () => {
   const { servers, endpoints } = await startServers(3);
   const [{ id, url }] = servers;
-  const stream = await fetch(`${url}values?v=latest`);
+  const stream = await fetch(`${url}values?v=latest:`);
   expect(stream.headers.get('x-accel-buffering')).toBe('no');
   const removal = await runCli(['member', 'remove', id, '--endpoints', endpoints], testMachine({}));
   expect(removal).toMatchObject({ code: 0 });
@@ -128,7 +128,7 @@ describe.skipIf(process.platform === 'win32')("the template's server", () => {
       connect(port, '127.0.0.1').on('error', () => {}),
       'connect',
     );
-    const stream = await fetch(`${url}values?v=latest`);
+    const stream = await fetch(`${url}values?v=latest:`);
     const booking = await beginBooking(url);
     const stopped = stop('SIGINT');
     expect(await stream.text()).toContain('data: []');

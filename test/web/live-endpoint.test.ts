@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import Fastify from 'fastify';
-import { Closed, defineStateMachine, ReadFailed, table } from 'kontiki';
+import { Closed, CommandRefused, defineStateMachine, ReadFailed, table } from 'kontiki';
 import { liveClient } from 'kontiki/browser';
 import { connectAdmin } from 'kontiki/client';
 import { type Service, start } from 'kontiki/service';
@@ -11,7 +11,8 @@ import { temporaryFolder } from '../support/folders.ts';
 import { SECRET } from '../transport/secrets.ts';
 import { boxMachine, fakeQuery, readerOf, recordingLogger } from './support.ts';
 
-const queryOf = (values: string[]) => `/values?${new URLSearchParams(values.map((value) => ['v', value]))}`;
+const parameterOf = (value: string) => ['v', value.includes(':') ? value : `${value}:`];
+const queryOf = (values: string[]) => `/values?${new URLSearchParams(values.map(parameterOf))}`;
 const asking = (...values: string[]) => ({ method: 'GET', url: queryOf(values) });
 
 /** Returns the function that reads the next event as its position, status and data. */
@@ -139,12 +140,26 @@ it.each([
   ['6,000 characters', [`a:"${'x'.repeat(5996)}"`], 200],
   ['6,001 characters', [`a:"${'x'.repeat(5997)}"`], 400],
   ['no value', [], 400],
-  ['invalid JSON', ['a', 'a:{'], 400],
 ])('answers a request with %s', async (_, wanted, status) => {
   const a = vi.fn(() => null);
   const response = liveEndpoint(asking(...wanted), { a });
   await response.body.cancel();
   expect([response.status, a.mock.calls.length]).toEqual([status, status === 200 ? wanted.length : 0]);
+});
+
+it("does not shift the values by a parameter `v` of the endpoint's own URL", async () => {
+  const response = liveEndpoint({ method: 'GET', url: '/values?v=2&v=a:' }, { a: () => null });
+  expect(await eventsOf(response)()).toEqual([0, 403, null]);
+});
+
+it('accepts a name with a colon, and refuses an unknown one alone', async () => {
+  const values = { cards: vi.fn(() => null), 'cards:open': vi.fn(() => null) };
+  const response = liveEndpoint(asking('cards:open:"a:b"', 'cards:{"a":1}', 'cards:done:1', 'a:{'), values);
+  expect(response.status).toBe(200);
+  const next = eventsOf(response);
+  const events = [await next(), await next(), await next(), await next()];
+  expect(events.sort().map(([, status]) => status)).toEqual([403, 403, 404, 404]);
+  expect([values.cards.mock.calls, values['cards:open'].mock.calls]).toEqual([[[{ a: 1 }]], [['a:b']]]);
 });
 
 it('answers HEAD without a body or a watch, and explains wrong arguments', () => {
@@ -162,7 +177,14 @@ it('a page learns of an activation, and gets no row of the new shape', async () 
     defineStateMachine({
       tables: { cards: table((card) => card.id) },
       commands: { put: (db, card) => void db.cards.put(card) },
-      queries: { cards: (db) => db.cards.list(), count: (db) => db.cards.list().length },
+      queries: {
+        cards: (db) => db.cards.list(),
+        count: (db) => db.cards.list().length,
+        field(db, name: string) {
+          if (!(name in db.cards.get(1))) throw new CommandRefused('no such field');
+          return db.cards.get(1)[name];
+        },
+      },
       versions,
     });
   const options = { directory: temporaryFolder(), allowStandalone: true, secret: SECRET };
@@ -173,7 +195,11 @@ it('a page learns of an activation, and gets no row of the new shape', async () 
   const cluster = await start({ ...options, module: { machine } });
   const board = machine.bind(cluster.machine());
   const server = createServer((_, response) =>
-    sendLiveEndpoint(response, { cards: () => [board.cards], count: () => [board.count] }),
+    sendLiveEndpoint(response, {
+      cards: () => [board.cards],
+      count: () => [board.count],
+      field: (name) => [board.field, name],
+    }),
   ).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const url = `http://127.0.0.1:${server.address().port}/`;
@@ -185,10 +211,10 @@ it('a page learns of an activation, and gets no row of the new shape', async () 
     server.close().closeAllConnections();
     await cluster.close();
   });
-  function openPage() {
+  function openPage(storesOf = (live) => [live.cards(), live.count()]) {
     const onOutdated = vi.fn();
     const live = liveClient(url, { onOutdated });
-    const stores = [live.cards(), live.count()];
+    const stores = storesOf(live);
     ends.push(...stores.map((store) => store.subscribe(() => {})));
     return {
       onOutdated,
@@ -199,6 +225,11 @@ it('a page learns of an activation, and gets no row of the new shape', async () 
 
   const old = openPage();
   await old.states().toMatchObject([{ isLive: true }, { isLive: true }]);
+  const [refusedLater, refusedFirst] = ['text', 'title'].map((name) =>
+    openPage((live) => [live.field(name)]),
+  );
+  await refusedLater.states().toMatchObject([{ value: 'a' }]);
+  await refusedFirst.states().toMatchObject([{ failure: { status: 400 } }]);
   const plain = board.count.watch();
   await plain.next();
   const changed = plain.next();
@@ -209,6 +240,10 @@ it('a page learns of an activation, and gets no row of the new shape', async () 
     { value: [{ id: 1, text: 'a' }], ...outdated },
     { value: 1, ...outdated },
   ]);
+  // A query's refusal reports the version too.
+  await refusedLater.states().toMatchObject([{ value: undefined, failure: { status: 400 } }]);
+  expect(refusedLater.onOutdated).toHaveBeenCalledOnce();
+  await refusedFirst.states().toEqual([{ value: undefined, ...outdated }]);
   const reloaded = openPage();
   await reloaded.states().toMatchObject([{ value: [{ id: 1, title: 'a' }], isLive: true }, { isLive: true }]);
   expect([old, reloaded].map(({ onOutdated }) => onOutdated.mock.calls.length)).toEqual([1, 0]);

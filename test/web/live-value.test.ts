@@ -409,6 +409,23 @@ describe('a client', () => {
     expect(states()).toMatchObject([{ value: 1, failure: { status: 409 } }]);
   });
 
+  it('stays connected in a hidden tab until each value has answered, because a refusal may have no version', async () => {
+    page.hidden = true;
+    const { states } = await watching(['a', 'b']);
+    await requests[0].send(event([0, 403]));
+    expect(requests[0].signal.aborted).toBe(false);
+    await requests[0].send(result(1, 1));
+    expect([requests[0].signal.aborted, vi.getTimerCount()]).toEqual([true, 0]);
+    setHidden(false);
+    await requests[1].send(event([1, 200, 7, 2], 2));
+    expect(states()[1]).toMatchObject({ value: 1, failure: { status: 409 } });
+  });
+
+  it('counts an apostrophe as the three characters that a browser sends for it', async () => {
+    const { states } = await watching(["'".repeat(2000), "'".repeat(1900)]);
+    expect(states().map(({ failure }) => failure?.status)).toEqual([414, undefined]);
+  });
+
   it('fails only the stores beyond its limits', async () => {
     const { states } = await watching(['x'.repeat(6000), ...Array(101).keys()]);
     const failed = states().flatMap(({ failure }, at) => (failure?.status === 414 ? [at] : []));

@@ -31,7 +31,7 @@ describe.skipIf(!hasNginx)("the guide's nginx", () => {
   it('passes an event on at once, also behind a second one', async () => {
     const inner = await startNginx([(await startServer()).port]);
     const outer = await startNginx([Number(new URL(inner).port)]);
-    const next = readerOf(await fetch(`${outer}values?v=secret`, { signal: AbortSignal.timeout(30_000) }));
+    const next = readerOf(await fetch(`${outer}values?v=secret:`, { signal: AbortSignal.timeout(30_000) }));
     expect(await next()).toContain('event: [0,403]');
     await next.cancel();
   });

@@ -36,6 +36,8 @@ export const nextVersioned: unique symbol = Symbol.for('kontiki.nextVersioned');
 
 export interface VersionedResult {
   readonly result: () => unknown;
+  /** The query's refusal, which `result` throws. It is the last result of its watch. */
+  readonly refusal?: Error;
   /** The version that was active when the query ran. A member of 0.11.0 reports none. */
   readonly version?: number | undefined;
   /** Each group has its own versions. */

@@ -84,9 +84,24 @@ export class QueryWatch implements Watch<unknown> {
     return this.#next((result) => sharedIn(result).result);
   }
 
-  [nextVersioned](): Promise<IteratorResult<unknown>> {
+  async [nextVersioned](): Promise<IteratorResult<unknown>> {
     this.#asksForVersion = true;
-    return this.#next((result) => ({ ...sharedIn(result), clusterId: this.#target.clusterId }));
+    let latest: WatchedResult | undefined;
+    try {
+      return await this.#next((watched) => {
+        latest = watched;
+        return { ...sharedIn(watched), clusterId: this.#target.clusterId };
+      });
+    } catch (refusal) {
+      if (latest === undefined || !(refusal instanceof CommandRefused)) throw refusal;
+      // An activation can be the cause of a refusal.
+      const outcome = outcomes.decode(latest.outcome);
+      const result = (): unknown => settle(outcome);
+      return {
+        done: false,
+        value: { result, refusal, version: outcome[3], clusterId: this.#target.clusterId },
+      };
+    }
   }
 
   async #next(take: (result: WatchedResult) => unknown): Promise<IteratorResult<unknown>> {
