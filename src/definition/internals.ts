@@ -19,9 +19,9 @@ export interface DefinedHooks {
   readonly database: Database;
   readonly idempotent: { readonly memoryBytes: number };
   /** Called before a node with these options opens. @throws InvalidOptions if they do not suit the state machine. */
-  checkNodeOptions(options: { readonly stateMachine: object }): void;
+  checkOptions(options: { readonly stateMachine: object }): void;
   /** Only a node of 0.11.0 or earlier calls this. @throws InvalidOptions */
-  checkOptions(): never;
+  claim(): never;
   manifestOf(version: number): string;
   /** See `ManifestHooks.accept`. */
   prepare(version: number, manifest: string | undefined, index: Index): () => void;

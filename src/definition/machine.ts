@@ -82,8 +82,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         plan,
         database,
         idempotent: handlers.idempotent,
-        checkNodeOptions: (options) => this.#checkOptions(options),
-        checkOptions() {
+        checkOptions: (options) => this.#checkOptions(options),
+        claim() {
           throw otherRelease(RELEASE, `${PREVIOUS_RELEASE} or earlier`);
         },
         manifestOf: (version) => (writes === null ? manifestOf(plan, version) : WRITES_MANIFEST),

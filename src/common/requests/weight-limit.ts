@@ -109,7 +109,8 @@ export class WeightLimit {
   }
 }
 
-const refusalsOfWeight = new WeakSet<object>();
+/** A definition's watches ask for these, and it may come from another copy of Kontiki than its node. */
+const refusalsOfWeight = sharedByCopies('refusalsOfWeight', new WeakSet<object>());
 
 /** Distinguishes a result of `refusalOf` from an error of another node that a query has thrown. */
 export function isRefusalOfWeight(error: unknown): boolean {

@@ -39,6 +39,7 @@ class DefinitionPlugin implements NodePlugin {
   readonly sharesNoState = true;
   readonly hasLazyStamps = true;
   readonly reportsMigrationSteps = true;
+  readonly checkOptions: DefinedHooks['checkOptions'];
   readonly manifests: Manifests;
   readonly timers: TimerHooks;
   readonly snapshots: { -readonly [Name in keyof SnapshotGuard]: SnapshotGuard[Name] };
@@ -52,6 +53,7 @@ class DefinitionPlugin implements NodePlugin {
   constructor(defined: DefinedHooks) {
     const { evaluation } = defined;
     this.#defined = defined;
+    this.checkOptions = defined.checkOptions;
     this.manifests = new Manifests(defined, () => this.#node.versions.active);
     this.timers = { check: defined.checkTimer, onLeader: evaluation };
     this.snapshots = { growsLarge: true, requiredIndex: () => this.manifests.changeoverIndex() };
@@ -64,10 +66,6 @@ class DefinitionPlugin implements NodePlugin {
   get #node(): PluginNode {
     assert(this.#attached !== null, 'the node attaches its plugin before it uses it');
     return this.#attached;
-  }
-
-  checkOptions(options: { readonly stateMachine: object }): void {
-    this.#defined.checkNodeOptions(options);
   }
 
   attach(node: PluginNode): void {

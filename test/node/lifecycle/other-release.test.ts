@@ -27,7 +27,7 @@ it.each([
 });
 
 it('a definition tells a node of the previous release both versions, in the first hook that it calls', () => {
-  expect(create()[hooks][definitionMark].checkOptions).toThrow(
+  expect(create()[hooks][definitionMark].claim).toThrow(
     `comes from Kontiki ${RELEASE}, but the node from ${PREVIOUS_RELEASE} or earlier`,
   );
 });
