@@ -25,7 +25,7 @@ export function startBoot(defined: DefinedHooks, node: PluginNode, boot: PluginB
   const announcer = new CommitAnnouncer(core.state, clock, actions.input);
   return {
     stage,
-    services: [...services, new DefinitionWarnings(defined, clock, node.applier, actions.emit), announcer],
+    services: [...services, new DefinitionWarnings(defined, node, boot), announcer],
     onSent: (envelope) => announcer.onSent(envelope),
   };
 }
@@ -37,18 +37,18 @@ function startHandlers(
   boot: PluginBoot,
   replayed: Appender,
 ): RunningPlugin & { stage: Appender } {
-  const { core, clock, agreement, actions } = boot;
+  const { core, agreement } = boot;
   const { instruments, timed, queue } = node;
   const { state } = core;
-  const notices = new SlowHandlerNotices(state, clock, boot, actions);
-  const reports = new HandlerReports(state.options, clock, { instruments, timed, notices }, actions);
+  const notices = new SlowHandlerNotices(boot);
+  const reports = new HandlerReports({ instruments, timed, notices }, boot);
   const evaluator = new Evaluator(hooks, node, { ...boot, reports, replayed });
-  const shares = new MemberShares(state, clock, { evaluator, agreement, queue }, actions);
+  const shares = new MemberShares({ evaluator, agreement, queue }, boot);
   // The leader's handlers delay every step of a commit. Without a margin, the calls that are served under overload time out too.
   queue.batcher.marginMs = () =>
     hooks.isActive() ? state.options.electionTimeoutMaxMs / MARGINS_PER_ELECTION_TIMEOUT : 0;
   hooks.limitMigrations(() => boot.memory?.migrationBytesMax() ?? Number.POSITIVE_INFINITY);
-  boot.releases.onReport(() => {
+  boot.negotiation.onReport(() => {
     if (state.role === 'leader' && shares.needsRecord) boot.recordTime();
   });
   return { stage: shares, services: [notices, shares, reports] };

@@ -1,9 +1,7 @@
-import type { BootActions } from '../../node/base/boot.ts';
 import { type BootService, Change } from '../../node/base/service.ts';
-import type { Clock } from '../../platform/clock.ts';
+import type { PluginBoot, PluginNode } from '../../node/runtime/plugin.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { DefinedHooks } from '../internals.ts';
-import type { EvaluatorParts } from './writes/evaluator.ts';
 
 const CHECK_AFTER_MS = 1000;
 
@@ -11,20 +9,15 @@ const CHECK_AFTER_MS = 1000;
 export class DefinitionWarnings implements BootService {
   readonly watches = Change.cluster | Change.log;
   readonly #hooks: DefinedHooks;
-  readonly #applier: EvaluatorParts['applier'];
-  readonly #emit: BootActions['emit'];
+  readonly #applier: PluginNode['applier'];
+  readonly #emit: PluginNode['emit'];
   readonly #timer: Timer;
   readonly #emitted = new Set<string>();
 
-  constructor(
-    hooks: DefinedHooks,
-    clock: Clock,
-    applier: EvaluatorParts['applier'],
-    emit: BootActions['emit'],
-  ) {
+  constructor(hooks: DefinedHooks, { applier }: PluginNode, { clock, actions }: PluginBoot) {
     this.#hooks = hooks;
     this.#applier = applier;
-    this.#emit = emit;
+    this.#emit = actions.emit;
     this.#timer = new Timer(clock);
   }
 

@@ -2,7 +2,7 @@ import type { Support, VersionRange } from '../../common/status/node-status.ts';
 import type { ManifestHooks, MigrationPermit } from '../../node/base/manifests.ts';
 import type { Features } from '../../node/negotiation/feature-report.ts';
 import { supportIn } from '../../node/versions/reported-support.ts';
-import { sha256 } from '../../platform/bytes/digest.ts';
+import { sha256Of } from '../../platform/bytes/digest.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { ActiveVersions } from '../../storage/library-format.ts';
 import type { DefinedHooks } from '../internals.ts';
@@ -60,8 +60,6 @@ export class Manifests implements ManifestHooks {
   }
 
   #featureOf(version: number): string {
-    const hash = sha256();
-    hash.update(Buffer.from(this.manifestOf(version)));
-    return `manifest.${version}.${hash.finish().slice(0, 16)}`;
+    return `manifest.${version}.${sha256Of(this.manifestOf(version)).slice(0, 16)}`;
   }
 }

@@ -1,15 +1,7 @@
-import type { RaftNodeEvents } from '../../node/base/events.ts';
 import type { QueryContext } from '../../node/base/state-machine.ts';
-import type { Clock } from '../../platform/clock.ts';
-import type { RaftOptions } from '../../raft/options.ts';
+import type { PluginNode } from '../../node/runtime/plugin.ts';
 import type { DefinedHooks } from '../internals.ts';
 import { REPEAT_MS, slowHandlerMs } from './writes/handler-reports.ts';
-
-interface SlowQueryParts {
-  readonly clock: Clock;
-  readonly settings: { readonly raft: RaftOptions };
-  emit(name: 'handler-slow', event: RaftNodeEvents['handler-slow'][0]): void;
-}
 
 /** The earlier runs of one query. */
 interface History {
@@ -29,7 +21,7 @@ const RECURRENCE_MS = 60_000;
 export function reportingSlowQueries<Query, Answer>(
   stateMachine: { query(query: Query, context?: QueryContext): Answer },
   { plan, database }: DefinedHooks,
-  node: () => SlowQueryParts,
+  node: () => Pick<PluginNode, 'clock' | 'settings' | 'emit'>,
 ): (query: Query, context?: QueryContext) => Answer {
   const histories = new Map<string, History>();
 

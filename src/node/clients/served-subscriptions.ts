@@ -59,7 +59,7 @@ export class ServedSubscriptions implements Outlet {
     const hub = this.#node.subscriptions;
     let subscriber: Subscriber;
     try {
-      if (this.#isCutOff) throw this.#noLeader;
+      if (hub.isCutOff) throw this.#noLeader;
       subscriber = hub.add(id, this, request);
     } catch (error) {
       this.#sendOutcome(id, failed(error));
@@ -110,17 +110,13 @@ export class ServedSubscriptions implements Outlet {
     this.#waiting.delete(subscriber);
   }
 
-  get #isCutOff(): boolean {
-    return this.#node.subscriptions.parts.replica.leader === null;
-  }
-
   /**
    * A replica without a leader would stay silent while the others go on, so it makes its clients move. An election is
    * going on, which a long turn would disturb.
    */
   #endIfCutOff(): void {
-    if (!this.#isCutOff) return;
     const hub = this.#node.subscriptions;
+    if (!hub.isCutOff) return;
     for (const subscriber of this.#subscribers.values()) {
       hub.fail(subscriber, this.#noLeader);
       if (hub.turns.admit()) continue;

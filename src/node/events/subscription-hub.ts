@@ -77,6 +77,10 @@ export class SubscriptionHub {
     return count;
   }
 
+  get isCutOff(): boolean {
+    return this.parts.replica.leader === null;
+  }
+
   /** Whether the replica follows the cluster. While it does not, the timeouts of its subscriptions and watches run. */
   get isServing(): boolean {
     return this.parts.replica.leader !== null && !this.parts.standstill.isStuck;

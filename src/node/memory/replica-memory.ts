@@ -45,11 +45,6 @@ export class ReplicaMemory {
     return size;
   }
 
-  /** Counts a change in the memory of the replica's watches. Returns false if those of the thread now take too much. */
-  reserveForWatches(bytes: number): boolean {
-    return this.thread?.reserveForWatches(bytes) ?? true;
-  }
-
   release(): void {
     this.#isReleased = true;
     this.thread?.delete(this);

@@ -56,6 +56,7 @@ export class ThreadMemory {
     return Math.max(share / Math.max(1, this.#groups.size), share - othersBytes);
   }
 
+  /** Counts a change in the memory of a replica's watches. Returns false if those of the thread now take too much. */
   reserveForWatches(bytes: number): boolean {
     this.#watchedBytes += bytes;
     return this.#watchedBytes <= WATCHES_SHARE * this.roomBytes;

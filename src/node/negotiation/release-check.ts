@@ -81,10 +81,6 @@ export class ReleaseCheck implements BootService {
     return releases;
   }
 
-  onReport(listener: () => void): void {
-    this.#negotiation.onReport(listener);
-  }
-
   receive({ from, message }: Envelope): boolean {
     const verdict = this.#verdicts.get(from.id);
     // A refused peer may still ask for this member's release, so that its operator sees the cause too.

@@ -17,6 +17,11 @@ export function sha256(): Digest {
   };
 }
 
+/** Returns the SHA-256 digest of bytes, or of a text in UTF-8, in lower-case hex. */
+export function sha256Of(data: string | Uint8Array): string {
+  return createHash('sha256').update(data).digest('hex');
+}
+
 /** Expands a text to any number of pseudorandom bytes. */
 export function shake256(text: string, length: number): Buffer {
   return createHash('shake256', { outputLength: length }).update(text).digest();

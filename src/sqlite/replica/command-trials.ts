@@ -1,21 +1,17 @@
 import { encodeSessionRecord, parseSessionRecord } from '../../common/sessions/session-record.ts';
-import type { BootActions } from '../../node/base/boot.ts';
 import type { LeaderStage, Proposed, WaitingBatch } from '../../node/base/leader-stage.ts';
 import type { BootService } from '../../node/base/service.ts';
+import type { PluginBoot, PluginNode } from '../../node/runtime/plugin.ts';
 import type { StampKeeper } from '../../node/time/stamp-keeper.ts';
-import { newStamp, type StampSource } from '../../node/time/stamp-table.ts';
-import type { VersionAgreement } from '../../node/versions/version-agreement.ts';
-import type { Clock } from '../../platform/clock.ts';
+import { newStamp } from '../../node/time/stamp-table.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Stamp } from '../../storage/library-format.ts';
-import { type CandidateParts, candidatesOf, type Offer, type OfferedCandidate } from './trial-candidates.ts';
+import { candidatesOf, type Offer, type OfferedCandidate } from './trial-candidates.ts';
 import { commandIn } from './upcoming-commands.ts';
 import type { WriterHooks } from './writer-hooks.ts';
 
-export interface CommandTrialParts extends CandidateParts {
-  readonly settings: StampSource & { readonly clock: Pick<Clock, 'now'> };
-}
+type CommandTrialParts = Pick<PluginNode, 'codec' | 'sessions' | 'versions' | 'settings'>;
 
 interface Place {
   readonly source: NodeId;
@@ -29,11 +25,9 @@ interface TakenOffer extends Offer {
   readonly taken: readonly Proposed[];
 }
 
-interface Collaborators {
+interface Collaborators extends Pick<PluginBoot, 'agreement' | 'actions'> {
   readonly writer: WriterHooks;
-  readonly agreement: VersionAgreement;
   readonly stamps: StampKeeper;
-  readonly actions: BootActions;
 }
 
 /**

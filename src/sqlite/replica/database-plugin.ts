@@ -12,7 +12,6 @@ import type {
 import type { SnapshotGuard } from '../../node/snapshots/snapshot-taker.ts';
 import { RELEASE } from '../../platform/release.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
-import { groupSpaceOf } from '../../storage/local-files.ts';
 import { CommandTrials } from './command-trials.ts';
 import { DiskBudget } from './disk-budget.ts';
 import { MigrationWarnings } from './migration-warnings.ts';
@@ -72,13 +71,13 @@ export class DatabasePlugin implements NodePlugin<RunningDatabase> {
     });
   }
 
-  start({ core, snapshots, clock, actions, negotiation, agreement, stamps }: PluginBoot): RunningDatabase {
+  start(boot: PluginBoot): RunningDatabase {
+    const { core, actions, agreement, stamps } = boot;
     const [node, { writer }, { state }] = [this.#node, this, core];
     assert(node !== null, 'the node attaches its plugin before the first boot');
     const trials = stamps && new CommandTrials(state, node, { writer, agreement, stamps, actions });
-    const functions = new SharedFunctions(state, clock, negotiation, writer.functions);
-    const groupSpace = groupSpaceOf(snapshots);
-    const budget = new DiskBudget(state, clock, negotiation, writer.space, node, actions.input, groupSpace);
+    const functions = new SharedFunctions(writer.functions, boot);
+    const budget = new DiskBudget(writer.space, node, boot);
     const warnings = new MigrationWarnings(this.migrations, actions.emit);
     return {
       functions,
@@ -86,7 +85,7 @@ export class DatabasePlugin implements NodePlugin<RunningDatabase> {
       hasUnappliedCommands: () => trials?.isTrying === true || state.appliedIndex < state.log.lastIndex,
       stage: trials,
       services: [warnings, functions, budget, ...(trials ? [trials] : [])],
-      whyNotReady: () => (budget.isPaused ? PAUSED : null),
+      whyNotReady: () => (writer.space.isPaused ? PAUSED : null),
     };
   }
 

@@ -1,7 +1,7 @@
 import type { BootActions } from '../../node/base/boot.ts';
 import { type BootService, Change } from '../../node/base/service.ts';
 import type { Negotiation } from '../../node/negotiation/negotiation.ts';
-import type { Clock } from '../../platform/clock.ts';
+import type { PluginBoot, PluginNode } from '../../node/runtime/plugin.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { MemberId, NodeId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
@@ -10,15 +10,11 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isQuorum, quorumValue } from '../../raft/membership/quorum.ts';
 import { isSilent } from '../../raft/replication/presence.ts';
 import type { RaftState } from '../../raft/state.ts';
-import type { StorageSpace } from '../../storage/contract.ts';
-import type { GroupSpace } from '../../storage/local-files.ts';
+import { type GroupSpace, groupSpaceOf } from '../../storage/local-files.ts';
 import { budgetOf, encodeRoom, isCramped, parseRoom, roomOf, type StorageUsage } from './disk-room.ts';
 import type { DiskRoom, DiskUsage, RoomSource, SharedRoom, SpaceHooks } from './disk-usage.ts';
 
-export interface DiskBudgetParts {
-  readonly disk: { readonly last: StorageSpace | null };
-  readonly taker: { readonly isWriting: boolean };
-}
+type DiskBudgetParts = Pick<PluginNode, 'disk' | 'taker'>;
 
 const REPORT = 'disk-room';
 const MEASURE_EVERY_MS = 500;
@@ -64,23 +60,15 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
   /** An earlier value of `#untriedBytes`, with the end of the log at that time. */
   #untriedUpTo: { readonly bytes: number; readonly index: Index } = { bytes: 0, index: 0 };
 
-  constructor(
-    state: RaftState,
-    clock: Clock,
-    negotiation: Negotiation,
-    writer: SpaceHooks,
-    parts: DiskBudgetParts,
-    input: BootActions['input'],
-    groupSpace: GroupSpace | undefined,
-  ) {
-    this.#input = input;
-    this.#state = state;
-    this.#negotiation = negotiation;
+  constructor(writer: SpaceHooks, parts: DiskBudgetParts, boot: PluginBoot) {
+    this.#input = boot.actions.input;
+    this.#state = boot.core.state;
+    this.#negotiation = boot.negotiation;
     this.#writer = writer;
     this.#parts = parts;
-    this.#groupSpace = groupSpace;
-    this.#timer = new Timer(clock);
-    negotiation.handle(REPORT, ({ id }, body) => {
+    this.#groupSpace = groupSpaceOf(boot.snapshots);
+    this.#timer = new Timer(boot.clock);
+    boot.negotiation.handle(REPORT, ({ id }, body) => {
       const room = parseRoom(body);
       if (room !== null) this.#reports.set(id, room);
       this.#update();
@@ -101,10 +89,6 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
   get spareSnapshotBytes(): number {
     const { snapshotBytes = 0, neededSnapshotBytes = 0 } = this.#groupSpace ?? {};
     return snapshotBytes - neededSnapshotBytes;
-  }
-
-  get isPaused(): boolean {
-    return this.#writer.isPaused;
   }
 
   begin(): void {
@@ -135,8 +119,8 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
 
   #tick(): void {
     this.#timer.start(MEASURE_EVERY_MS, () => this.#tick());
-    this.#setHandicap(this.isPaused || this.#isCramped);
-    if (this.isPaused) this.#report(NO_ROOM);
+    this.#setHandicap(this.#writer.isPaused || this.#isCramped);
+    if (this.#writer.isPaused) this.#report(NO_ROOM);
     if (!this.#isMeasuring) void this.#measure();
   }
 
@@ -166,7 +150,7 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
     }
     this.#own = { usage, room: roomOf(usage, storage), budgetBytes: budgetOf(usage, storage) };
     this.#update();
-    if (!this.isPaused) this.#report(this.#own.room);
+    if (!this.#writer.isPaused) this.#report(this.#own.room);
   }
 
   stop(): void {

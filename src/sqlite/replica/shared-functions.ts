@@ -1,8 +1,7 @@
 import { type BootService, Change } from '../../node/base/service.ts';
-import type { Negotiation } from '../../node/negotiation/negotiation.ts';
+import type { PluginBoot } from '../../node/runtime/plugin.ts';
 import { backoffMs } from '../../platform/backoff.ts';
-import { sha256 } from '../../platform/bytes/digest.ts';
-import type { Clock } from '../../platform/clock.ts';
+import { sha256Of } from '../../platform/bytes/digest.ts';
 import { type MemberId, sameMember } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
@@ -19,19 +18,18 @@ import type { WriterHooks } from './writer-hooks.ts';
 export class SharedFunctions implements BootService {
   readonly watches = Change.cluster | Change.deadline;
   readonly #state: RaftState;
-  readonly #clock: Clock;
-  readonly #negotiation: Negotiation;
+  readonly #clock: PluginBoot['clock'];
+  readonly #negotiation: PluginBoot['negotiation'];
   readonly #functions: WriterHooks['functions'];
   /** The feature of each function, whose own name may have any character. */
   readonly #features: ReadonlyMap<string, string>;
 
-  /** @param clock - The clock of the boot. */
-  constructor(state: RaftState, clock: Clock, negotiation: Negotiation, functions: WriterHooks['functions']) {
-    this.#state = state;
+  constructor(functions: WriterHooks['functions'], { core, clock, negotiation }: PluginBoot) {
+    this.#state = core.state;
     this.#clock = clock;
     this.#negotiation = negotiation;
     this.#functions = functions;
-    this.#features = new Map(functions.all.map((name) => [name, featureOf(name)]));
+    this.#features = new Map(functions.all.map((name) => [name, `f${sha256Of(name).slice(0, 10)}`]));
     for (const feature of this.#features.values()) negotiation.offer(feature);
     negotiation.onReport(() => this.#confirm());
   }
@@ -80,10 +78,4 @@ export class SharedFunctions implements BootService {
       (member) => !sameMember(member, this.#state.self),
     );
   }
-}
-
-function featureOf(name: string): string {
-  const hash = sha256();
-  hash.update(Buffer.from(name));
-  return `f${hash.finish().slice(0, 10)}`;
 }

@@ -1,20 +1,13 @@
-import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import type { SessionCommand } from '../../common/sessions/session-record.ts';
 import type { Proposed } from '../../node/base/leader-stage.ts';
+import type { PluginNode } from '../../node/runtime/plugin.ts';
 import type { AppliedSessions } from '../../node/sessions/applied-sessions.ts';
 import { stampOfCall } from '../../node/time/stamp-table.ts';
-import type { AppliedVersions } from '../../node/versions/applied-versions.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Stamp } from '../../storage/library-format.ts';
 import { DecodingBudget } from './decoding-budget.ts';
 import { commandIn, type DecodedCommand } from './upcoming-commands.ts';
 import type { Candidate } from './writer-hooks.ts';
-
-export interface CandidateParts {
-  readonly codec: CommandCodec<unknown>;
-  readonly versions: AppliedVersions;
-  readonly sessions: { readonly applied: AppliedSessions };
-}
 
 /** The proposals with which one member takes part in a trial. */
 export interface Offer {
@@ -34,7 +27,7 @@ export interface OfferedCandidate extends Candidate {
 export function candidatesOf(
   offers: readonly Offer[],
   { state, stamp, now }: { readonly state: RaftState; readonly stamp: Stamp; readonly now: number },
-  { codec, sessions, versions }: CandidateParts,
+  { codec, sessions, versions }: Pick<PluginNode, 'codec' | 'sessions' | 'versions'>,
 ): OfferedCandidate[] {
   const candidates: OfferedCandidate[] = [];
   const executes = sessionFilter(sessions.applied);

@@ -1,5 +1,4 @@
 import type { Feed, FeedSource } from '../../../common/watches/feed.ts';
-import type { SubscriptionHub } from '../../../node/events/subscription-hub.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { Watcher, WatchOutlet } from './watched-query.ts';
 
@@ -9,17 +8,15 @@ import type { Watcher, WatchOutlet } from './watched-query.ts';
  */
 export class LocalWatch implements FeedSource, WatchOutlet {
   readonly #hub: WatchHub;
-  readonly #subscriptions: SubscriptionHub;
   readonly #feed: Feed;
   readonly #stopListening: () => void;
   #watcher: Watcher | null = null;
   #wasAccepted = false;
 
-  constructor(hub: WatchHub, subscriptions: SubscriptionHub, feed: Feed) {
+  constructor(hub: WatchHub, feed: Feed) {
     this.#hub = hub;
-    this.#subscriptions = subscriptions;
     this.#feed = feed;
-    this.#stopListening = subscriptions.listen(() => this.#reportServed());
+    this.#stopListening = hub.subscriptions.listen(() => this.#reportServed());
   }
 
   renew(): void {
@@ -41,7 +38,7 @@ export class LocalWatch implements FeedSource, WatchOutlet {
   }
 
   whyUnserved(): string {
-    return this.#subscriptions.whyUnserved();
+    return this.#hub.subscriptions.whyUnserved();
   }
 
   postpones(): boolean {
@@ -59,6 +56,6 @@ export class LocalWatch implements FeedSource, WatchOutlet {
   }
 
   #reportServed(): void {
-    this.#feed.setServed(this.#wasAccepted && this.#subscriptions.isServing);
+    this.#feed.setServed(this.#wasAccepted && this.#hub.subscriptions.isServing);
   }
 }

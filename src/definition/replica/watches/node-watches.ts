@@ -21,13 +21,12 @@ export class NodeWatches implements WatchHooks {
   }
 
   watch<Event>(options: WatchingOptions): Subscription<Event> {
-    const { clock, subscriptions } = this.#node;
-    this.#feeds ??= new Feeds(clock, (feed) => new LocalWatch(this.#usedHub(), subscriptions, feed));
+    this.#feeds ??= new Feeds(this.#node.clock, (feed) => new LocalWatch(this.#usedHub(), feed));
     return this.#feeds.watch(options);
   }
 
   serve(channel: WatchChannel): ChannelWatches {
-    return new ServedWatches(this.#usedHub(), this.#node.subscriptions, channel);
+    return new ServedWatches(this.#usedHub(), channel);
   }
 
   metrics(): Partial<PluginMetrics> {

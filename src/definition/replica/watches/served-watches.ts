@@ -1,7 +1,6 @@
 import { failed } from '../../../common/client-protocol/client-answer.ts';
 import { NotLeader } from '../../../common/errors.ts';
 import type { WatchRequest } from '../../../common/watches/protocol.ts';
-import type { SubscriptionHub } from '../../../node/events/subscription-hub.ts';
 import { queryFailure } from '../../../node/reads/query-failure.ts';
 import type { ChannelWatches, WatchChannel } from '../../../node/reads/watch-hooks.ts';
 import { MalformedFrame } from '../../../transport/errors.ts';
@@ -11,7 +10,6 @@ import type { Watcher, WatchOutlet } from './watched-query.ts';
 /** The watches of one client's channel. Like its reads, they wait while its answers do, and so queue no results. */
 export class ServedWatches implements ChannelWatches, WatchOutlet {
   readonly #hub: WatchHub;
-  readonly #subscriptions: SubscriptionHub;
   readonly #channel: WatchChannel;
   readonly #stopListening: () => void;
   readonly #watchers = new Map<number, Watcher>();
@@ -19,20 +17,19 @@ export class ServedWatches implements ChannelWatches, WatchOutlet {
   /** An election refuses thousands of watches at once, and creating an error costs more than refusing one. */
   readonly #noLeader = new NotLeader(null);
 
-  constructor(hub: WatchHub, subscriptions: SubscriptionHub, channel: WatchChannel) {
+  constructor(hub: WatchHub, channel: WatchChannel) {
     this.#hub = hub;
-    this.#subscriptions = subscriptions;
     this.#channel = channel;
     // A replica without a leader would stay silent while the others go on, so it makes its clients move.
-    this.#stopListening = subscriptions.listen(() => {
-      if (this.#isCutOff) hub.endAll(this.#watchers.values(), { error: this.#noLeader });
+    this.#stopListening = hub.subscriptions.listen(() => {
+      if (hub.subscriptions.isCutOff) hub.endAll(this.#watchers.values(), { error: this.#noLeader });
     });
   }
 
   watch(id: number, request: WatchRequest): void {
     if (this.#watchers.has(id)) throw new MalformedFrame(`the watch id ${id} is already in use`);
     try {
-      if (this.#isCutOff) throw this.#noLeader;
+      if (this.#hub.subscriptions.isCutOff) throw this.#noLeader;
       this.#watchers.set(id, this.#hub.add(id, this, request));
     } catch (error) {
       this.#channel.send(id, failed(error));
@@ -83,9 +80,5 @@ export class ServedWatches implements ChannelWatches, WatchOutlet {
   #forget(watcher: Watcher): void {
     this.#watchers.delete(watcher.id);
     this.#postponed.delete(watcher);
-  }
-
-  get #isCutOff(): boolean {
-    return this.#subscriptions.parts.replica.leader === null;
   }
 }

@@ -27,7 +27,7 @@ type WatchHubParts = Pick<
   | 'weights'
 >;
 
-/** The most that the watches of one replica keep. A small heap lowers it (`ReplicaMemory.reserveForWatches`). */
+/** The most that the watches of one replica keep. A small heap lowers it (`ThreadMemory.reserveForWatches`). */
 const BYTES_MAX = 256 * 2 ** 20;
 /** The memory that a watcher takes besides its query's input, result and reads. */
 const WATCHER_BYTES = 1000;
@@ -47,6 +47,7 @@ export class WatchHub {
   bytes = 0;
   runs = 0;
   runMs = 0;
+  readonly subscriptions: WatchHubParts['subscriptions'];
   readonly #parts: WatchHubParts;
   readonly #defined: DefinedHooks;
   readonly #watchers = new Set<Watcher>();
@@ -68,6 +69,7 @@ export class WatchHub {
   #isScheduled = false;
 
   constructor(parts: WatchHubParts, defined: DefinedHooks) {
+    this.subscriptions = parts.subscriptions;
     this.#parts = parts;
     this.#defined = defined;
     this.#reruns = new RerunSchedule(parts.clock, () => this.#schedule());
@@ -309,7 +311,7 @@ export class WatchHub {
   /** Counts a change of the memory. Returns false if that is a growth beyond the limit. */
   #reserve(bytes: number): boolean {
     this.bytes += bytes;
-    const fitsThread = this.#parts.memory?.reserveForWatches(bytes) ?? true;
+    const fitsThread = this.#parts.memory?.thread?.reserveForWatches(bytes) ?? true;
     return bytes <= 0 || (fitsThread && this.bytes <= BYTES_MAX);
   }
 

@@ -6,9 +6,8 @@ import {
 } from '../../../common/sessions/session-record.ts';
 import type { OperatorCall } from '../../../node/base/operator.ts';
 import type { Timer } from '../../../node/base/timed-hooks.ts';
-import type { AppliedSessions } from '../../../node/sessions/applied-sessions.ts';
+import type { PluginNode } from '../../../node/runtime/plugin.ts';
 import { SessionTable } from '../../../node/sessions/session-table.ts';
-import type { TimedState } from '../../../node/time/timed-state.ts';
 import type { TimerTable } from '../../../node/time/timer-table.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Steps } from '../../../platform/steps.ts';
@@ -22,10 +21,8 @@ import type { Draft, DraftContext, Evaluated, EvaluationHooks, OpenedCall } from
 import { correctionFor } from './correction-tokens.ts';
 import type { HandlerReports } from './handler-reports.ts';
 
-export interface DraftSource {
+export interface DraftSource extends Pick<PluginNode, 'sessions' | 'timed'> {
   readonly hooks: EvaluationHooks;
-  readonly sessions: AppliedSessions;
-  readonly timed: TimedState;
   readonly clock: Pick<Clock, 'wall'>;
   readonly reports: HandlerReports;
   readonly context: Omit<DraftContext, 'timers' | 'sequences'>;
@@ -57,7 +54,7 @@ export class DraftState {
 
   /** Copies the applied state. No entry may be applied until the last step. */
   static *copy(applied: Position, source: DraftSource): Steps<DraftState> {
-    const content = yield* source.sessions.table.content();
+    const content = yield* source.sessions.applied.table.content();
     const sessions = yield* SessionTable.restored(content, { expired: 0, evicted: 0, repeated: 0 });
     const timers = yield* source.timed.timers.copy();
     return new DraftState(applied, source, sessions, timers);

@@ -1,22 +1,14 @@
-import type { Applier } from '../../../node/apply/applier.ts';
-import type { BootActions } from '../../../node/base/boot.ts';
-import type { Instruments } from '../../../node/base/instruments.ts';
 import { type Appender, OFFER_AGAIN } from '../../../node/base/leader-stage.ts';
 import type { Timer as DueTimer } from '../../../node/base/timed-hooks.ts';
-import type { MemoryGuard, Shortage } from '../../../node/memory/memory-guard.ts';
-import type { ReleaseCheck, Releases } from '../../../node/negotiation/release-check.ts';
-import type { AppliedSessions } from '../../../node/sessions/applied-sessions.ts';
-import { newStamp, type StampSource } from '../../../node/time/stamp-table.ts';
-import type { TimedState } from '../../../node/time/timed-state.ts';
-import type { AppliedVersions } from '../../../node/versions/applied-versions.ts';
-import type { VersionAgreement } from '../../../node/versions/version-agreement.ts';
-import type { Clock } from '../../../platform/clock.ts';
+import type { Shortage } from '../../../node/memory/memory-guard.ts';
+import type { Releases } from '../../../node/negotiation/release-check.ts';
+import type { PluginBoot, PluginNode } from '../../../node/runtime/plugin.ts';
+import { newStamp } from '../../../node/time/stamp-table.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import { Slices } from '../../../platform/slices.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import type { CommandProposal, Proposal } from '../../../raft/log/proposal.ts';
-import type { Raft } from '../../../raft/raft.ts';
 import { FIRINGS_MAX, parseTimeRecord, TIME_STEP_MS } from '../../../storage/time-record.ts';
 import type { EvaluationHooks } from '../../writes/evaluation.ts';
 import { type DraftSource, DraftState } from './draft-state.ts';
@@ -24,24 +16,12 @@ import { FiringPace } from './firing-pace.ts';
 import type { HandlerReports } from './handler-reports.ts';
 
 /** The parts of the node that outlive a boot. */
-export interface EvaluatorParts {
-  readonly instruments: Pick<Instruments, 'appended'>;
-  readonly settings: StampSource;
-  readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'readableIndex' | 'pauseUntil'>;
-  readonly sessions: { readonly applied: AppliedSessions };
-  readonly queue: { readonly limits: { readonly commandBytesMax: number } };
-  readonly memory: { limitDraft(bytes: number): number } | null;
-  readonly versions: AppliedVersions;
-  readonly timed: TimedState;
-}
+type EvaluatorParts = Pick<
+  PluginNode,
+  'instruments' | 'settings' | 'applier' | 'sessions' | 'queue' | 'memory' | 'versions' | 'timed'
+>;
 
-export interface EvaluatorBoot {
-  readonly core: Raft;
-  readonly clock: Clock;
-  readonly actions: BootActions;
-  readonly agreement: Pick<VersionAgreement, 'foreignIndex'>;
-  readonly memory: MemoryGuard | null;
-  readonly releases: Pick<ReleaseCheck, 'reported' | 'onReport'>;
+interface EvaluatorBoot extends PluginBoot {
   readonly reports: HandlerReports;
   /** Takes the proposals while the cluster still replicates commands. */
   readonly replayed: Appender;
@@ -282,7 +262,7 @@ export class Evaluator implements Appender {
       releases: () => this.#releases,
       newSecret: () => newStamp(settings).seed,
     };
-    return { hooks: this.#hooks, sessions: sessions.applied, timed, clock, reports, context };
+    return { hooks: this.#hooks, sessions, timed, clock, reports, context };
   }
 }
 

@@ -1,18 +1,13 @@
 import type { BootActions } from '../../../node/base/boot.ts';
-import type { Instruments } from '../../../node/base/instruments.ts';
 import type { BootService } from '../../../node/base/service.ts';
 import type { TimerRefused } from '../../../node/base/timed-hooks.ts';
-import type { TimedState } from '../../../node/time/timed-state.ts';
+import type { PluginBoot, PluginNode } from '../../../node/runtime/plugin.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
 import type { Evaluated } from '../../writes/evaluation.ts';
 import type { SlowHandlerNotices } from './slow-handler-notices.ts';
 
-interface ReportParts {
-  readonly instruments: Pick<Instruments, 'handlerFailures'>;
-  readonly timed: Pick<TimedState, 'counts' | 'refused'>;
-  readonly notices: SlowHandlerNotices;
-}
+type ReportParts = Pick<PluginNode, 'instruments' | 'timed'> & { readonly notices: SlowHandlerNotices };
 
 /** A handler can fail at the rate of its calls, so it causes one event of each kind in this time. */
 export const REPEAT_MS = 1000;
@@ -32,8 +27,8 @@ export class HandlerReports implements BootService {
   readonly #reportedAt = new Map<string, number>();
   #beganAt = 0;
 
-  constructor(options: RaftOptions, clock: Clock, parts: ReportParts, actions: BootActions) {
-    this.#slowMs = slowHandlerMs(options);
+  constructor(parts: ReportParts, { core, clock, actions }: PluginBoot) {
+    this.#slowMs = slowHandlerMs(core.state.options);
     this.#clock = clock;
     this.#parts = parts;
     this.#actions = actions;

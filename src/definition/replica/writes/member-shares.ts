@@ -3,18 +3,14 @@ import type { Proposed, WaitingBatch } from '../../../node/base/leader-stage.ts'
 import { type Appender, type Extension, OFFER_AGAIN } from '../../../node/base/leader-stage.ts';
 import { CACHED_OUTCOMES_MAX } from '../../../node/base/pending-requests.ts';
 import { type BootService, Change } from '../../../node/base/service.ts';
-import type { ProposalQueue } from '../../../node/proposals/proposal-queue.ts';
+import type { PluginBoot, PluginNode } from '../../../node/runtime/plugin.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { Evaluator } from './evaluator.ts';
 
-interface ShareParts {
-  readonly evaluator: Evaluator;
-  readonly agreement: { readonly pausesProposals: boolean };
-  readonly queue: Pick<ProposalQueue<unknown, unknown>, 'batcher' | 'queued'>;
-}
+type ShareParts = Pick<PluginBoot & PluginNode, 'agreement' | 'queue'> & { readonly evaluator: Evaluator };
 
 interface Share {
   readonly member: NodeId;
@@ -48,8 +44,8 @@ export class MemberShares implements BootService, Appender {
   /** Whether the leader's own commands have used up their slice in this drain. */
   #isOwnSliceOver = false;
 
-  constructor(state: RaftState, clock: Clock, parts: ShareParts, actions: BootActions) {
-    this.#state = state;
+  constructor(parts: ShareParts, { core, clock, actions }: PluginBoot) {
+    this.#state = core.state;
     this.#clock = clock;
     this.#parts = parts;
     this.#actions = actions;

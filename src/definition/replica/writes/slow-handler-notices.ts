@@ -1,14 +1,10 @@
-import type { BootActions } from '../../../node/base/boot.ts';
 import type { BootService } from '../../../node/base/service.ts';
-import type { VersionAgreement } from '../../../node/versions/version-agreement.ts';
-import type { Clock } from '../../../platform/clock.ts';
+import type { PluginBoot } from '../../../node/runtime/plugin.ts';
 import { members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { RaftState } from '../../../raft/state.ts';
 
-interface NoticeParts {
-  readonly agreement: Pick<VersionAgreement, 'notices' | 'isTrying'>;
-}
+type NoticeBoot = Pick<PluginBoot, 'core' | 'clock' | 'agreement' | 'actions'>;
 
 /** For this long after a slow handler, a silent failure of this leader is detected later. */
 const NOTICES_MS = 60_000;
@@ -20,35 +16,29 @@ const NO_TRIAL = 0;
  * costs its leader the term is lost, so its timer or its retry would depose every successor too.
  */
 export class SlowHandlerNotices implements BootService {
-  readonly #state: RaftState;
-  readonly #clock: Clock;
-  readonly #parts: NoticeParts;
-  readonly #actions: BootActions;
+  readonly #boot: NoticeBoot;
   /** The recent pauses. Each expires by itself, so that short ones do not keep the longest in effect. */
   #pauses: { readonly forMs: number; readonly at: number }[] = [];
   #sentAt = Number.NEGATIVE_INFINITY;
 
-  constructor(state: RaftState, clock: Clock, parts: NoticeParts, actions: BootActions) {
-    this.#state = state;
-    this.#clock = clock;
-    this.#parts = parts;
-    this.#actions = actions;
+  constructor(boot: NoticeBoot) {
+    this.#boot = boot;
   }
 
   onBlocked(forMs: number): void {
-    if (forMs <= this.#state.options.electionTimeoutMinMs / 2) return;
-    this.#pauses.push({ forMs, at: this.#clock.now() });
-    this.#actions.schedule(this);
+    if (forMs <= this.#boot.core.state.options.electionTimeoutMinMs / 2) return;
+    this.#pauses.push({ forMs, at: this.#boot.clock.now() });
+    this.#boot.actions.schedule(this);
   }
 
   afterDrain({ role, options }: RaftState): boolean {
     if (this.#pauses.length === 0) return false;
     // A trial sends notices of its own.
-    if (this.#parts.agreement.isTrying) return true;
-    const now = this.#clock.now();
+    if (this.#boot.agreement.isTrying) return true;
+    const now = this.#boot.clock.now();
     this.#pauses = this.#pauses.filter(({ at }) => Math.abs(now - at) <= NOTICES_MS);
     if (this.#pauses.length === 0) {
-      this.#actions.input((at, core) => core.expectPauses(at, false));
+      this.#boot.actions.input((at, core) => core.expectPauses(at, false));
     } else if (role === 'leader' && Math.abs(now - this.#sentAt) >= options.heartbeatIntervalMs) {
       this.#sentAt = now;
       this.#send(2 * (options.electionTimeoutMaxMs + Math.max(...this.#pauses.map(({ forMs }) => forMs))));
@@ -57,9 +47,7 @@ export class SlowHandlerNotices implements BootService {
   }
 
   #send(waitMs: number): void {
-    const { agreement } = this.#parts;
-    const all = members(currentConfiguration(this.#state));
-    agreement.notices.send(all, NO_TRIAL, waitMs);
-    this.#actions.input((now, core) => core.expectPauses(now, true));
+    this.#boot.agreement.notices.send(members(currentConfiguration(this.#boot.core.state)), NO_TRIAL, waitMs);
+    this.#boot.actions.input((now, core) => core.expectPauses(now, true));
   }
 }
