@@ -59,7 +59,7 @@ export function withoutOutcome(message: Uint8Array): Uint8Array {
   return message.subarray(0, DIGEST_LENGTH);
 }
 
-/** Returns a text by which a map can find equal watches. */
+/** Returns a text by which a map can find equal calls. */
 export function keyOfCall(call: Uint8Array): string {
   return bufferOf(call).toString('latin1');
 }

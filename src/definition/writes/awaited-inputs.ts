@@ -1,4 +1,4 @@
-import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { keyOfCall } from '../../common/watches/protocol.ts';
 import type { CheckedInput } from '../input-checks.ts';
 
 /** One run of an asynchronous schema. `input` is null until it has settled. */
@@ -29,7 +29,7 @@ export class AwaitedInputs {
     const runs = new Map<string, Awaited[]>();
     const unsettled: Promise<void>[] = [];
     for (const call of calls) {
-      const key = keyOf(call);
+      const key = keyOfCall(call);
       const run = earlier?.get(key)?.shift() ?? awaited(this.#check(call));
       if (run === null) continue;
       runs.set(key, [...(runs.get(key) ?? []), run]);
@@ -43,7 +43,7 @@ export class AwaitedInputs {
   /** Removes and returns a finished result for this call, or returns null if there is none. */
   take(call: Uint8Array): CheckedInput | null {
     if (this.#members.size === 0) return null;
-    const key = keyOf(call);
+    const key = keyOfCall(call);
     for (const runs of this.#members.values()) {
       const input = runs.get(key)?.[0]?.input ?? null;
       if (input === null) continue;
@@ -52,10 +52,6 @@ export class AwaitedInputs {
     }
     return null;
   }
-}
-
-function keyOf(call: Uint8Array): string {
-  return bufferOf(call).toString('latin1');
 }
 
 function awaited(result: ReturnType<Check>): Awaited | null {

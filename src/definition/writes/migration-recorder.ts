@@ -18,16 +18,12 @@ export class MigrationRecorder {
   readonly #group: Write[] = [];
   #groupBytes = 0;
   /** The size of all records, and the memory of all rows that were written. */
-  #recordedBytes = 0;
+  recordedBytes = 0;
   #writtenBytes = 0;
 
   /** @param bytesMax - The memory that the new rows may take beside the old ones. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
-  }
-
-  get recordedBytes(): number {
-    return this.#recordedBytes;
   }
 
   /** @throws Error if the rows take too much memory. */
@@ -59,7 +55,7 @@ export class MigrationRecorder {
    * @param isNeeded - Whether a migration without writes gets an empty record.
    */
   async finish(database: Database, isNeeded: boolean): Promise<readonly Uint8Array[]> {
-    if (this.#recordedBytes > Math.max(REWRITTEN_BYTES_MIN, this.#tableBytes))
+    if (this.recordedBytes > Math.max(REWRITTEN_BYTES_MIN, this.#tableBytes))
       await this.#recordTables(database);
     if (this.#group.length > 0 || isNeeded) this.#endGroup();
     return this.#records;
@@ -88,7 +84,7 @@ export class MigrationRecorder {
   #endGroup(): void {
     const group = encodeWrites(this.#group.splice(0));
     this.#groupBytes = 0;
-    this.#recordedBytes += group.length;
+    this.recordedBytes += group.length;
     for (let at = 0; at === 0 || at < group.length; at += CONTENT_PART_BYTES) {
       const end = at + CONTENT_PART_BYTES;
       const bytes = Buffer.concat([Uint8Array.of(Number(end >= group.length)), group.subarray(at, end)]);

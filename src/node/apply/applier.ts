@@ -49,7 +49,7 @@ export interface UpcomingEntries {
 }
 
 /** The methods of a state machine that the applier calls. The query types are irrelevant here. */
-type ApplyingStateMachine<Command, Result> = Pick<
+export type ApplyingStateMachine<Command, Result> = Pick<
   StateMachine<Command, Result, unknown, unknown>,
   'apply' | 'restore'
 >;

@@ -8,12 +8,10 @@ type Parts = Pick<AnyNodeParts, 'queue' | 'commandWeights' | 'instruments'>;
 export class ClientCommands {
   readonly #parts: Parts;
   readonly #commands: CommandCodec<unknown>;
-  readonly #usesDefaultCodec: boolean;
 
   constructor(parts: Parts, codec: CommandCodec<unknown> | undefined) {
     this.#parts = parts;
     this.#commands = remoteCodec('codec', codec);
-    this.#usesDefaultCodec = codec === undefined;
   }
 
   /**
@@ -24,8 +22,8 @@ export class ClientCommands {
    */
   admit(command: Uint8Array): Uint8Array {
     const { queue, commandWeights } = this.#parts;
-    // A custom codec may shorten a command, so only the default one knows the size in advance.
-    if (this.#usesDefaultCodec) {
+    // A custom codec may shorten a command, so only with the default one, which has weights, is the size known in advance.
+    if (commandWeights !== null) {
       queue.checkSize(command);
       if (isPackedBytes(command)) return command;
     }

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { sha256 } from '../../platform/bytes/digest.ts';
+import { sha256Of } from '../../platform/bytes/digest.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
@@ -130,7 +130,5 @@ export class Fingerprinter {
 function hashOf(digest: unknown): string {
   if (typeof digest !== 'string' && !types.isUint8Array(digest))
     throw new TypeError(`digest() must return a string or a Uint8Array; found ${formatValue(digest)}`);
-  const hash = sha256();
-  hash.update(typeof digest === 'string' ? Buffer.from(digest) : digest);
-  return hash.finish();
+  return sha256Of(digest);
 }

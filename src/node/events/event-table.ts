@@ -48,7 +48,12 @@ export class EventTable implements LibraryTable {
 
   /** Like `history`, for a stream that only the leader's code may declare. An event must follow. */
   historyOrUndeclared(stream: string): EventHistory {
-    return this.#store(stream);
+    let history = this.#stored.get(stream);
+    if (history === undefined) {
+      history = this.#declared.get(stream) ?? new EventHistory();
+      this.#stored.set(stream, history);
+    }
+    return history;
   }
 
   /** The size of the retained events in all streams. */
@@ -67,14 +72,14 @@ export class EventTable implements LibraryTable {
 
   setLimits(streams: readonly StreamSettings[]): void {
     for (const [name, historyEvents, historyBytes] of streams) {
-      const history = this.#store(name);
+      const history = this.historyOrUndeclared(name);
       history.setLimits({ historyEvents, historyBytes }, this.#deleterFor(name));
       this.#onChanged?.(...streamRow(name, history));
     }
   }
 
   append(stream: string, event: StoredEvent): void {
-    const history = this.#store(stream);
+    const history = this.historyOrUndeclared(stream);
     history.append(event, this.#deleterFor(stream));
     this.#onChanged?.(...eventRow(stream, event));
     this.#onChanged?.(...streamRow(stream, history));
@@ -108,7 +113,7 @@ export class EventTable implements LibraryTable {
       });
     }
     this.#stored.clear();
-    for (const [name, content] of contents) this.#store(name).restore(content, sizes.get(name));
+    for (const [name, content] of contents) this.historyOrUndeclared(name).restore(content, sizes.get(name));
     for (const [name, history] of this.#declared)
       if (!contents.has(name))
         history.restore({ limits: defaultHistoryLimits, compactedSequence: 0, events: [] });
@@ -116,15 +121,6 @@ export class EventTable implements LibraryTable {
 
   track(onChanged: RowListener): void {
     this.#onChanged = onChanged;
-  }
-
-  #store(stream: string): EventHistory {
-    let history = this.#stored.get(stream);
-    if (history === undefined) {
-      history = this.#declared.get(stream) ?? new EventHistory();
-      this.#stored.set(stream, history);
-    }
-    return history;
   }
 
   #deleterFor(stream: string): ((event: StoredEvent) => void) | undefined {

@@ -66,7 +66,8 @@ export class PersistentState {
   #cluster: ClusterId | null = null;
   /** The result of `open`, until `resume` has used it. */
   #found: Promise<FoundState> | null = null;
-  #hasResumed = false;
+  /** False until the first opening of the storage has decided what to do with the stored state. */
+  hasResumed = false;
   #rebuilt: StateRebuilt | null = null;
   #orphaned: RebuildCause | null = null;
   /** The highest commit index that a leader of the orphaned state's cluster has sent. */
@@ -91,11 +92,6 @@ export class PersistentState {
     this.#clock = clock;
     this.#changes = new RecordChanges(library);
     this.#isWanted = isWanted;
-  }
-
-  /** False until the first opening of the storage has decided what to do with the stored state. */
-  get hasResumed(): boolean {
-    return this.#hasResumed;
   }
 
   /** The stored state that waits for a cluster to admit this replica, if there is one. */
@@ -131,7 +127,7 @@ export class PersistentState {
     const isEmpty = log.lastIndex === 0 && log.damage === null && snapshotIndex === 0;
     const found = await this.#open();
     this.#found = null;
-    this.#hasResumed = true;
+    this.hasResumed = true;
     const cluster = this.#storage?.identity.clusterId ?? null;
     const cause = whyRebuild(found, isEmpty ? null : cluster, snapshotIndex, log.committed?.index ?? 0);
     if (cause !== null && isEmpty && found.kind !== 'empty') {

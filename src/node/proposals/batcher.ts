@@ -5,7 +5,7 @@ import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 const LENGTH_MIN = 16;
 
-/** Cuts the batches that a member offers to a leader, which may admit only the beginning of each (see `AdmissionStage` and `ProposalGate`). */
+/** Cuts the batches that a member offers to a leader, which may admit only the beginning of each (see `LeaderStage` and `ProposalGate`). */
 export class Batcher {
   /** Returns how long an appended command would wait for this member's state machine. */
   applyLagMs = (): number => 0;

@@ -74,7 +74,11 @@ type Queried<Query, Answer> = Pick<StateMachine<never, unknown, Query, Answer>, 
 export class ReadQueue<Query, Answer> {
   /** The number of read indexes that the core has granted. */
   grants = 0;
-  readonly #clock: Clock;
+  /**
+   * The highest applied index at which a query was started. It can exceed the current applied index, because
+   * reopening a damaged storage can restore an older snapshot.
+   */
+  highestQueried: Index = 0;
   readonly #slices: Slices;
   readonly #timers: SharedTimer;
   readonly #limits: ReadLimits;
@@ -119,14 +123,12 @@ export class ReadQueue<Query, Answer> {
   /** How many of the unsettled reads are from `uncountedBarrier`. */
   #uncounted = 0;
   #observedReads = 0;
-  #highestQueried: Index = 0;
   /** Why this replica serves no reads, or null while it does. */
   #isolation: string | null = null;
 
   constructor(parts: ReadQueueParts, limits: ReadLimits, stateMachine: Queried<Query, Answer>) {
     const { clock, instruments } = parts;
-    this.#clock = clock;
-    this.#slices = new Slices(this.#clock);
+    this.#slices = new Slices(clock);
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.#limits = limits;
     this.#stateMachine = parts.plugin?.queries
@@ -154,14 +156,6 @@ export class ReadQueue<Query, Answer> {
   /** The number of counted reads that have not settled yet. */
   get unsettled(): number {
     return this.#unsettled - this.#uncounted;
-  }
-
-  /**
-   * The highest applied index at which a query was started. It can exceed the current applied index, because
-   * reopening a damaged storage can restore an older snapshot.
-   */
-  get highestQueried(): Index {
-    return this.#highestQueried;
   }
 
   read(query: Query, consistency: ReadConsistency, options: ServedReadOptions): Promise<Answer> {
@@ -501,7 +495,7 @@ export class ReadQueue<Query, Answer> {
     const { context, request } = read;
     if (request.settled || this.#mustWait(read)) return;
     const index = this.#applier.readableIndex ?? 0;
-    this.#highestQueried = Math.max(this.#highestQueried, index);
+    this.highestQueried = Math.max(this.highestQueried, index);
     if (read.observedId > 0) this.#observer?.({ kind: 'read-answered', readId: read.observedId, index });
     try {
       const answer = context.runInAsyncScope(() => this.#query(read));

@@ -1,18 +1,17 @@
 import { isPromiseLike } from '../../platform/promise-like.ts';
+import type { ApplyingStateMachine } from '../apply/applier.ts';
 import { type ApplyMessage, channels } from '../base/channels.ts';
 import type { Instruments } from '../base/instruments.ts';
-import type { ApplyMeta, StateMachine } from '../base/state-machine.ts';
-
-type Applies<Command, Result> = Pick<StateMachine<Command, Result, unknown, unknown>, 'apply' | 'restore'>;
+import type { ApplyMeta } from '../base/state-machine.ts';
 
 /**
  * Wraps the user's state machine to measure the time spent in `apply` and to publish each call on the
  * `kontiki:apply` tracing channel.
  */
 export function observedStateMachine<Command, Result>(
-  stateMachine: Applies<Command, Result>,
+  stateMachine: ApplyingStateMachine<Command, Result>,
   instruments: Instruments,
-): Applies<Command, Result> {
+): ApplyingStateMachine<Command, Result> {
   const { clock, latencies } = instruments;
   return {
     get restore() {
@@ -33,7 +32,7 @@ export function observedStateMachine<Command, Result>(
         return value;
       });
     },
-  } as Applies<Command, Result>;
+  } as ApplyingStateMachine<Command, Result>;
 }
 
 /** Traces a call with the same events as a `TracingChannel`, whether or not the call returns a promise. */

@@ -25,7 +25,8 @@ import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
 import { StampKeeper } from '../time/stamp-keeper.ts';
 import type { TimedState } from '../time/timed-state.ts';
-import { VersionAdmission, type VersionAdmissionParts } from '../versions/version-admission.ts';
+import type { OldEntriesParts } from '../versions/old-entries.ts';
+import { VersionAdmission } from '../versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../versions/version-agreement.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import type { RunningPlugin } from './plugin.ts';
@@ -35,7 +36,7 @@ import { Services } from './services.ts';
  * The components that survive a reopening of the storage. The components created for each opening (boot) use
  * them.
  */
-export interface RunningBootParts extends EffectRunnerParts, VersionAgreementParts, VersionAdmissionParts {
+export interface RunningBootParts extends EffectRunnerParts, VersionAgreementParts, OldEntriesParts {
   readonly settings: ClusterStartupSettings & StallLimits & VersionAgreementParts['settings'];
   readonly applier: EffectRunnerParts['applier'];
   readonly taker: EffectRunnerParts['taker'];

@@ -14,6 +14,13 @@ import type { ReplicaHandle } from '../base/replica-handle.ts';
  */
 const READ_TIMEOUT_MS = 1_000;
 
+export interface FirstAttemptParts {
+  readonly clock: Clock;
+  readonly replica: ReplicaHandle;
+  readonly commandWeights: WeightLimit | null;
+  readonly plugin: { isSubstitute?(logged: unknown, command: unknown): boolean } | undefined;
+}
+
 /**
  * Distinguishes a retry from a different command that uses the same sequence number. Two clients that hold
  * the same session both continue from the same number, and the second would mistake the first one's result
@@ -21,24 +28,12 @@ const READ_TIMEOUT_MS = 1_000;
  * the first attempt, as long as the log still has that entry.
  */
 export class FirstAttempts {
-  readonly #clock: Clock;
+  readonly #parts: FirstAttemptParts;
   readonly #codec: CommandCodec<unknown>;
-  readonly #replica: ReplicaHandle;
-  readonly #weights: WeightLimit | null;
-  readonly #isSubstitute: (logged: unknown, command: unknown) => boolean;
 
-  /** @param isSubstitute - Whether a leader has appended `logged` in the place of `command`. */
-  constructor(
-    clock: Clock,
-    codec: CommandCodec<unknown>,
-    { replica, weights }: { readonly replica: ReplicaHandle; readonly weights: WeightLimit | null },
-    isSubstitute = (_logged: unknown, _command: unknown) => false,
-  ) {
-    this.#isSubstitute = isSubstitute;
-    this.#clock = clock;
+  constructor(parts: FirstAttemptParts, codec: CommandCodec<unknown>) {
+    this.#parts = parts;
     this.#codec = codec;
-    this.#replica = replica;
-    this.#weights = weights;
   }
 
   /**
@@ -55,26 +50,26 @@ export class FirstAttempts {
       // differently.
       const first = this.#codec.decode(record.command);
       const retry = this.#codec.decode(command);
-      return !this.#isSubstitute(first, retry) && !isDeepStrictEqual(first, retry);
+      return !this.#parts.plugin?.isSubstitute?.(first, retry) && !isDeepStrictEqual(first, retry);
     } catch {
       return true;
     }
   }
 
   #fitTogether(first: Uint8Array, retry: Uint8Array): boolean {
-    const max = this.#weights?.maxOf('command');
+    const max = this.#parts.commandWeights?.maxOf('command');
     return max === undefined || weightOfEncoded(first) + weightOfEncoded(retry) <= max;
   }
 
   async #entry(index: Index): Promise<Entry | undefined> {
-    const { boot } = this.#replica;
+    const { boot } = this.#parts.replica;
     if (boot === null) return undefined;
     const cached = cachedEntry(boot.core.state.log, index);
     if (cached !== undefined) return cached;
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(READ_TIMEOUT_MS, () => resolve(undefined));
+      const timer = this.#parts.clock.setTimer(READ_TIMEOUT_MS, () => resolve(undefined));
       const finish = (entry?: Entry): void => {
-        this.#clock.clearTimer(timer);
+        this.#parts.clock.clearTimer(timer);
         resolve(entry);
       };
       boot.log.read({ from: index, to: index, bytesMax: 1 }).then(

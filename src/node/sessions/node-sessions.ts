@@ -7,7 +7,6 @@ import {
 import { logMemory } from '../../common/codec/log-memory.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../../common/requests/request.ts';
-import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import {
   encodeSessionRecord,
@@ -25,7 +24,7 @@ import type { ReplicaHandle } from '../base/replica-handle.ts';
 import type { ProposalQueue } from '../proposals/proposal-queue.ts';
 import { AppliedSessions } from './applied-sessions.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
-import { FirstAttempts } from './first-attempt.ts';
+import { type FirstAttemptParts, FirstAttempts } from './first-attempt.ts';
 import { retryWhileUnknown } from './retry-while-unknown.ts';
 import { resolveSessionLimits, type SessionSettings } from './session-limits.ts';
 import { SessionStamps } from './session-stamps.ts';
@@ -42,8 +41,7 @@ interface NodeSessionsOptions<Result> extends SessionSettings {
   readonly resultCodec?: CommandCodec<Result> | undefined;
 }
 
-interface NodeSessionsParts<Command, Result> {
-  readonly clock: Clock;
+interface NodeSessionsParts<Command, Result> extends FirstAttemptParts {
   readonly settings: { readonly random: Random; readonly isHosted: boolean };
   readonly queue: ProposalQueue<Command, Result>;
   readonly replica: ReplicaHandle & {
@@ -52,8 +50,6 @@ interface NodeSessionsParts<Command, Result> {
       readonly plugin: { readonly stage?: LeaderStage | null } | undefined;
     } | null;
   };
-  readonly commandWeights?: WeightLimit | null | undefined;
-  readonly plugin?: { isSubstitute?(logged: unknown, command: unknown): boolean } | undefined;
   readonly emit: Emit;
 }
 
@@ -75,10 +71,11 @@ export class NodeSessions<Command, Result> {
   readonly #port: SessionPort<Command, Result>;
 
   constructor(
-    { clock, settings, queue, replica, emit, plugin, commandWeights }: NodeSessionsParts<Command, Result>,
+    parts: NodeSessionsParts<Command, Result>,
     options: NodeSessionsOptions<Result>,
     codec: CommandCodec<Command>,
   ) {
+    const { clock, settings, queue, replica, emit } = parts;
     const { resultCodec } = options;
     const results =
       resultCodec === undefined ? defaultResultCodec<Result>() : userCodec('resultCodec', resultCodec);
@@ -90,12 +87,7 @@ export class NodeSessions<Command, Result> {
     // encoded bytes to user code, which could transfer the underlying ArrayBuffer and so detach the other
     // commands in it.
     this.#memory = options.codec === undefined ? logMemory(() => queue.dropped) : Buffer.alloc;
-    this.#firstAttempts = new FirstAttempts(
-      clock,
-      codec,
-      { replica, weights: commandWeights ?? null },
-      plugin?.isSubstitute?.bind(plugin),
-    );
+    this.#firstAttempts = new FirstAttempts(parts, codec);
     this.applied = new AppliedSessions(
       results,
       (index, error) => emit('result-not-kept', { index, error }),
@@ -113,8 +105,7 @@ export class NodeSessions<Command, Result> {
         table: () => this.applied.table,
         append,
         isPaused: () =>
-          replica.running?.agreement.isTrying === true ||
-          replica.running?.plugin?.stage?.isTrying === true,
+          replica.running?.agreement.isTrying === true || replica.running?.plugin?.stage?.isTrying === true,
       },
       { defers: settings.isHosted },
     );

@@ -10,7 +10,7 @@ import {
   type SessionTableContent,
 } from '../sessions/session-content.ts';
 import type { SnapshotContent } from './snapshot-content.ts';
-import { encodePrefix, readPrefix, type TableRows } from './table-prefix.ts';
+import { damagedHead, encodePrefix, readPrefix, type TableRows } from './table-prefix.ts';
 
 /**
  * Every snapshot starts with a header that holds the session table, followed by the chunks of the user's
@@ -301,10 +301,5 @@ class TableReader {
   }
 }
 
-function damaged(detail: string): StorageRefused {
-  return new StorageRefused(
-    'damaged',
-    `the session table at the start of the snapshot is damaged: ${detail}. ` +
-      'If the other members have a leader, move the directory aside so that the replica recovers from them.',
-  );
-}
+const damaged = (detail: string): Error =>
+  damagedHead(`the session table at the start of the snapshot is damaged: ${detail}`);

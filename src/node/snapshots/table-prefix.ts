@@ -137,10 +137,11 @@ function cutOff(): StorageRefused {
   return damaged('they end in the middle of a table');
 }
 
-function damaged(detail: string): StorageRefused {
-  return new StorageRefused(
-    'damaged',
-    `the library tables at the start of the snapshot are damaged: ${detail}. ` +
-      'If the other members have a leader, move the directory aside so that the replica recovers from them.',
-  );
+const damaged = (detail: string): StorageRefused =>
+  damagedHead(`the library tables at the start of the snapshot are damaged: ${detail}`);
+
+export function damagedHead(problem: string): StorageRefused {
+  const remedy =
+    'If the other members have a leader, move the directory aside so that the replica recovers from them.';
+  return new StorageRefused('damaged', `${problem}. ${remedy}`);
 }

@@ -1,5 +1,5 @@
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
-import { sha256 } from '../../platform/bytes/digest.ts';
+import { sha256Of } from '../../platform/bytes/digest.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import type { Steps } from '../../platform/steps.ts';
@@ -97,9 +97,7 @@ export function stampOfCall(recorded: Stamp, index: Index, call = 0): Stamp {
 
 /** Returns a stamp with the same time, whose seed reveals neither the original nor that of another label. */
 export function deriveStamp({ time, seed }: Stamp, label: string): Stamp {
-  const hash = sha256();
-  hash.update(Buffer.from(`${seed} ${label}`));
-  return { time, seed: hash.finish() };
+  return { time, seed: sha256Of(`${seed} ${label}`) };
 }
 
 export interface StampSource {

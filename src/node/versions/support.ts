@@ -57,10 +57,8 @@ export function validateVersion(name: string, version: unknown): string[] {
 /** Validates the state machine's hooks. */
 export function validateVersioning({ stateMachine }: { readonly stateMachine: unknown }): string[] {
   const given = (stateMachine as { readonly [hooks]?: unknown } | null | undefined)?.[hooks];
-  return given === undefined ? [] : validateHooks('stateMachine[hooks]', given);
-}
-
-function validateHooks(at: string, given: unknown): string[] {
+  if (given === undefined) return [];
+  const at = 'stateMachine[hooks]';
   if (!isOptions(given)) return [`${at}: expected an object, found ${formatValue(given)}`];
   const problems = ['digest', 'migrate', 'tryMigrate', 'environment']
     .filter((name) => given[name] !== undefined && typeof given[name] !== 'function')

@@ -19,8 +19,6 @@ export type AdmissionObstacle =
   | { readonly kind: 'own-term' }
   | { readonly kind: 'unreported' | 'compacting' | 'unsupported'; readonly why: string };
 
-export type VersionAdmissionParts = OldEntriesParts;
-
 /** The queries for one membership change. */
 interface Inquiry {
   /** The round of queries that began when the change was first checked. */
@@ -40,7 +38,7 @@ export class VersionAdmission implements BootService {
   readonly #state: RaftState;
   readonly #negotiation: Negotiation;
   readonly #agreement: VersionAgreement;
-  readonly #parts: VersionAdmissionParts;
+  readonly #parts: OldEntriesParts;
   readonly #actions: BootActions;
   readonly #oldEntries: OldEntries;
   readonly #inquiries = new WeakMap<object, Inquiry>();
@@ -56,7 +54,7 @@ export class VersionAdmission implements BootService {
     clock: Clock,
     negotiation: Negotiation,
     agreement: VersionAgreement,
-    parts: VersionAdmissionParts,
+    parts: OldEntriesParts,
     actions: BootActions,
   ) {
     this.#state = state;

@@ -7,6 +7,7 @@ import { type CoordinationCommand, LIMITS } from '../../coordination/protocol.ts
 import { sleep } from '../../platform/timer.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
+import type { CommandProposal } from '../../raft/log/proposal.ts';
 import type { StoragePlatform } from '../../storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
 import type { ClusterBootstrap, FormerLockOptions, InitialState } from '../../storage/offline/new-cluster.ts';
@@ -86,13 +87,8 @@ function floorAt(now: number, { lastToken, restoreJump }: Replayed, takenAt: num
   );
 }
 
-interface LogRecord {
-  readonly kind: 'command' | 'session';
-  readonly payload: Uint8Array;
-}
-
 const codec = msgpackCodec<CoordinationCommand>();
-const command = (...value: CoordinationCommand): LogRecord => ({
+const command = (...value: CoordinationCommand): CommandProposal => ({
   kind: 'command',
   payload: Uint8Array.from(codec.encode(value)),
 });
@@ -101,7 +97,7 @@ const command = (...value: CoordinationCommand): LogRecord => ({
  * The first time record of a new cluster ends all leases, and adds `restoreJump` to the tokens. Left to the first leader,
  * it would put them days ahead of the date, and so above the floor of the next restore. Here it adds only 1.
  */
-function endLeases({ isTimed, restoreJump }: Replayed, cluster: ClusterId): LogRecord[] {
+function endLeases({ isTimed, restoreJump }: Replayed, cluster: ClusterId): CommandProposal[] {
   if (!isTimed) return [];
   return [
     command('configure', { restoreJump: 1 }),
@@ -110,8 +106,8 @@ function endLeases({ isTimed, restoreJump }: Replayed, cluster: ClusterId): LogR
   ];
 }
 
-function jumpsBy(distance: number): LogRecord[] {
-  const jumps: LogRecord[] = [];
+function jumpsBy(distance: number): CommandProposal[] {
+  const jumps: CommandProposal[] = [];
   for (let left = distance; left > 0; left -= LIMITS.jump)
     jumps.push(command('jump', Math.min(left, LIMITS.jump)));
   return jumps;

@@ -1,15 +1,13 @@
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict';
 import { types } from 'node:util';
-import { sha256 } from '../../platform/bytes/digest.ts';
+import { sha256Of } from '../../platform/bytes/digest.ts';
 import type { SnapshotMeta } from '../contract.ts';
 import { SnapshotMismatch } from '../errors.ts';
 import type { InPlace } from './case-context.ts';
 import { bytesOf, commands, hardStateWithTerm, openGroup, positionAt, Writer } from './requests.ts';
 
 function contentOfText(text: string): { readonly size: number; readonly digest: string } {
-  const digest = sha256();
-  digest.update(Buffer.from(text));
-  return { size: Buffer.byteLength(text), digest: digest.finish() };
+  return { size: Buffer.byteLength(text), digest: sha256Of(text) };
 }
 
 /**

@@ -207,6 +207,6 @@ export const upgradeMutants: readonly Mutant[] = [
     description: 'The commands that follow one stamp record all get its seed.',
     source: 'docs/reference/state-machines.md#stamps',
     file: 'src/node/time/stamp-table.js',
-    edits: [{ find: 'seed: hash.finish()', plant: 'seed' }],
+    edits: [{ find: 'seed: sha256Of(', plant: 'seed: ((_) => seed)(' }],
   },
 ];

@@ -1,9 +1,11 @@
 // Works out what an activation would do, from a member's steps and those that its database has had.
+
 import type { MigrationPlan, PlannedStep } from '../../../node/base/migrations.ts';
+import { sha256Of } from '../../../platform/bytes/digest.ts';
 import { type AppliedStep, Comparison } from './comparison.ts';
 import { doubtAboutStep } from './doubtful-steps.ts';
 import type { JournalChange, NewRow } from './journal.ts';
-import { functionPositions, hashOf, identityOf, labelOf, type Step } from './steps.ts';
+import { functionPositions, identityOf, labelOf, type Step } from './steps.ts';
 
 /** A step with its position in the member's list. */
 export interface PlacedStep extends Step {
@@ -24,12 +26,12 @@ export interface Outlook {
 
 export function fingerprintOf(step: Step, at: number, list: readonly Step[]): string {
   const text = typeof step.body === 'string' ? step.hash : `function ${functionPositions(list).indexOf(at)}`;
-  return hashOf(`journal ${text} ${labelOf(step, at)}`).slice(0, 16);
+  return sha256Of(`journal ${text} ${labelOf(step, at)}`).slice(0, 16);
 }
 
 /** Without a journal, members must agree on the position of a step. */
 export function fingerprintAt(commandFormat: number, at: number, { hash }: Step): string {
-  return hashOf(`${commandFormat} ${at} ${hash}`).slice(0, 16);
+  return sha256Of(`${commandFormat} ${at} ${hash}`).slice(0, 16);
 }
 
 /** With a journal, every step that it does not know is pending, wherever it sorts. */

@@ -1,4 +1,4 @@
-import { sha256 } from '../../../platform/bytes/digest.ts';
+import { sha256Of } from '../../../platform/bytes/digest.ts';
 import type { SqlMigration } from '../../base/options.ts';
 import { withoutConfirmation } from '../../files/doubtful-sql.ts';
 import { upwardPartOf } from '../../files/sql-file.ts';
@@ -36,8 +36,8 @@ export interface StepList {
 
 export function stepOf(name: string | null, body: SqlMigration, refusal: string | null = null): Step {
   if (typeof body !== 'string')
-    return { name, body, refusal, hash: 'function', sourceHash: hashOf(String(body)) };
-  return { name, body, refusal, hash: hashOf(body.replace(/\r\n?/g, '\n').trim()) };
+    return { name, body, refusal, hash: 'function', sourceHash: sha256Of(String(body)) };
+  return { name, body, refusal, hash: sha256Of(body.replace(/\r\n?/g, '\n').trim()) };
 }
 
 export function identityOf({ name, hash, sourceHash }: StepIdentity): StepIdentity {
@@ -81,12 +81,6 @@ export function withoutHistory({ current, warnings }: StepList): StepList {
 /** Returns the name of a step for a message, or its number if it has none. */
 export function labelOf({ name }: Pick<StepIdentity, 'name'>, at: number): string {
   return name ?? String(at + 1);
-}
-
-export function hashOf(text: string): string {
-  const hash = sha256();
-  hash.update(Buffer.from(text));
-  return hash.finish();
 }
 
 /** Whether the steps from this position on have the same effect in both command formats. */
