@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The disk fills up during a snapshot, so the SQL writer pauses and the storage fails. The reopening waited for the paused command,
-# which waited for the space of the unfinished snapshot. Seed 14 has that timing.
+# which waited for the space of the unfinished snapshot. Seed 2 has that timing.
 # The disks are slow and have no reserve, so that they often fill up during a snapshot.
 name: unfinished-snapshot-keeps-its-space
 description: A member whose disk fills up during a snapshot becomes ready again without more space.
