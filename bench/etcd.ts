@@ -16,11 +16,11 @@ export interface Etcd extends Contender {
   run(operation: string, callers: number, seconds: number, connections: number): Promise<Figures>;
 }
 
-/** The three members of an etcd cluster with default settings, on loopback. */
+/** The members of an etcd cluster with default settings, on loopback. */
 export interface EtcdMembers {
   /** The client URL of each member. */
   readonly urls: readonly string[];
-  /** Starts or restarts the member at a position from 0 to 2. */
+  /** Starts or restarts the member at a position, from 0. */
   start(position: number): ChildProcess;
   close(): Promise<void>;
 }
@@ -55,17 +55,19 @@ export interface EtcdSettings {
   /** The delayed links between the members. Default: direct connections. */
   readonly links?: readonly Link[];
   readonly electionTimeoutMs?: number;
+  /** The number of members. Default: 3. */
+  readonly size?: number;
 }
 
 /** Chooses the addresses of a new cluster, without starting its members. */
 export async function etcdMembers(
   directory: string,
-  { links, electionTimeoutMs }: EtcdSettings = {},
+  { links, electionTimeoutMs, size = 3 }: EtcdSettings = {},
 ): Promise<EtcdMembers> {
   const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
-  const ports = await freePorts(6);
-  const urls = ports.slice(0, 3).map(urlOf);
-  const peers = links ?? ports.slice(3).map((port) => ({ near: port, far: port }));
+  const ports = await freePorts(2 * size);
+  const urls = ports.slice(0, size).map(urlOf);
+  const peers = links ?? ports.slice(size).map((port) => ({ near: port, far: port }));
   const listenUrls = peers.map(({ near }) => urlOf(near));
   const peerUrls = peers.map(({ far }) => urlOf(far));
   const children: ChildProcess[] = [];

@@ -1,10 +1,11 @@
 // Measures what each convenience adds to a durable write, from a bare counter up to the write that the guide teaches.
 import { resolve } from 'node:path';
 import { newSecret } from '../src/transport/tcp/tls/secret.ts';
+import { THIS_BUILD } from './support/project.ts';
 import { type Comparison, runTrials } from './tables/comparison.ts';
 import type { NodeStep } from './tables/node-calls.ts';
 import { cellsOf, printBesideFirst, printCells } from './tables/report.ts';
-import { kontiki, type System, THIS_BUILD } from './tables/systems.ts';
+import { kontiki, type System } from './tables/systems.ts';
 import { ROWS } from './tables/workload.ts';
 import { LOADS } from './tables.ts';
 

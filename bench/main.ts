@@ -4,6 +4,7 @@
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
+import { BREADTH_CASES, benchBreadth } from './breadth.ts';
 import { benchBuilds } from './builds.ts';
 import { benchBusyApp } from './busy-app.ts';
 import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
@@ -31,6 +32,7 @@ import { benchStart } from './start.ts';
 import { benchStorage } from './storage.ts';
 import { benchStreams } from './streams.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
+import { showingProgress } from './support/progress.ts';
 import { reportingStealTime } from './support/steal-time.ts';
 import { benchSustained } from './sustained.ts';
 import { benchTables, TABLE_LOADS } from './tables.ts';
@@ -41,6 +43,7 @@ import { benchWatches } from './watches.ts';
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
+  breadth: (rounds = 5) => benchBreadth(scratch, flags.case ?? BREADTH_CASES, rounds, flags),
   service: (rounds = 3) => benchService(scratch, flags.other, rounds),
   start: (rounds = 9) => benchStart(scratch, flags.other, rounds),
   jobs: (count = 1000) => benchJobs(scratch, flags.other, count),
@@ -62,7 +65,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   watches: (rounds = 7) => benchWatches(flags.other, rounds),
   streams: (minutes = 10) => benchStreams(minutes),
   pages: async (rounds = 9) => benchPages(rounds),
-  limits: () => benchLimits(scratch, cases),
+  limits: () => benchLimits(scratch, flags.case ?? LIMIT_CASE_NAMES),
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
   opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),
   'disk-state': async (megabytes) => {
@@ -88,19 +91,23 @@ const program = new Command('npm run bench --')
   )
   .argument('[section[=size]...]', `${Object.keys(sections).join(', ')} (default: all)`)
   .option('--part <names>', `the parts of coordination: ${COORDINATION_PARTS.join(', ')}`, addTo)
-  .option('--case <names>', `the cases of limits: ${LIMIT_CASE_NAMES.join(', ')}`, addTo)
+  .option(
+    '--case <names>',
+    `the cases of breadth: ${BREADTH_CASES.join(', ')}; or of limits: ${LIMIT_CASE_NAMES.join(', ')}`,
+    addTo,
+  )
   .option(
     '--load <names>',
     `the loads of distance: ${OPERATIONS.join(', ')}; or of tables: ${TABLE_LOADS.join(', ')}`,
     addTo,
   )
   .option('--heap', 'first allocate two million objects in each process, as an application would')
-  .option('--short', 'run coordination, distance, peers and reads briefly, for rough figures')
+  .option('--short', 'run breadth, coordination, distance, peers and reads briefly, for rough figures')
   .option(
     '--other <checkout>',
-    'the built checkout with which builds, distance, ladder, reads, service, start, tables and watches compare this one',
+    'the built checkout with which breadth, builds, distance, ladder, reads, service, start, tables and watches compare this one',
   )
-  .option('--publish', 'write the results of peers into the documentation')
+  .option('--publish', 'write the results of breadth or peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')
   .showHelpAfterError('See `npm run bench -- --help` for usage.')
   .exitOverride(({ exitCode }) => process.exit(exitCode && 2))
@@ -117,11 +124,11 @@ const flags = program.opts<{
 }>();
 if (flags.heap) process.env[HEAP_VARIABLE] = '2000000';
 const parts = flags.part ?? COORDINATION_PARTS;
-const cases = flags.case ?? LIMIT_CASE_NAMES;
 const requested = new Map(program.args.map((argument) => parseSection(argument)));
 const knownLoads: readonly string[] = [...requested.keys()].some((name) => name.startsWith('tables'))
   ? TABLE_LOADS
   : OPERATIONS;
+const knownCases = requested.has('breadth') ? BREADTH_CASES : LIMIT_CASE_NAMES;
 const unknown = [...requested.keys()].filter((name) => !Object.hasOwn(sections, name));
 if (unknown.length > 0) {
   console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);
@@ -129,8 +136,11 @@ if (unknown.length > 0) {
 } else if (parts.some((part) => !COORDINATION_PARTS.includes(part))) {
   console.error(`--part: expected one of ${COORDINATION_PARTS.join(', ')}`);
   process.exitCode = 2;
-} else if (cases.some((name) => !LIMIT_CASE_NAMES.includes(name))) {
-  console.error(`--case: expected one of ${LIMIT_CASE_NAMES.join(', ')}`);
+} else if (flags.case !== undefined && requested.has('breadth') === requested.has('limits')) {
+  console.error('--case applies to one section; name either breadth or limits');
+  process.exitCode = 2;
+} else if (flags.case?.some((name) => !knownCases.includes(name))) {
+  console.error(`--case: expected one of ${knownCases.join(', ')}`);
   process.exitCode = 2;
 } else if (flags.load?.some((name) => !knownLoads.includes(name))) {
   console.error(`--load: expected one of ${knownLoads.join(', ')}`);
@@ -141,13 +151,20 @@ if (unknown.length > 0) {
 } else if (flags.publish && flags.short) {
   console.error('--publish: the figures of a --short run are too rough to publish; leave out --short');
   process.exitCode = 2;
-} else if ((flags.publish || flags.from !== undefined) && !requested.has('peers')) {
-  console.error('--publish and --from apply to one section; run `npm run bench -- peers` with them');
+} else if (flags.publish && flags.case !== undefined) {
+  console.error('--publish: the published table has all cases; leave out --case');
+  process.exitCode = 2;
+} else if (flags.publish && !requested.has('peers') && !requested.has('breadth')) {
+  console.error('--publish applies to two sections; name breadth or peers');
+  process.exitCode = 2;
+} else if (flags.from !== undefined && !requested.has('peers')) {
+  console.error('--from applies to one section; name peers');
   process.exitCode = 2;
 } else {
   console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown processor'}`);
   for (const [name, run] of Object.entries(sections)) {
-    if (requested.size === 0 || requested.has(name)) await reportingStealTime(() => run(requested.get(name)));
+    if (requested.size === 0 || requested.has(name))
+      await showingProgress(name, () => reportingStealTime(() => run(requested.get(name))));
   }
 }
 

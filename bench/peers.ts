@@ -1,9 +1,7 @@
 // Compares Kontiki with other systems. The systems take turns at each load, so that their ratios stay valid when
 // the machine's speed drifts.
 import { readFile, writeFile } from 'node:fs/promises';
-import { availableParallelism, cpus, type } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { etcdCluster, kontikiCluster, measureOutages } from './peers/outages.ts';
 import { publish } from './peers/publish.ts';
 import {
@@ -20,12 +18,15 @@ import {
 } from './peers/results.ts';
 import { type System, VALUE_BYTES, withSystems } from './peers/systems.ts';
 import { formatTables } from './peers/tables.ts';
-import type { Figures } from './support/figures.ts';
+import { type Figures, formatFigures } from './support/figures.ts';
 import { type Load, WARM_SECONDS } from './support/load.ts';
-import { run } from './support/load-program.ts';
 import { median } from './support/percentile.ts';
+import { beginStep } from './support/progress.ts';
+import { THIS_BUILD } from './support/project.ts';
+import { describeRun } from './support/run-description.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
 import { watchStealTime } from './support/steal-time.ts';
+import { row } from './support/table.ts';
 
 export interface PeersFlags {
   /** Runs each measurement once and briefly, to check that it works. */
@@ -43,7 +44,6 @@ const SHORT: Plan = { rounds: 1, warmSeconds: 0, closedSeconds: 0.2, openSeconds
  * limit, and the latency would only reflect the length of the run.
  */
 const OFFERED_SHARE_MAX = 0.8;
-const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Runs the `peers` benchmark, prints its tables and saves its results in `scratch`. */
 export async function benchPeers(
@@ -62,30 +62,21 @@ export async function benchPeers(
     results = JSON.parse(await readFile(flags.from, 'utf8'));
   }
   console.log(`\n${formatTables(results)}\n`);
-  if (flags.publish) console.log(`  Updated ${(await publish(results, root)).join(', ')}`);
+  if (flags.publish) console.log(`  Updated ${(await publish(results, THIS_BUILD)).join(', ')}`);
 }
 
 async function measure(scratch: string, plan: Plan): Promise<Results> {
   console.log(`\nKontiki beside other systems: durable writes of ${VALUE_BYTES} bytes, three processes each`);
   const stealPercent = watchStealTime();
-  const commit = await run('git', ['rev-parse', '--short=8', 'HEAD'], { cwd: root }).catch(() => null);
+  const origin = await describeRun();
   const bytesFree = (2 + plan.rounds) * 1e9;
   const systems = await inScratchDirectory({ scratch, name: 'peers', bytesFree }, async (directory) => {
-    progress('Building, starting and warming up');
+    beginStep('Building, starting and warming up');
     const loaded = await withSystems(directory, plan, (started) => measureLoads(started, plan));
     const outages = await measureAllOutages(directory, loaded, plan);
     return loaded.map((system) => ({ ...system, outages: outages.get(system.id) }));
   });
-  progress('Done');
-  return {
-    date: new Date().toISOString().slice(0, 10),
-    release: JSON.parse(await readFile(join(root, 'package.json'), 'utf8')).version,
-    commit: commit?.stdout.trim() ?? 'unknown',
-    machine: `${availableParallelism()} cores (${cpus()[0]?.model.trim() ?? 'unknown processor'}), ${type()}, Node ${process.versions.node}`,
-    stealPercent: stealPercent(),
-    plan,
-    systems,
-  };
+  return { ...origin, stealPercent: stealPercent(), plan, systems };
 }
 
 async function measureLoads(systems: readonly System[], plan: Plan): Promise<SystemResults[]> {
@@ -102,17 +93,20 @@ async function measureLoads(systems: readonly System[], plan: Plan): Promise<Sys
     return measured.map(({ entrant, rounds }) => [entrant, mediansOf(rounds)]);
   };
   for (const callers of CALLERS) {
-    progress(`Closed loop with ${formatCallers(callers)}`);
+    beginStep(`Closed loop with ${formatCallers(callers)}`);
     const load = {
       operation: 'propose',
       callers,
       valueBytes: VALUE_BYTES,
       seconds: plan.closedSeconds,
     } as const;
-    for (const [{ closed }, medians] of await inTurn(all, load)) closed[callers] = medians;
+    for (const [{ system, closed }, medians] of await inTurn(all, load)) {
+      closed[callers] = medians;
+      row(system.name, formatCallers(callers), ...formatFigures(medians));
+    }
   }
   for (const perSecond of RATES) {
-    progress(`Open loop at ${perSecond} writes/s`);
+    beginStep(`Open loop at ${perSecond} writes/s`);
     const load = {
       operation: 'offer',
       perSecond,
@@ -122,7 +116,10 @@ async function measureLoads(systems: readonly System[], plan: Plan): Promise<Sys
     const able = all.filter(({ closed }) =>
       Object.values(closed).some((medians) => perSecond <= OFFERED_SHARE_MAX * medians.perSecond),
     );
-    for (const [{ open }, medians] of await inTurn(able, load)) open[perSecond] = medians;
+    for (const [{ system, open }, medians] of await inTurn(able, load)) {
+      open[perSecond] = medians;
+      row(system.name, 'open loop', ...formatFigures(medians));
+    }
   }
   return all.map(({ system: { id, name }, closed, open }) => ({ id, name, closed, open }));
 }
@@ -137,14 +134,13 @@ async function measureAllOutages(
   for (const { id, name } of systems) {
     const create = id === 'kontiki-client' ? kontikiCluster : id === 'etcd' ? etcdCluster : null;
     if (create === null) continue;
-    progress(`New clusters and failover: ${name}`);
+    beginStep(`New clusters and failover: ${name}`);
     const rounds = [];
     for (let round = 0; round < plan.rounds; round += 1)
       rounds.push(await measureOutages(await create(join(directory, `${id}-${round}`)), plan.kills));
-    outages.set(id, {
-      failoverMs: spreadOf(rounds.flatMap(({ failoversMs }) => failoversMs)),
-      firstWriteMs: spreadOf(rounds.map(({ firstWriteMs }) => firstWriteMs)),
-    });
+    const failoverMs = spreadOf(rounds.flatMap(({ failoversMs }) => failoversMs));
+    outages.set(id, { failoverMs, firstWriteMs: spreadOf(rounds.map(({ firstWriteMs }) => firstWriteMs)) });
+    row(name, 'failover', `${failoverMs.median} ms`);
   }
   return outages;
 }
@@ -158,8 +154,4 @@ function mediansOf(rounds: readonly Figures[]): Medians {
 function spreadOf(values: readonly number[]): Spread {
   const rounded = values.map((value) => Number(value.toPrecision(4)));
   return { median: median(rounded), min: Math.min(...rounded), max: Math.max(...rounded) };
-}
-
-function progress(step: string): void {
-  console.log(`  ${process.uptime().toFixed(0).padStart(3)} s  ${step}`);
 }

@@ -1,9 +1,10 @@
 // Measures a definition through `start()`, beside another build, Postgres and Redis.
 import { resolve } from 'node:path';
 import { findPostgres } from './support/postgres-servers.ts';
+import { THIS_BUILD } from './support/project.ts';
 import { type Comparison, runTrials } from './tables/comparison.ts';
 import { printBesideFirst, printCells } from './tables/report.ts';
-import { hasRedis, kontiki, postgres, redis, THIS_BUILD } from './tables/systems.ts';
+import { hasRedis, kontiki, postgres, redis } from './tables/systems.ts';
 import type { Load } from './tables/turns.ts';
 
 /** Snapshots and major collections come seconds apart, so a steady figure for writes needs much longer than one for reads. */

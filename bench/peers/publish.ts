@@ -1,11 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withPublishedText } from '../support/published-text.ts';
 import { drawChart } from './chart.ts';
 import type { Results } from './results.ts';
 import { formatTables, headlineRows } from './tables.ts';
 
-const START = '<!-- `npm run bench -- peers --publish` writes the text from here -->';
-const END = '<!-- to here -->';
 const CHART = 'docs/images/benchmarks.svg';
 
 /**
@@ -17,7 +16,7 @@ export async function publish(results: Results, root: string): Promise<string[]>
   const read = (page: string): Promise<string> => readFile(join(root, page), 'utf8');
   const files = new Map([
     ['README.md', headlineRows(results).reduce(withRow, await read('README.md'))],
-    ['bench/README.md', withTables(await read('bench/README.md'), formatTables(results))],
+    ['bench/README.md', withPublishedText(await read('bench/README.md'), 'peers', formatTables(results))],
     [CHART, drawChart(results)],
     ['bench/peers.json', `${JSON.stringify(results, null, 2)}\n`],
   ]);
@@ -31,10 +30,4 @@ function withRow(page: string, cells: readonly string[]): string {
   const at = lines.findIndex((line) => line.startsWith(`| ${cells[0]} |`));
   if (at === -1) throw new Error(`README.md must contain a row for "${cells[0]}"`);
   return lines.with(at, `| ${cells.join(' | ')} |`).join('\n');
-}
-
-function withTables(page: string, tables: string): string {
-  const [start, end] = [page.indexOf(START), page.indexOf(END)];
-  if (start === -1 || end < start) throw new Error(`bench/README.md must contain ${START} and then ${END}`);
-  return `${page.slice(0, start)}${START}\n\n${tables}\n\n${page.slice(end)}`;
 }

@@ -1,4 +1,6 @@
+import { printResult } from './progress.ts';
+
 /** Prints one row of a benchmark's result table. */
 export function row(name: string, ...values: readonly string[]): void {
-  console.log(`  ${name.padEnd(26)}${values.map((value) => value.padStart(12)).join('  ')}`);
+  printResult(`  ${name.padEnd(26)}${values.map((value) => value.padStart(12)).join('  ')}`);
 }

@@ -1,17 +1,16 @@
 // Starts the databases of the benchmarks `tables` and `ladder`.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import type { Link } from '../distance/workload.ts';
 import { killChild } from '../support/ipc.ts';
 import { PostgresServers } from '../support/postgres-servers.ts';
+import { createProject } from '../support/project.ts';
 import type { NodeStep } from './node-calls.ts';
 import { SCHEMA } from './postgres-calls.ts';
 import { type PeerPorts, ROWS } from './workload.ts';
-
-export const THIS_BUILD = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** How one server of the application opens its calls. */
 export interface Access {
@@ -44,8 +43,7 @@ export function kontiki(
 ): System {
   const packages = join(directory, 'node_modules');
   const isStarted = typeof setup === 'string';
-  mkdirSync(packages, { recursive: true });
-  symlinkSync(build, join(packages, 'kontiki'), 'junction');
+  createProject(directory, build);
   symlinkSync(
     dirname(createRequire(import.meta.url).resolve('zod/package.json')),
     join(packages, 'zod'),
@@ -53,8 +51,6 @@ export function kontiki(
   );
   for (const file of ['kontiki-calls.js', 'node-calls.js'])
     copyFileSync(new URL(file, import.meta.url), join(directory, file));
-  // Without a manifest of its own, the project would import the checkout around it.
-  writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
   return {
     isPeer: false,
     async start(links) {
