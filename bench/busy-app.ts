@@ -1,11 +1,11 @@
 // The `busy-app` benchmark: the latency of one writer while three applications block their event loops.
 import { fork } from 'node:child_process';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { etcdMembers } from './etcd.ts';
+import { etcdMembers, hasEtcd } from './etcd.ts';
 import type { BusyLoad, BusyRequest, BusyResult, Placement } from './processes/busy-process.ts';
 import { callChild, killChild } from './support/ipc.ts';
-import { run, tryToBuild } from './support/load-program.ts';
 import { median } from './support/percentile.ts';
+import { beginStep } from './support/progress.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
 import { row } from './support/table.ts';
 
@@ -16,28 +16,34 @@ const LOADS: Readonly<Record<string, BusyLoad>> = {
 };
 
 export async function benchBusyApp(scratch: string, rounds: number): Promise<void> {
-  const hasEtcd = await tryToBuild('etcd', 'etcd-server', () => run('etcd', ['--version']));
-  const placements: Placement[] = hasEtcd ? ['node', 'worker', 'etcd'] : ['node', 'worker'];
+  console.log(
+    `\nOne of three applications writes; medians of ${rounds} rounds, in ms; totals of elections and failures`,
+  );
+  const placements: Placement[] = (await hasEtcd()) ? ['node', 'worker', 'etcd'] : ['node', 'worker'];
   const results = new Map<Placement, BusyResult[][]>(placements.map((placement) => [placement, []]));
-  for (let round = 0; round < rounds; round += 1)
-    for (const [placement, all] of results)
+  for (let round = 1; round <= rounds; round += 1) {
+    row(`${round} of ${rounds} rounds`, '', 'median', 'longest', 'elections', 'failed');
+    for (const [placement, all] of results) {
+      beginStep(`round ${round} of ${rounds}: ${placement}`);
       all.push(
         await inScratchDirectory({ scratch, name: 'busy-app', bytesFree: 1e9 }, (directory) =>
           measure(placement, directory),
         ),
       );
-  console.log(
-    `\nOne of three applications writes; medians of ${rounds} rounds, in ms; totals of elections and failures`,
-  );
-  row('', '', 'median', 'longest', 'elections', 'failed');
-  for (const [at, name] of Object.keys(LOADS).entries())
-    for (const [placement, all] of results) {
-      const values = (figure: keyof BusyResult): number[] =>
-        all.map((loads) => loads[at]?.[figure] ?? Number.NaN);
-      const total = (figure: keyof BusyResult): string => String(values(figure).reduce((a, b) => a + b));
-      const [p50, longest] = [median(values('medianMs')), median(values('longestMs'))];
-      row(name, placement, p50.toFixed(2), longest.toFixed(0), total('elections'), total('failed'));
+      printRows(placement, all);
     }
+  }
+}
+
+/** Prints a row for each load, from all rounds so far. */
+function printRows(placement: Placement, rounds: readonly BusyResult[][]): void {
+  for (const [at, name] of Object.keys(LOADS).entries()) {
+    const values = (figure: keyof BusyResult): number[] =>
+      rounds.map((loads) => loads[at]?.[figure] ?? Number.NaN);
+    const total = (figure: keyof BusyResult): string => String(values(figure).reduce((a, b) => a + b));
+    const [p50, longest] = [median(values('medianMs')), median(values('longestMs'))];
+    row(name, placement, p50.toFixed(2), longest.toFixed(0), total('elections'), total('failed'));
+  }
 }
 
 async function measure(placement: Placement, directory: string): Promise<BusyResult[]> {

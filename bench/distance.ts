@@ -1,7 +1,6 @@
 // Measures SQL writes when the servers are apart, beside another build and Postgres.
 import { fork } from 'node:child_process';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
 import { kontiki } from './distance/kontiki.ts';
 import { Postgres } from './distance/postgres.ts';
@@ -9,10 +8,11 @@ import { CALLERS, type Operation, type Rate, type System } from './distance/work
 import { callChild, killChild } from './support/ipc.ts';
 import { median } from './support/percentile.ts';
 import { findPostgres } from './support/postgres-servers.ts';
+import { beginStep } from './support/progress.ts';
+import { THIS_BUILD } from './support/project.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
 import { row } from './support/table.ts';
 
-const thisBuild = fileURLToPath(new URL('../..', import.meta.url));
 const SHARED = { sharedCommits: true };
 
 /** Runs the `distance` benchmark. The systems take turns, and each figure is the median of the rounds. */
@@ -28,6 +28,7 @@ export function benchDistance(
   return inScratchDirectory({ scratch, name: 'distance', bytesFree: 2e9 }, async (directory) => {
     const systems = systemsIn(directory, other);
     const proxy = fork(new URL('distance/links-process.js', import.meta.url));
+    beginStep('starting the clusters');
     try {
       for (const system of systems.values()) {
         const ports = await freePorts(6);
@@ -45,8 +46,8 @@ export function benchDistance(
 
 function systemsIn(directory: string, other: string | undefined): Map<string, System> {
   const systems = new Map([
-    ['this', kontiki(thisBuild, join(directory, 'this'))],
-    ['shared', kontiki(thisBuild, join(directory, 'shared'), SHARED)],
+    ['this', kontiki(THIS_BUILD, join(directory, 'this'))],
+    ['shared', kontiki(THIS_BUILD, join(directory, 'shared'), SHARED)],
   ]);
   const programs = findPostgres();
   if (other !== undefined) {
@@ -67,6 +68,7 @@ async function compare(
     rates.reduce((total, rate) => total + rate[field], 0);
   row('', ...systems.keys());
   for (const operation of operations) {
+    beginStep(operation);
     const columns = [...systems.values()].map((system) => ({ system, runs: [] as Rate[][] }));
     // The first round is not counted, because V8 is still compiling the hot code.
     for (const { system } of columns) await system.measure(operation, seconds);

@@ -3,7 +3,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
 import { Guardian } from '../lab/world/processes/guardian.ts';
-import type { Link } from './distance/workload.ts';
 import type { Contender, Figures } from './support/figures.ts';
 import { killChild } from './support/ipc.ts';
 import { buildGo, requestOf, run, startLoadProgram, tryToBuild } from './support/load-program.ts';
@@ -52,8 +51,6 @@ export async function startEtcd(directory: string): Promise<Etcd | null> {
 }
 
 export interface EtcdSettings {
-  /** The delayed links between the members. Default: direct connections. */
-  readonly links?: readonly Link[];
   readonly electionTimeoutMs?: number;
   /** The number of members. Default: 3. */
   readonly size?: number;
@@ -62,14 +59,12 @@ export interface EtcdSettings {
 /** Chooses the addresses of a new cluster, without starting its members. */
 export async function etcdMembers(
   directory: string,
-  { links, electionTimeoutMs, size = 3 }: EtcdSettings = {},
+  { electionTimeoutMs, size = 3 }: EtcdSettings = {},
 ): Promise<EtcdMembers> {
   const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
   const ports = await freePorts(2 * size);
   const urls = ports.slice(0, size).map(urlOf);
-  const peers = links ?? ports.slice(size).map((port) => ({ near: port, far: port }));
-  const listenUrls = peers.map(({ near }) => urlOf(near));
-  const peerUrls = peers.map(({ far }) => urlOf(far));
+  const peerUrls = ports.slice(size).map(urlOf);
   const children: ChildProcess[] = [];
   // Unlike the other child processes, etcd does not notice when this process dies.
   const guardian = new Guardian(directory);
@@ -81,7 +76,7 @@ export async function etcdMembers(
         'data-dir': join(directory, `n${position}`),
         'listen-client-urls': urls[position],
         'advertise-client-urls': urls[position],
-        'listen-peer-urls': listenUrls[position],
+        'listen-peer-urls': peerUrls[position],
         'initial-advertise-peer-urls': peerUrls[position],
         'initial-cluster': peerUrls.map((url, at) => `n${at}=${url}`).join(','),
         ...(electionTimeoutMs !== undefined && { 'election-timeout': electionTimeoutMs }),
@@ -105,17 +100,16 @@ export async function etcdMembers(
 export const hasEtcd = (): Promise<boolean> =>
   tryToBuild('etcd', 'etcd-server', async () => void (await run('etcd', ['--version'])));
 
-/** Returns the number of connections with which etcd is fastest or, for watchers, has the lowest p99. */
+/** Returns the number of connections with which etcd is fastest. */
 export async function bestConnections(
   etcd: Etcd,
   { operation, callers, seconds }: { operation: string; callers: number; seconds: number },
   candidates: readonly number[],
 ): Promise<number> {
-  let best = { connections: 1, score: Number.NEGATIVE_INFINITY };
+  let best = { connections: 1, perSecond: 0 };
   for (const connections of candidates) {
-    const { perSecond, p99Ms } = await etcd.run(operation, callers, seconds, connections);
-    const score = operation === 'watch' ? -p99Ms : perSecond;
-    if (score > best.score) best = { connections, score };
+    const { perSecond } = await etcd.run(operation, callers, seconds, connections);
+    if (perSecond > best.perSecond) best = { connections, perSecond };
   }
   return best.connections;
 }

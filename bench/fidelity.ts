@@ -8,6 +8,7 @@ import { runScenario } from '../lab/runner/run-scenario.ts';
 import type { Scenario } from '../lab/scenario/scenario.ts';
 import type { Operation } from '../lab/workload/history.ts';
 import { median } from './support/percentile.ts';
+import { beginStep } from './support/progress.ts';
 import { row } from './support/table.ts';
 
 const FAULTS = {
@@ -98,6 +99,7 @@ async function measure(
   seed: number,
   samples: Samples,
 ): Promise<void> {
+  beginStep(`run ${seed} of the next row`);
   let operations: readonly Operation[] = [];
   const onOperations = (live: readonly Operation[]): void => {
     operations = live;

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
 import type { GroupsRequest } from './processes/groups-process.ts';
 import { callChild } from './support/ipc.ts';
+import { beginStep } from './support/progress.ts';
 import { row } from './support/table.ts';
 
 const BUSY = 100;
@@ -54,7 +55,9 @@ export async function benchGroups(scratch: string, idle: number): Promise<void> 
     await measureBusy(hosts, BUSY);
     // Open the groups in batches. Holding all elections at once would overload three processes on one
     // machine.
+    beginStep('opening the idle groups');
     for (let from = BUSY; from < idle; from += STEP) await open(from, Math.min(from + STEP, idle));
+    beginStep(`idling for ${IDLE_SECONDS} s`);
     const many = await measureIdle(hosts, IDLE_SECONDS);
     row(
       `${idle.toLocaleString('en')} idle groups`,

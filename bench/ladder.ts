@@ -28,18 +28,20 @@ export async function benchLadder(scratch: string, other: string | undefined, co
   const systems = steps();
   const writes = { ...LOADS.writes, warmSeconds: 8, seconds: 3 };
   console.log('\nDurable writes of 48 callers on three servers. Each step adds to the one before');
-  const trials = await runTrials(
-    scratch,
-    { systems: asPeers(systems), loads: { writes }, roundTripMs: 0 },
-    count,
-  );
-  const columns = [cellsOf(trials, 'writes', 'perSecond'), cellsOf(trials, 'writes', 'callUs')];
-  printCells(`${count} fresh clusters`, ['writes/s', 'processor µs of each']);
-  for (const [at, name] of Object.keys(systems).entries())
-    printCells(
-      name,
-      columns.map((cells) => cells[at] ?? ''),
-    );
+  const comparison = {
+    systems: asPeers(systems),
+    loads: { writes },
+    roundTripMs: 0,
+    heads: ['writes/s', 'processor µs of each'],
+  };
+  await runTrials(scratch, comparison, count, (trials) => {
+    const columns = [cellsOf(trials, 'writes', 'perSecond'), cellsOf(trials, 'writes', 'callUs')];
+    for (const [at, name] of Object.keys(systems).entries())
+      printCells(
+        name,
+        columns.map((cells) => cells[at] ?? ''),
+      );
+  });
 }
 
 /** The steps differ tenfold in speed, so with equal work the fastest would get hardly any turn. */
@@ -79,10 +81,8 @@ async function compareBuilds(scratch: string, other: string, count: number): Pro
   };
   const loads = { writes: LOADS.writes, lookups: LOADS.lookups, keyed: LOADS.keyed };
   console.log(`\nThis build beside itself and ${other}, and the first column divided by each`);
-  const trials = await runTrials(scratch, { systems, loads, roundTripMs: 0 }, count);
-  printCells(`${count} fresh clusters`, Object.keys(systems));
-  for (const name of Object.keys(loads)) {
+  await runTrials(scratch, { systems, loads, roundTripMs: 0 }, count, (trials, name) => {
     printBesideFirst(`${name}, per second`, trials, name, 'perSecond');
     printBesideFirst('  processor µs of each', trials, name, 'callUs');
-  }
+  });
 }

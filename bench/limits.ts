@@ -3,6 +3,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { LIMIT_CASES } from './limits/cases.ts';
+import { beginStep } from './support/progress.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
 import { row } from './support/table.ts';
 
@@ -19,6 +20,7 @@ export async function benchLimits(scratch: string, names: readonly string[]): Pr
   const program = fileURLToPath(new URL('./limits/run-case.js', import.meta.url));
   for (const name of names) {
     console.log(`${name}: ${LIMIT_CASES[name]?.description}`);
+    beginStep(name);
     await inScratchDirectory({ scratch, name: 'limits', bytesFree: 2e9 }, async (directory) => {
       const execArgv = [...process.execArgv, '--max-old-space-size=4096'];
       const [code, signal] = await once(

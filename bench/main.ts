@@ -5,38 +5,23 @@ import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { BREADTH_CASES, benchBreadth } from './breadth.ts';
-import { benchBuilds } from './builds.ts';
 import { benchBusyApp } from './busy-app.ts';
-import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
-import { benchDefinitions } from './definitions.ts';
-import { benchDiskState } from './disk-state.ts';
 import { OPERATIONS, type Operation } from './distance/workload.ts';
 import { benchDistance } from './distance.ts';
 import { benchFidelity } from './fidelity.ts';
 import { benchGroups } from './groups.ts';
-import { benchGrowth } from './growth.ts';
-import { benchJobs } from './jobs.ts';
 import { benchLadder } from './ladder.ts';
 import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
 import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
-import { benchOpening } from './opening.ts';
-import { benchPages } from './pages.ts';
 import { benchPeers } from './peers.ts';
-import { benchReads } from './reads.ts';
-import { benchService } from './service.ts';
 import { benchSilentLeader } from './silent-leader.ts';
-import { benchSimulator } from './simulator.ts';
-import { benchSql } from './sql.ts';
-import { benchStart } from './start.ts';
 import { benchStorage } from './storage.ts';
-import { benchStreams } from './streams.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
 import { showingProgress } from './support/progress.ts';
 import { reportingStealTime } from './support/steal-time.ts';
 import { benchSustained } from './sustained.ts';
 import { benchTables, TABLE_LOADS } from './tables.ts';
-import { benchWatches } from './watches.ts';
 
 /**
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
@@ -44,44 +29,25 @@ import { benchWatches } from './watches.ts';
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
   breadth: (rounds = 5) => benchBreadth(scratch, flags.case ?? BREADTH_CASES, rounds, flags),
-  service: (rounds = 3) => benchService(scratch, flags.other, rounds),
-  start: (rounds = 9) => benchStart(scratch, flags.other, rounds),
-  jobs: (count = 1000) => benchJobs(scratch, flags.other, count),
-  memory: () => benchMemory(),
-  storage: () => benchStorage(scratch),
   peers: (rounds) => benchPeers(scratch, rounds, flags),
-  coordination: () => benchCoordination(scratch, parts, flags.short === true),
-  'busy-app': (rounds = 3) => benchBusyApp(scratch, rounds),
-  groups: async (count) => {
-    await benchGroups(scratch, count ?? 1000);
-    for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
-  },
-  definitions: (rounds = 5) => benchDefinitions(scratch, rounds),
-  ladder: (clusters = 5) => benchLadder(scratch, flags.other, clusters),
-  tables: () => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, flags.other),
+  tables: (trials = 5) => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, flags.other, trials),
   'tables-apart': (roundTripMs = 2) =>
-    benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other),
-  'tables-main': () => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, undefined, true),
-  watches: (rounds = 7) => benchWatches(flags.other, rounds),
-  streams: (minutes = 10) => benchStreams(minutes),
-  pages: async (rounds = 9) => benchPages(rounds),
-  limits: () => benchLimits(scratch, flags.case ?? LIMIT_CASE_NAMES),
-  growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
-  opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),
-  'disk-state': async (megabytes) => {
-    for (const each of megabytes === undefined ? [100, 1000] : [megabytes])
-      await benchDiskState(scratch, each);
-  },
-  sql: (rounds = 3) => benchSql(scratch, rounds),
+    benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other, 5),
+  ladder: (trials = 5) => benchLadder(scratch, flags.other, trials),
   distance: async (roundTripMs) => {
     for (const each of roundTripMs === undefined ? [2, 20] : [roundTripMs])
       await benchDistance(scratch, each, (flags.load ?? OPERATIONS) as Operation[], flags);
   },
-  reads: (roundTripMs = 20) => benchReads(scratch, roundTripMs, flags),
   'silent-leader': (freezes = 30) => benchSilentLeader(scratch, freezes),
+  'busy-app': (rounds = 3) => benchBusyApp(scratch, rounds),
+  limits: () => benchLimits(scratch, flags.case ?? LIMIT_CASE_NAMES),
+  groups: async (count) => {
+    await benchGroups(scratch, count ?? 1000);
+    for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
+  },
+  memory: () => benchMemory(),
+  storage: () => benchStorage(scratch),
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),
-  builds: (rounds = 7) => benchBuilds(scratch, flags.other, rounds),
-  simulator: () => benchSimulator(),
   fidelity: (runs = 15) => benchFidelity(runs),
 };
 const addTo = (names: string, earlier: string[] = []): string[] => [...earlier, ...names.split(',')];
@@ -90,7 +56,6 @@ const program = new Command('npm run bench --')
     'Run the benchmarks. They assert nothing. bench/README.md describes each section and its size.',
   )
   .argument('[section[=size]...]', `${Object.keys(sections).join(', ')} (default: all)`)
-  .option('--part <names>', `the parts of coordination: ${COORDINATION_PARTS.join(', ')}`, addTo)
   .option(
     '--case <names>',
     `the cases of breadth: ${BREADTH_CASES.join(', ')}; or of limits: ${LIMIT_CASE_NAMES.join(', ')}`,
@@ -102,10 +67,10 @@ const program = new Command('npm run bench --')
     addTo,
   )
   .option('--heap', 'first allocate two million objects in each process, as an application would')
-  .option('--short', 'run breadth, coordination, distance, peers and reads briefly, for rough figures')
+  .option('--short', 'run breadth, distance and peers briefly, for rough figures')
   .option(
     '--other <checkout>',
-    'the built checkout with which breadth, builds, distance, ladder, reads, service, start, tables and watches compare this one',
+    'the built checkout with which breadth, distance, ladder and tables compare this one',
   )
   .option('--publish', 'write the results of breadth or peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')
@@ -113,7 +78,6 @@ const program = new Command('npm run bench --')
   .exitOverride(({ exitCode }) => process.exit(exitCode && 2))
   .parse();
 const flags = program.opts<{
-  part?: string[];
   case?: string[];
   load?: string[];
   heap?: boolean;
@@ -123,7 +87,6 @@ const flags = program.opts<{
   from?: string;
 }>();
 if (flags.heap) process.env[HEAP_VARIABLE] = '2000000';
-const parts = flags.part ?? COORDINATION_PARTS;
 const requested = new Map(program.args.map((argument) => parseSection(argument)));
 const knownLoads: readonly string[] = [...requested.keys()].some((name) => name.startsWith('tables'))
   ? TABLE_LOADS
@@ -132,9 +95,6 @@ const knownCases = requested.has('breadth') ? BREADTH_CASES : LIMIT_CASE_NAMES;
 const unknown = [...requested.keys()].filter((name) => !Object.hasOwn(sections, name));
 if (unknown.length > 0) {
   console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);
-  process.exitCode = 2;
-} else if (parts.some((part) => !COORDINATION_PARTS.includes(part))) {
-  console.error(`--part: expected one of ${COORDINATION_PARTS.join(', ')}`);
   process.exitCode = 2;
 } else if (flags.case !== undefined && requested.has('breadth') === requested.has('limits')) {
   console.error('--case applies to one section; name either breadth or limits');
@@ -168,7 +128,7 @@ if (unknown.length > 0) {
   }
 }
 
-/** Parses an argument such as `sql` or `sql=5`. */
+/** Parses an argument such as `peers` or `peers=5`. */
 function parseSection(argument: string): [name: string, size: number | undefined] {
   const [, name = '', size] = /^([a-z-]+)(?:=([1-9][0-9]*))?$/.exec(argument) ?? [null, argument];
   return [name, size === undefined ? undefined : Number(size)];

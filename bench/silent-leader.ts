@@ -4,6 +4,7 @@ import { defaultRaftOptions } from '../src/raft/options.ts';
 import { hasEtcd } from './etcd.ts';
 import { type Cluster, etcdCluster, kontikiCluster, measureOutages } from './peers/outages.ts';
 import { percentile } from './support/percentile.ts';
+import { beginStep } from './support/progress.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
 import { row } from './support/table.ts';
 
@@ -14,6 +15,7 @@ export async function benchSilentLeader(scratch: string, freezes: number): Promi
     return;
   }
   const measure = async (name: string, cluster: Cluster): Promise<void> => {
+    beginStep(`freezing the leader of ${name}`);
     const times = Float64Array.from((await measureOutages(cluster, freezes, true)).failoversMs);
     row(name, ...[0, 0.5, 0.9, 1].map((fraction) => `${percentile(times, fraction).toFixed(0)} ms`));
   };

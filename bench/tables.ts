@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { findPostgres } from './support/postgres-servers.ts';
 import { THIS_BUILD } from './support/project.ts';
 import { type Comparison, runTrials } from './tables/comparison.ts';
-import { printBesideFirst, printCells } from './tables/report.ts';
+import { printBesideFirst } from './tables/report.ts';
 import { hasRedis, kontiki, postgres, redis } from './tables/systems.ts';
 import type { Load } from './tables/turns.ts';
 
@@ -26,8 +26,6 @@ export const LOADS = {
 } as const satisfies Record<string, Load>;
 export const TABLE_LOADS: readonly string[] = Object.keys(LOADS);
 
-const TRIALS = 5;
-
 type Systems = Comparison['systems'];
 
 /** Runs the `tables` benchmark. */
@@ -36,20 +34,19 @@ export async function benchTables(
   roundTripMs: number,
   names: readonly string[],
   other: string | undefined,
-  isOnMain = false,
+  count: number,
 ): Promise<void> {
   const distance = roundTripMs === 0 ? 'on the loopback' : `with round trips of ${roundTripMs} ms`;
   console.log(`\nCalls per second of three servers ${distance}, and the first column divided by each`);
-  const systems = isOnMain ? threads() : databases(other);
+  const systems = databases(other);
   const loads: Comparison['loads'] = Object.fromEntries(
     Object.entries(LOADS).filter(([name]) => names.includes(name)),
   );
-  const trials = await runTrials(scratch, { systems, loads, roundTripMs }, TRIALS);
-  printCells(`${TRIALS} fresh clusters`, Object.keys(systems));
-  for (const [name, { isHalf }] of Object.entries(loads)) {
+  await runTrials(scratch, { systems, loads, roundTripMs }, count, (trials, name) => {
+    const isHalf = loads[name]?.isHalf;
     printBesideFirst(isHalf ? `${name}, p99 in ms` : name, trials, name, isHalf ? 'p99Ms' : 'perSecond');
     if (other !== undefined) printBesideFirst("  servers' processor µs", trials, name, 'callUs');
-  }
+  });
 }
 
 function databases(other: string | undefined): Systems {
@@ -63,15 +60,6 @@ function databases(other: string | undefined): Systems {
     }),
     ...postgresIfInstalled(),
     ...(isRedisInstalled && { Redis: redis }),
-  };
-}
-
-/** The definition on the application's thread, beside the same one in the worker. */
-function threads(): Systems {
-  return {
-    main: (directory) => kontiki(THIS_BUILD, directory, 'main'),
-    worker: (directory) => kontiki(THIS_BUILD, directory),
-    ...postgresIfInstalled(),
   };
 }
 

@@ -14,7 +14,8 @@ export interface Row {
   /** The interface through which the operation is called. */
   readonly via: string;
   readonly input: string;
-  readonly baseline: string;
+  /** Null if no other program does comparable work. */
+  readonly baseline: string | null;
   /** Whether the figure is elapsed time instead of processor time. */
   readonly isElapsed?: boolean;
 }
@@ -41,41 +42,47 @@ export interface Sample {
 
 export type Case = AsyncGenerator<Sample, undefined>;
 
-/** A round repeats its call for at least this long. */
-const ROUND_MS = 60;
+/** A round repeats its call for at least this long. A baseline gets less time, because it has less garbage to collect. */
+const ROUND_MS = { own: 75, baseline: 30 };
+/** The warm-up is this many times as long as a round. */
+const WARM_UP_FACTOR = 2;
 const SLOW_ROUNDS_MAX = 3;
 
 export const settings: Settings = JSON.parse(process.argv[3] as string);
 const cleanups: (() => unknown)[] = [];
 let calls = 0;
 
-/** @param baseline - Null if its program is not installed. */
+/** @param baseline - Null if there is none, or if its program is not installed. */
 export function compare(row: Row, own: Work, baseline: Work | null): Case {
   return takeSamples(row, own, baseline, settings.isShort ? 1 : 0, settings.rounds);
 }
 
-/** For a call that starts a process or takes seconds. It has fewer rounds, and no warm-up. */
+/** For a call that starts a process or can take a second. It has fewer rounds, and no warm-up. */
 export function compareSlow(row: Row, own: Work, baseline: Work | null): Case {
   return takeSamples(row, own, baseline, 1, Math.min(settings.rounds, SLOW_ROUNDS_MAX));
 }
 
 async function* takeSamples(row: Row, own: Work, baseline: Work | null, first: number, rounds: number): Case {
   for (let round = first; round <= rounds; round += 1) {
+    const factor = round === 0 ? WARM_UP_FACTOR : 1;
     // The baseline goes first, so that it is not charged for background work that Kontiki's call leaves behind.
-    const baselineMs = baseline !== null && settings.hasBaselines ? await time(baseline, row) : null;
-    yield { row, round, rounds, baselineMs, ms: await time(own, row) };
+    const baselineMs =
+      baseline !== null && settings.hasBaselines
+        ? await time(baseline, row, factor * ROUND_MS.baseline)
+        : null;
+    yield { row, round, rounds, baselineMs, ms: await time(own, row, factor * ROUND_MS.own) };
   }
 }
 
 /** Returns the mean time of a call. Processor time is that of this process and all its descendants. */
-async function time(work: Work, { isElapsed }: Row): Promise<number> {
+async function time(work: Work, { isElapsed }: Row, durationMs: number): Promise<number> {
   await work.prepare?.();
   const [othersBefore, usageBefore, startedAt] = [descendantsMs(), process.cpuUsage(), performance.now()];
   let count = 0;
   do {
     await work.run(calls++);
     count += 1;
-  } while (!work.isOnce && performance.now() - startedAt < ROUND_MS);
+  } while (!work.isOnce && performance.now() - startedAt < durationMs);
   const [elapsedMs, { user, system }] = [performance.now() - startedAt, process.cpuUsage(usageBefore)];
   const processorMs = (user + system) / 1000 + descendantsMs() - othersBefore;
   await work.finish?.();

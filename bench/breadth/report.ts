@@ -33,7 +33,9 @@ function cellsOf({ operation, via, input, baseline, isElapsed, ms, baselineMs, o
     via,
     input,
     format(median(ms), 3),
-    `${baseline}, ${baselineMs.length === 0 ? 'not installed' : format(median(baselineMs), 3)}`,
+    baseline === null
+      ? 'none'
+      : `${baseline}, ${baselineMs.length === 0 ? 'not installed' : format(median(baselineMs), 3)}`,
     formatRatios(ratiosOf(ms, baselineMs)),
     format(median(otherMs), 3),
     formatRatios(ratiosOf(ms, otherMs)),

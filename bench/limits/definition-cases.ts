@@ -1,6 +1,6 @@
 // The limits of a state machine from `defineStateMachine`, from docs/reference/definitions.md.
 import { type DefinedCall, defineStateMachine, type StateMachine, table } from '../../src/index.ts';
-import { type Booking, bookingOf } from '../support/bookings.ts';
+import { type Booking, bookingOf } from './bookings.ts';
 import { HOUR_MS, type LimitCases, repeat, Solo, until } from './set-up.ts';
 import { phase } from './turns.ts';
 

@@ -5,11 +5,8 @@
 // The program speaks the protocol that support/load-program.ts describes. A request has a fourth field, the number of
 // connections to use. The operations are:
 //
-//	propose       Each caller writes 256 bytes under one of many keys, one call at a time.
-//	offer         The same writes start at a fixed rate.
-//	linearizable  Each caller reads one of those keys.
-//	lock          Each caller has a lease of its own, and takes and releases the same lock.
-//	watch         The callers watch the same key. The latencies are from the start of a write to each delivery.
+//	propose  Each caller writes 256 bytes under one of many keys, one call at a time.
+//	offer    The same writes start at a fixed rate.
 package main
 
 import (
@@ -18,11 +15,9 @@ import (
 	"math/rand"
 	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
-	"go.etcd.io/etcd/clientv3/concurrency"
 )
 
 const (
@@ -50,9 +45,7 @@ func main() {
 			})
 			continue
 		}
-		ctx, cancel := context.WithCancel(context.Background())
-		measure(prepare(ctx, operation, clients[:connections], size, value), seconds)
-		cancel()
+		measure(writes(clients[:connections], size, value), seconds)
 	}
 }
 
@@ -110,68 +103,16 @@ func fill(client *clientv3.Client, value string) {
 	}
 }
 
-// prepare returns the workload of an operation. Its sessions and watches end with ctx.
-func prepare(ctx context.Context, operation string, clients []*clientv3.Client, callers int, value string) workload {
-	if operation == "watch" {
-		return watch(ctx, clients, callers, value)
-	}
+// writes returns the workload of callers that share the clients.
+func writes(clients []*clientv3.Client, callers int, value string) workload {
 	calls := make([]func() error, callers)
 	for caller := range calls {
 		client := clients[caller%len(clients)]
 		random := rand.New(rand.NewSource(rand.Int63()))
-		switch operation {
-		case "propose":
-			calls[caller] = func() error {
-				_, err := client.Put(context.Background(), keyAt(random.Intn(keys)), value)
-				return err
-			}
-		case "linearizable":
-			calls[caller] = func() error {
-				_, err := client.Get(context.Background(), keyAt(random.Intn(keys)))
-				return err
-			}
-		case "lock":
-			session, err := concurrency.NewSession(client, concurrency.WithContext(ctx), concurrency.WithTTL(10))
-			check(err)
-			mutex := concurrency.NewMutex(session, "lock")
-			calls[caller] = func() error {
-				check(mutex.Lock(ctx))
-				return mutex.Unlock(ctx)
-			}
-		default:
-			check(fmt.Errorf("unknown operation %s", operation))
+		calls[caller] = func() error {
+			_, err := client.Put(context.Background(), keyAt(random.Intn(keys)), value)
+			return err
 		}
 	}
 	return closedLoop(calls)
-}
-
-// watch starts each write once every watcher has received the previous one, so that no backlog can build up.
-func watch(ctx context.Context, clients []*clientv3.Client, watchers int, value string) workload {
-	var pending sync.WaitGroup
-	deliveredAt := make([]time.Time, watchers)
-	for watcher := 0; watcher < watchers; watcher++ {
-		responses := clients[watcher%len(clients)].Watch(ctx, "watched", clientv3.WithCreatedNotify())
-		<-responses
-		go func(watcher int) {
-			for response := range responses {
-				for range response.Events {
-					deliveredAt[watcher] = time.Now()
-					pending.Done()
-				}
-			}
-		}(watcher)
-	}
-	return func(duration time.Duration) (took []time.Duration) {
-		for until := time.Now().Add(duration); time.Now().Before(until); {
-			pending.Add(watchers)
-			writtenAt := time.Now()
-			_, err := clients[0].Put(ctx, "watched", value)
-			check(err)
-			pending.Wait()
-			for _, at := range deliveredAt {
-				took = append(took, at.Sub(writtenAt))
-			}
-		}
-		return took
-	}
 }

@@ -70,12 +70,7 @@ export function sourcePath(file: string): string {
 }
 
 export async function buildGo(file: string, program: string): Promise<void> {
-  // Debian installs Go libraries as GOPATH sources, not as modules. The bindings of dqlite need this linker flag.
-  const env = {
-    ...process.env,
-    GO111MODULE: 'off',
-    GOPATH: '/usr/share/gocode',
-    CGO_LDFLAGS_ALLOW: '-Wl,-z,now',
-  };
+  // Debian installs Go libraries as GOPATH sources, not as modules.
+  const env = { ...process.env, GO111MODULE: 'off', GOPATH: '/usr/share/gocode' };
   await run('go', ['build', '-o', program, sourcePath(file), sourcePath('load.go')], { env });
 }

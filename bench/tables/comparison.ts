@@ -7,9 +7,11 @@ import { join } from 'node:path';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import type { Link } from '../distance/workload.ts';
 import { callChild, killChild } from '../support/ipc.ts';
+import { beginStep } from '../support/progress.ts';
 import { inScratchDirectory } from '../support/scratch-directory.ts';
+import { printCells, type Trial } from './report.ts';
 import type { System } from './systems.ts';
-import { ask, type Cluster, type Figures, type Load, measureInTurns } from './turns.ts';
+import { ask, type Cluster, type Load, measureInTurns } from './turns.ts';
 
 export interface Comparison {
   /** Each function makes a system that keeps its data in a directory. */
@@ -17,21 +19,40 @@ export interface Comparison {
   /** The loads run in this order, on the same clusters. */
   readonly loads: Readonly<Record<string, Load>>;
   readonly roundTripMs: number;
+  /** The heads of the printed columns. Default: the names of the systems. */
+  readonly heads?: readonly string[];
 }
 
-/** The figures of each system, by the name of the load. */
-export type Trial = Record<string, readonly Figures[]>;
-
-export async function runTrials(scratch: string, comparison: Comparison, count: number): Promise<Trial[]> {
+/** @param print - Prints the rows of a load as soon as it is measured, from all trials so far. */
+export async function runTrials(
+  scratch: string,
+  comparison: Comparison,
+  count: number,
+  print: (trials: readonly Trial[], load: string) => void,
+): Promise<void> {
   const trials: Trial[] = [];
-  while (trials.length < count)
-    await inScratchDirectory({ scratch, name: 'tables', bytesFree: 4e9 }, async (directory) => {
-      trials.push(await runTrial(directory, comparison));
-    });
-  return trials;
+  while (trials.length < count) {
+    const trial: Trial = {};
+    const step = `trial ${trials.push(trial)} of ${count}`;
+    printCells(`${trials.length} of ${count} trials`, comparison.heads ?? Object.keys(comparison.systems));
+    beginStep(`${step}: starting and filling the clusters`);
+    await inScratchDirectory({ scratch, name: 'tables', bytesFree: 4e9 }, (directory) =>
+      withClusters(directory, comparison, async (clusters) => {
+        for (const [name, load] of Object.entries(comparison.loads)) {
+          beginStep(`${step}: ${name}`);
+          trial[name] = await measureInTurns(clusters, load);
+          print(trials, name);
+        }
+      }),
+    );
+  }
 }
 
-async function runTrial(directory: string, { roundTripMs, loads, ...rest }: Comparison): Promise<Trial> {
+async function withClusters(
+  directory: string,
+  { roundTripMs, ...rest }: Comparison,
+  body: (clusters: readonly Cluster[]) => Promise<void>,
+): Promise<void> {
   const systems = Object.values(rest.systems).map((make, at) => make(join(directory, String(at))));
   const proxy = fork(new URL('../distance/links-process.js', import.meta.url));
   const children = [proxy];
@@ -45,9 +66,7 @@ async function runTrial(directory: string, { roundTripMs, loads, ...rest }: Comp
       systems.map((system, at) => open(system, links.slice(3 * at, 3 * at + 3), children)),
     );
     for (const { servers } of clusters) await ask(servers[0]?.child as ChildProcess, { kind: 'fill' });
-    const trial: Trial = {};
-    for (const [name, load] of Object.entries(loads)) trial[name] = await measureInTurns(clusters, load);
-    return trial;
+    await body(clusters);
   } finally {
     await Promise.all(children.map(killChild));
     await Promise.all(systems.map((system) => system.close()));

@@ -1,7 +1,9 @@
 import { median } from '../support/percentile.ts';
 import { row } from '../support/table.ts';
-import type { Trial } from './comparison.ts';
 import type { Figures } from './turns.ts';
+
+/** The figures of each system, by the name of the load. */
+export type Trial = Record<string, readonly Figures[]>;
 
 const CELL_WIDTH = 26;
 

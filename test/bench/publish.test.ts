@@ -46,7 +46,7 @@ it('publishing replaces all earlier figures, and leaves the text outside its mar
   const prose = (): string[] =>
     ['README.md', 'bench/README.md'].map((page) =>
       read(page)
-        .replace(/from here -->.*<!-- to here/s, '')
+        .replace(/peers --publish` writes the text from here -->.*?<!-- to here/s, '')
         .replace(/^\|.*#comparison-with-other-systems\) \|$/gm, ''),
     );
   const before = prose();

@@ -17,7 +17,7 @@ it.each([
   ['dist/tools/campaign.js etcd --help', 0, 'Usage: npm run campaign etcd -- [options]'],
   ['dist/tools/campaign.js sequel', 2, 'There is no campaign "sequel"'],
   ['dist/tools/quick.js --since no-such-branch', 2, 'no common ancestor with "no-such-branch"'],
-  ['dist/bench/main.js --help', 0, 'disk-state'],
+  ['dist/bench/main.js --help', 0, 'breadth'],
   ['dist/bench/main.js --fast', 2, "unknown option '--fast'"],
   ['dist/bench/main.js constructor', 2, 'unknown section constructor'],
 ])('%s exits with code %i', (command, code, text) => {

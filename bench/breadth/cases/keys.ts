@@ -44,7 +44,7 @@ const putInEtcd = (etcd: Etcd, numbers: number[]): Promise<unknown> =>
 
 const OPERATIONS: readonly Operation[] = [
   {
-    operation: 'Put keys at once',
+    operation: 'Put keys',
     sizes: [1, BATCH],
     unit: 'at a time',
     own: (keys, size) => ({ run: () => put(keys, range(size)) }),

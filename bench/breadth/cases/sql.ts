@@ -1,13 +1,17 @@
 // The SQL database, beside its own driver on a local file.
 import { RaftNode } from 'kontiki';
 import { SqlClient, sqlDatabase } from 'kontiki/sqlite';
+import type pg from 'pg';
 import { connectSqlite, type RawConnection } from '../../support/sqlite-driver.ts';
+import { startPostgres } from '../baselines.ts';
 import { eachInterface, type Feature, loneNode } from '../interfaces.ts';
-import { amount, atEnd, type Case, compare, type Work } from '../measure.ts';
+import { amount, atEnd, type Case, compare, compareSlow, type Work } from '../measure.ts';
 import { columnsOf, fillStatement, range, SCHEMA, SQL_OPTIONS } from '../orders.ts';
 
 /** The number of rows in the table. Those that a round inserts are deleted after it. */
 const ROWS = 10_000;
+/** A call that inserts this many rows can take a second. */
+const SLOW_ROWS = 1000;
 const TUPLE = '(NULL, ?, ?, ?, ?, ?, ?, ?)';
 const INSERT = `INSERT INTO orders VALUES ${TUPLE}`;
 const TRIM = `DELETE FROM orders WHERE id > ${ROWS}`;
@@ -19,7 +23,6 @@ type Args = (string | number | Uint8Array)[];
 interface Database {
   execute(sql: string, args?: Args): unknown;
   batch(sql: string, rows: readonly Args[]): unknown;
-  transactionOfCalls(sql: string, rows: readonly Args[]): unknown;
   transactionOfBatch(sql: string, rows: readonly Args[]): unknown;
   script(text: string): unknown;
 }
@@ -28,6 +31,7 @@ interface Operation {
   readonly operation: string;
   readonly sizes: readonly number[];
   readonly unit: string;
+  readonly isInsert?: boolean;
   work(db: Database, size: number): Work;
 }
 
@@ -51,7 +55,7 @@ function inserting(
     const rows = range(size).map(columnsOf);
     return { run: (call) => insert(db, rows, call), finish: () => db.execute(TRIM) };
   };
-  return { operation, sizes, unit: 'rows', work };
+  return { operation, sizes, unit: 'rows', isInsert: true, work };
 }
 
 function statement(operation: string, textOf: (size: number) => string, takesCall = false): Operation {
@@ -70,7 +74,6 @@ const OPERATIONS: readonly Operation[] = [
   inserting('One `INSERT` with a new text', [10, 320], (db, rows, call) =>
     db.execute(insertOfMany(rows).replace('NULL', `NULL + ${call}`), rows.flat()),
   ),
-  inserting('A transaction of single inserts', [10, 1000], (db, rows) => db.transactionOfCalls(INSERT, rows)),
   inserting('`transaction.batch()` of inserts', [10, 1000], (db, rows) =>
     db.transactionOfBatch(INSERT, rows),
   ),
@@ -112,16 +115,49 @@ export async function* timeCase(): Case {
   atEnd(() => connection.close());
   connection.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${SCHEMA} ${fillStatement(ROWS)}`);
   const driver = localDatabase(connection);
+  const postgres = await startPostgres(SCHEMA.replace('INTEGER PRIMARY', 'SERIAL PRIMARY'));
   for await (const { via, api } of eachInterface(SQL)) {
     const db = replicatedDatabase(api);
     await db.execute(fillStatement(ROWS));
-    for (const { operation, sizes, unit, work } of OPERATIONS)
+    for (const { operation, sizes, unit, isInsert, work } of OPERATIONS)
       for (const size of sizes)
-        yield* compare(
+        yield* (isInsert && size >= SLOW_ROWS ? compareSlow : compare)(
           { operation, via, input: amount(size, unit), baseline: 'the driver' },
           work(db, size),
           work(driver, size),
         );
+    yield* timeTransactions(via, api, postgres);
+  }
+}
+
+/** Each call of a transaction is a round trip, which a local driver does not make. The baseline is therefore Postgres. */
+async function* timeTransactions(via: string, client: SqlClient, postgres: pg.Client | null): Case {
+  for (const size of [10, SLOW_ROWS]) {
+    const rows = range(size).map(columnsOf);
+    yield* (size >= SLOW_ROWS ? compareSlow : compare)(
+      {
+        operation: 'A transaction of single inserts',
+        via,
+        input: amount(size, 'rows'),
+        baseline: 'Postgres',
+      },
+      {
+        async run() {
+          const transaction = await client.transaction();
+          for (const args of rows) await transaction.execute({ sql: INSERT, args });
+          await transaction.commit();
+        },
+        finish: () => client.execute(TRIM),
+      },
+      postgres && {
+        async run() {
+          await postgres.query('BEGIN');
+          for (const args of rows)
+            await postgres.query('INSERT INTO orders VALUES (DEFAULT, $1, $2, $3, $4, $5, $6, $7)', args);
+          await postgres.query('COMMIT');
+        },
+      },
+    );
   }
 }
 
@@ -129,11 +165,6 @@ function replicatedDatabase(client: SqlClient): Database {
   return {
     execute: (sql, args = []) => client.execute(sql, args),
     batch: (sql, rows) => client.batch(rows.map((args) => ({ sql, args }))),
-    async transactionOfCalls(sql, rows) {
-      const transaction = await client.transaction();
-      for (const args of rows) await transaction.execute({ sql, args });
-      await transaction.commit();
-    },
     async transactionOfBatch(sql, rows) {
       const transaction = await client.transaction();
       await transaction.batch(rows.map((args) => ({ sql, args })));
@@ -153,7 +184,6 @@ function localDatabase(connection: RawConnection): Database {
   return {
     execute: (sql, args = []) => connection.prepare(sql)[sql.startsWith('SELECT') ? 'all' : 'run'](...args),
     batch,
-    transactionOfCalls: batch,
     transactionOfBatch: batch,
     script: (text) => connection.exec(`BEGIN; ${text} COMMIT`),
   };

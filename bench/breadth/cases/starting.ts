@@ -37,9 +37,9 @@ export async function* timeCase(): Case {
     );
   }
   yield* compareSlow(
-    { operation: 'Simulate a scenario', via: COMMAND_LINE, input: '`baseline`', baseline },
-    { run: () => kontiki('run', 'baseline', '--seed', '1', '--runs', '1') },
-    nodeAlone,
+    { operation: 'Simulate a scenario', via: COMMAND_LINE, input: '10 s of `baseline`', baseline: null },
+    { run: () => kontiki('run', 'baseline', '--seed', '1', '--runs', '1', '--set', 'duration=10s') },
+    null,
   );
 
   const service = await startStandalone('data');
