@@ -74,11 +74,11 @@ export class ExactQueries {
   }
 
   prepare(
-    { text, tokens, parameters }: ParsedStatement,
+    { text, tokens, sql: unlabelledSql }: ParsedStatement,
     kind: StatementKind,
     returnsRows: boolean,
   ): ArrayStatement {
-    const sql = parameters.length === 0 ? text : rewrite(text, labelled);
+    const sql = unlabelledSql === text ? text : rewrite(text, labelled);
     const plain = plainStatement(this.#connection, sql, returnsRows, kind);
     const names = plain.columns().map(({ name }) => name);
     const encodes = this.#cutsColumns && names.length > 0;

@@ -1,3 +1,5 @@
+import { endOfPiece, kindOfPiece } from './sql-pieces.ts';
+
 /** A token of SQL text. Spaces and comments are not tokens. */
 export interface Token {
   readonly kind: 'word' | 'quoted' | 'string' | 'symbol';
@@ -20,57 +22,54 @@ export interface ParsedStatement {
 /** Returns the text that replaces a parameter, given as it was written and with its position in the statement. */
 export type Placeholder = (written: string, position: number) => string;
 
-/**
- * Follows SQLite's tokenizer. An unterminated quote or comment reaches to the end of the text. A quote that doubling
- * can escape is left to `endOfQuote`, because a pattern for it overflows the stack at a few million escapes.
- */
-const TOKEN = new RegExp(
-  [
-    /(?<space>[ \t\n\v\f\r\ufeff]+|--[^\n]*|\/\*[\s\S]*?(?:\*\/|$))/,
-    /(?<quote>['"`])/,
-    /(?<bracketed>\[[^\]]*\]?)/,
-    /(?<parameter>\?\d*|[:@$#][\w$\u0080-\uffff]+)/,
-    /(?<word>[\w\u0080-\uffff][\w$\u0080-\uffff]*)/,
-    /[\s\S]/,
-  ]
-    .map(({ source }) => source)
-    .join('|'),
-  'y',
-);
+const plainMark: Placeholder = () => '?';
 
 /** Splits SQL text into its statements on demand, so that a long script needs little memory. It checks no grammar. */
 export function* statementsOf(
   text: string,
-  placeholder: Placeholder = () => '?',
+  placeholder: Placeholder = plainMark,
 ): Generator<ParsedStatement> {
   for (let at = 0; at < text.length; ) {
-    const tokens: Token[] = [];
-    const parameters: (number | string)[] = [];
-    let positions = 0;
-    let start = at;
-    // `sql` holds the rewritten text from `start` to `copied`.
-    let sql = '';
-    let copied = at;
-    while (at < text.length && (text[at] !== ';' || isInsideTrigger(tokens))) {
-      TOKEN.lastIndex = at;
-      const { 0: match, groups = {} } = TOKEN.exec(text) as RegExpExecArray;
-      const source = groups.quote === undefined ? match : text.slice(at, endOfQuote(text, at));
-      if (groups.parameter !== undefined) {
-        const key =
-          source === '?' ? positions : source[0] === '?' ? Number(source.slice(1)) - 1 : source.slice(1);
-        if (typeof key === 'number') positions = Math.max(positions, key + 1);
-        sql += text.slice(copied, at) + placeholder(source, parameters.length);
-        copied = at + source.length;
-        parameters.push(key);
-        tokens.push(PARAMETER);
-      } else if (groups.space === undefined) tokens.push(tokenOf(source.toLowerCase(), groups));
-      at += source.length;
-      if (tokens.length === 0) start = copied = at;
-    }
-    if (tokens.length > 0)
-      yield { text: text.slice(start, at), start, sql: sql + text.slice(copied, at), tokens, parameters };
-    at += 1;
+    const statement = statementAt(text, at, placeholder);
+    if (statement.tokens.length > 0) yield statement;
+    at = statement.start + statement.text.length + 1;
   }
+}
+
+/** Reads from an offset up to the semicolon that ends a statement. The statement may have no tokens. */
+function statementAt(text: string, from: number, placeholder: Placeholder): ParsedStatement {
+  const tokens: Token[] = [];
+  const parameters: (number | string)[] = [];
+  let positions = 0;
+  let at = from;
+  let start = from;
+  // `sql` holds the rewritten text from `start` to `copied`.
+  let sql = '';
+  let copied = from;
+  while (at < text.length && (text[at] !== ';' || isInsideTrigger(tokens))) {
+    const end = endOfPiece(text, at);
+    const kind = kindOfPiece(text, at, end);
+    if (kind === 'parameter') {
+      const source = text.slice(at, end);
+      const key = source === '?' ? positions : keyOf(source);
+      if (typeof key === 'number') positions = Math.max(positions, key + 1);
+      const replacement = placeholder(source, parameters.length);
+      if (replacement !== source) {
+        sql += text.slice(copied, at) + replacement;
+        copied = end;
+      }
+      parameters.push(key);
+      tokens.push(PARAMETER);
+    } else if (kind !== 'space') tokens.push(tokenOf(kind, text, at, end));
+    else if (tokens.length === 0) start = copied = end;
+    at = end;
+  }
+  return { text: text.slice(start, at), start, sql: sql + text.slice(copied, at), tokens, parameters };
+}
+
+/** Returns the position of a parameter such as `?2`, or the name of one such as `:id`. */
+function keyOf(parameter: string): number | string {
+  return parameter[0] === '?' ? Number(parameter.slice(1)) - 1 : parameter.slice(1);
 }
 
 /** Calls `visit` for each token of one statement, in order, with its source text and position. */
@@ -108,11 +107,9 @@ const EXCERPT_LENGTH_MAX = 200;
 /** Yields the tokens, and the spaces and comments between them. */
 export function* piecesOf(text: string): Generator<{ source: string; at: number; isSpace: boolean }> {
   for (let at = 0; at < text.length; ) {
-    TOKEN.lastIndex = at;
-    const { 0: match, groups = {} } = TOKEN.exec(text) as RegExpExecArray;
-    const source = groups.quote === undefined ? match : text.slice(at, endOfQuote(text, at));
-    yield { source, at, isSpace: groups.space !== undefined };
-    at += source.length;
+    const end = endOfPiece(text, at);
+    yield { source: text.slice(at, end), at, isSpace: kindOfPiece(text, at, end) === 'space' };
+    at = end;
   }
 }
 
@@ -125,23 +122,20 @@ export function isSymbol(token: Token | undefined, symbol: string): boolean {
   return token?.kind === 'symbol' && token.text === symbol;
 }
 
-function endOfQuote(text: string, start: number): number {
-  const quote = text[start] as string;
-  let at = text.indexOf(quote, start + 1);
-  while (at >= 0 && text[at + 1] === quote) at = text.indexOf(quote, at + 2);
-  return at < 0 ? text.length : at + 1;
-}
-
 const PARAMETER: Token = { kind: 'symbol', text: '?' };
 
-/** Words and symbols of one character are shared, because a large statement has millions of them. */
-const sharedTokens = new Map<string, Token>();
+/** Words and symbols of one ASCII character are shared, because a large statement has millions of them. */
+const sharedTokens: (Token | undefined)[] = Array.from({ length: 0x80 });
 
-function tokenOf(text: string, groups: Record<string, string | undefined>): Token {
-  if (groups.quote !== undefined || groups.bracketed !== undefined)
-    return { kind: groups.quote === "'" ? 'string' : 'quoted', text: text.slice(1, -1) };
-  const token = sharedTokens.get(text) ?? { kind: groups.word === undefined ? 'symbol' : 'word', text };
-  if (text.length === 1) sharedTokens.set(text, token);
+function tokenOf(kind: Token['kind'], text: string, start: number, end: number): Token {
+  const code = text.charCodeAt(start);
+  const isQuoted = kind === 'string' || kind === 'quoted';
+  const isShared = end - start === 1 && code < sharedTokens.length && !isQuoted;
+  const shared = isShared ? sharedTokens[code] : undefined;
+  if (shared !== undefined) return shared;
+  const lower = text.slice(start, end).toLowerCase();
+  const token = { kind, text: isQuoted ? lower.slice(1, -1) : lower };
+  if (isShared) sharedTokens[code] = token;
   return token;
 }
 

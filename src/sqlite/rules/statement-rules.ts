@@ -7,10 +7,11 @@ export type StatementKind = 'read' | 'write' | 'schema';
 
 /** Returns the kind of a statement, or null if replicas never run such statements. */
 export function kindOf(tokens: readonly Token[]): StatementKind | null {
-  const [first = '', ...rest] = outerWordsOf(tokens);
+  const first = (tokens[0]?.kind === 'word' ? tokens[0].text : outerWordsOf(tokens)[0]) ?? '';
   if (/^(create|alter|drop|reindex)$/.test(first)) return 'schema';
   if (/^(insert|replace|update|delete)$/.test(first)) return 'write';
-  if (first === 'with') return rest.some((word) => /^(into|update|delete)$/.test(word)) ? 'write' : 'read';
+  if (first === 'with')
+    return outerWordsOf(tokens).some((word) => /^(into|update|delete)$/.test(word)) ? 'write' : 'read';
   return first === 'select' || first === 'values' ? 'read' : null;
 }
 
@@ -52,8 +53,9 @@ export function whyNotUnderSecondRules(
   // SQLite accepts a string in place of a name, but not in a list of values that reads no table.
   const isData = kind === 'write' && !tokens.some((token) => isWord(token, 'from') || isWord(token, 'in'));
   const dataFrom = isData ? tokens.findIndex((token) => isWord(token, 'values')) : -1;
-  for (const [position, { kind: type, text }] of tokens.entries()) {
-    if (type === 'string' && dataFrom >= 0 && position > dataFrom) continue;
+  for (let position = 0; position < tokens.length; position += 1) {
+    const { kind: type, text } = tokens[position] as Token;
+    if (type === 'symbol' || (type === 'string' && dataFrom >= 0 && position > dataFrom)) continue;
     if (RESERVED_NAME.test(text) && (text !== 'sqlite_sequence' || kind === 'schema')) return reserved(text);
     if (
       shadows.has(text) &&
