@@ -323,16 +323,21 @@ it('names every invalid option', () => {
   );
 });
 
-it('a short statement is prepared once, but a very long one is not kept', async () => {
+it('a statement is prepared once, while the kept statements have at most two million characters', async () => {
   const prepared: string[] = [];
   const connect = interceptedConnect((sql, prepare) => {
     prepared.push(sql);
     return prepare(sql);
   });
   const driven = await DrivenMachine.open({ connect });
-  const [short, long] = ["SELECT 'x'", `SELECT '${'x'.repeat(100_000)}'`];
-  for (const sql of [short, long]) driven.apply(sql);
-  prepared.length = 0;
-  for (const sql of [short, long]) driven.apply(sql);
-  expect([short, long].map((sql) => prepared.includes(sql))).toEqual([false, true]);
+  const isPreparedBy = (sql: string): boolean => {
+    prepared.length = 0;
+    driven.apply(sql);
+    return prepared.includes(sql);
+  };
+  const select = (length: number): string => `SELECT length('${'x'.repeat(length)}') AS n`;
+  const [short, long, another, tooLong] = [select(1), select(1_200_000), select(900_000), select(2_000_000)];
+  expect([short, long, short, long].map(isPreparedBy)).toEqual([true, true, false, false]);
+  expect([tooLong, tooLong, long].map(isPreparedBy)).toEqual([true, true, false]);
+  expect([another, another, long].map(isPreparedBy)).toEqual([true, false, true]);
 });

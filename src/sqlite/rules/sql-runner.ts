@@ -57,7 +57,8 @@ export const refusedStatements = new WeakMap<
 >();
 
 const CACHED_STATEMENTS_MAX = 200;
-const CACHED_SQL_LENGTH_MAX = 10_000;
+/** The total length of the cached statements. The memory of a compiled statement grows with its text. */
+const CACHED_LENGTH_MAX = 2_000_000;
 
 /**
  * Returns a runner that applies the rules of queries.
@@ -99,6 +100,7 @@ export class SqlRunner {
   readonly #role: RunnerRole;
   readonly #exact: ExactQueries | null;
   readonly #cache = new Map<string, Compiled>();
+  #cachedLength = 0;
   #counts: ArrayStatement | null = null;
 
   constructor(connection: DriverConnection, role: RunnerRole) {
@@ -110,6 +112,7 @@ export class SqlRunner {
   /** Forgets the prepared statements, which a driver may not describe correctly after a change of the schema. */
   clearCache(): void {
     this.#cache.clear();
+    this.#cachedLength = 0;
   }
 
   /** Compiles the statement, and returns whether it has rows. */
@@ -246,8 +249,11 @@ export class SqlRunner {
     if (parsed === undefined || another !== undefined || this.#role.countsAsSeveral?.(parsed))
       throw new CommandRefused('prepare() takes exactly one SQL statement: use exec() for several');
     const compiled = this.#compile(parsed);
-    if (this.#cache.size >= CACHED_STATEMENTS_MAX) this.clearCache();
-    if (sql.length <= CACHED_SQL_LENGTH_MAX) this.#cache.set(sql, compiled);
+    if (sql.length > CACHED_LENGTH_MAX) return compiled;
+    if (this.#cache.size >= CACHED_STATEMENTS_MAX || this.#cachedLength + sql.length > CACHED_LENGTH_MAX)
+      this.clearCache();
+    this.#cache.set(sql, compiled);
+    this.#cachedLength += sql.length;
     return compiled;
   }
 
