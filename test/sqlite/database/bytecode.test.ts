@@ -63,6 +63,13 @@ it.each([
   expect(weightOf(db, sql, ['abs'])).toBeNull();
 });
 
+it('a statement is not weighed if its parameters and its text already exceed the bound on copies', () => {
+  const insert = (length: number): string =>
+    `INSERT INTO pairs VALUES ${'(?, ?, ?), '.repeat(99)}(?, ?, ?) -- ${'x'.repeat(length)}`;
+  expect(weightOf(db, insert(50_000), [])).toBeGreaterThan(300);
+  expect(weightOf(db, insert(60_000), [])).toBeNull();
+});
+
 it('finds the functions of triggers and of new indexes, and takes no table for one', () => {
   expect(functionsCalledBy(db, 'INSERT INTO watched (v) SELECT 1; CREATE INDEX i ON t (Slug(name))')).toEqual(
     ['hex', 'slug'],

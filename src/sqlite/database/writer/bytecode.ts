@@ -2,6 +2,7 @@
 import { type Connect, type DriverConnection, prepare } from '../../base/driver.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token } from '../../rules/sql-text.ts';
 import { kindOf } from '../../rules/statement-rules.ts';
+import { isLight } from './small-writes.ts';
 
 interface Instruction {
   readonly addr: bigint;
@@ -56,6 +57,8 @@ export function functionsOf(connect: Connect): FunctionNames {
 export function weightOf(connection: DriverConnection, sql: string, own: readonly string[]): number | null {
   const [statement, another] = statementsOf(sql);
   if (statement === undefined || another !== undefined || !hasSmallForm(statement.tokens)) return null;
+  // Each parameter takes an instruction, and a command holds its text. Listing so many takes longer than the trial.
+  if (!isLight(statement.parameters.length, sql.length)) return null;
   const program = programOf(connection, statement);
   if (program === null || program.length > INSTRUCTIONS_MAX) return null;
   const sequence = prepare(

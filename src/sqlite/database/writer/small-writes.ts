@@ -29,11 +29,17 @@ export function isSmall(
   bytes: number,
   weigh: (sql: string) => number | null | undefined,
 ): boolean {
-  const isLight = (text: string): boolean =>
-    (weigh(text) ?? Number.POSITIVE_INFINITY) * bytes <= COPIED_BYTES_MAX;
   return (
-    sql.kind !== 'migrate' && statementsIn(sql).every(([text, values]) => values !== null && isLight(text))
+    sql.kind !== 'migrate' &&
+    statementsIn(sql).every(
+      ([text, values]) => values !== null && isLight(weigh(text) ?? Number.POSITIVE_INFINITY, bytes),
+    )
   );
+}
+
+/** Whether a statement with this many instructions can be small in a command of this encoded size. */
+export function isLight(weight: number, bytes: number): boolean {
+  return weight * bytes <= COPIED_BYTES_MAX;
 }
 
 /** Whether a small statement may return a stored value, which can have any size. It then needs a trial all the same. */
