@@ -3,7 +3,7 @@
 import { CommandRefused } from '../../common/errors.ts';
 import type { SqlConnection } from '../base/connection.ts';
 import { type DriverConnection, prepare } from '../base/driver.ts';
-import { DATE_FUNCTIONS } from '../rules/determinism.ts';
+import { DATE_FUNCTIONS } from '../rules/date-functions.ts';
 import { isSymbol, statementsOf, type Token } from '../rules/sql-text.ts';
 
 export interface RefusedWrite {

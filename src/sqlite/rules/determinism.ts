@@ -1,7 +1,5 @@
-import { types } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
 import type { Stamp } from '../../node/base/state-machine.ts';
-import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { shake256 } from '../../platform/bytes/digest.ts';
 import {
   type DriverConnection,
@@ -11,6 +9,7 @@ import {
   prepare,
   quoteName,
 } from '../base/driver.ts';
+import { DATE_FUNCTIONS, dateFunction, refuseCall } from './date-functions.ts';
 
 /**
  * The greatest rowid that a command may choose. After the greatest 64-bit rowid, SQLite picks random ones, or with
@@ -49,7 +48,9 @@ export class Determinism {
     };
     for (const [name, arity] of Object.entries(REFUSED_FUNCTIONS))
       defineFunction(connection, name, { deterministic: false, arity }, (value = null) =>
-        this.#stamp === undefined ? refuse(`${name}()`) : (stamped[name]?.(value) ?? refuse(`${name}()`)),
+        this.#stamp === undefined
+          ? refuseCall(`${name}()`)
+          : (stamped[name]?.(value) ?? refuseCall(`${name}()`)),
       );
     for (const name of DATE_FUNCTIONS) {
       const arity = name === 'timediff' ? 2 : null;
@@ -155,44 +156,3 @@ const REFUSED_FUNCTIONS = {
   current_timestamp: 0,
   total_changes: 0,
 };
-
-export const DATE_FUNCTIONS = ['date', 'time', 'datetime', 'julianday', 'unixepoch', 'strftime', 'timediff'];
-
-/** Returns a date function that takes the current time from `now`, and refuses the time zone. Both can arrive as data. */
-function dateFunction(
-  unchanged: DriverConnection,
-  name: string,
-  now: () => string | null,
-): (...values: DriverValue[]) => DriverValue {
-  const byArity = new Map<number, DriverStatement>();
-  return (...values) => {
-    const first = name === 'strftime' ? 1 : 0;
-    const [time, ...modifiers] = values.slice(first).map(keywordOf);
-    if (time === undefined) values.push(now() ?? refuse(`${name}() without a time`));
-    for (const [at, word = ''] of (name === 'timediff' ? [time, ...modifiers] : [time]).entries()) {
-      if (!/^(now|subsec|subsecond)$/.test(word)) continue;
-      values[first + at] = now() ?? refuse(`${name}('${word}')`);
-      if (word !== 'now' && name !== 'timediff') values.push('subsec');
-    }
-    for (const word of modifiers)
-      if (word === 'localtime' || word === 'utc') refuse(`${name}(..., '${word}')`);
-    let statement = byArity.get(values.length);
-    if (statement === undefined) {
-      statement = prepare(unchanged, `SELECT ${name}(${values.map(() => '?').join()}) AS value`);
-      byArity.set(values.length, statement);
-    }
-    return statement.get(...values)?.value ?? null;
-  };
-}
-
-/** SQLite reads a keyword from a string or a blob, in any case, and up to the first zero byte. */
-function keywordOf(value: DriverValue): string {
-  const text = types.isUint8Array(value) ? bufferOf(value).toString('latin1') : String(value);
-  return (text.split('\0', 1)[0] ?? '').toLowerCase();
-}
-
-function refuse(call: string): never {
-  throw new CommandRefused(
-    `${call} is not allowed in a command, because it differs between replicas: pass the value as a parameter`,
-  );
-}

@@ -7,8 +7,9 @@ import {
   prepare,
   quoteName,
 } from '../base/driver.ts';
+import { DATE_FUNCTIONS } from './date-functions.ts';
 import { DeferredKeys } from './deferred-keys.ts';
-import { DATE_FUNCTIONS, type Determinism, ROWID_MAX } from './determinism.ts';
+import { type Determinism, ROWID_MAX } from './determinism.ts';
 import { sortsByRank, withoutRankSorter } from './ranked-search.ts';
 import { type RunnerRole, unlessRefused } from './sql-runner.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token } from './sql-text.ts';
