@@ -4,8 +4,9 @@ import { Slices } from '../../platform/slices.ts';
 import { sleep } from '../../platform/timer.ts';
 import {
   type DriverConnection,
-  type DriverRow,
   type DriverStatement,
+  type DriverValue,
+  defineFunction,
   prepare,
   quoteName,
 } from '../base/driver.ts';
@@ -24,6 +25,8 @@ const PAUSE_MS = 2;
 const BACKLOG_BYTES = 16 * 1024 * 1024;
 const SLICE_GROWTH_MAX = 8;
 const COLUMNS_MAX = 2000;
+/** Every build of SQLite allows a function this many arguments. */
+const ARGUMENTS_MAX = 100;
 const OWN_TABLES = `'kontiki_format', 'kontiki_position', 'kontiki_records'`;
 
 /**
@@ -31,28 +34,55 @@ const OWN_TABLES = `'kontiki_format', 'kontiki_position', 'kontiki_records'`;
  * the layout of the pages, on Kontiki's own tables, or on the version of SQLite.
  */
 export async function logicalDigest(view: ReadView, clock: Clock, hasSecondRules: boolean): Promise<string> {
-  const hash = sha256();
-  let text = '';
   const slices = new Slices(clock);
+  const hash = new RowHash(slices);
   slices.begin(DIGEST_SLICE_MS);
-  for (const row of rowsOf(view.reader, hasSecondRules)) {
-    for (const name in row) {
-      const value = row[name];
-      text += typeof value === 'number' ? `r${value},` : `${value},`;
-    }
-    if (row !== null) text += '\n';
-    if (text.length >= HASHED_LENGTH) {
-      hash.update(Buffer.from(text, 'latin1'));
-      text = '';
-    }
-    if (!slices.isOver()) continue;
+  for (const _ of hashDatabase(view.reader, hash, hasSecondRules)) {
     const backlog = view.walGrowthBytes() / BACKLOG_BYTES;
     await (backlog > 0 && backlog < 1 ? sleep(clock, PAUSE_MS) : slices.next());
     slices.begin(DIGEST_SLICE_MS * Math.min(Math.max(1, backlog), SLICE_GROWTH_MAX));
     view.assertOpen();
   }
-  hash.update(Buffer.from(text, 'latin1'));
   return hash.finish();
+}
+
+/** Hashes rows as lines of text. Each row is one step of the current slice. */
+class RowHash {
+  readonly #hash = sha256();
+  readonly #slices: Slices;
+  #text = '';
+
+  constructor(slices: Slices) {
+    this.#slices = slices;
+  }
+
+  /** Adds a row, and returns whether the slice is over. Null stands for a row that is read but not hashed. */
+  add(row: readonly DriverValue[] | null): boolean {
+    if (row !== null) {
+      let line = '';
+      for (const value of row) line += typeof value === 'number' ? `r${value},` : `${value},`;
+      this.#text += `${line}\n`;
+      if (this.#text.length >= HASHED_LENGTH) this.#flush();
+    }
+    return this.#slices.isOver();
+  }
+
+  /** Makes `add` the SQL function `kontiki_add` of a connection. */
+  defineOn(connection: DriverConnection): void {
+    defineFunction(connection, 'kontiki_add', { deterministic: false, arity: null }, (...row) =>
+      this.add(row) ? 1 : null,
+    );
+  }
+
+  finish(): string {
+    this.#flush();
+    return this.#hash.finish();
+  }
+
+  #flush(): void {
+    this.#hash.update(Buffer.from(this.#text, 'latin1'));
+    this.#text = '';
+  }
 }
 
 /** Whether any of the user's tables has a row. */
@@ -66,32 +96,46 @@ export function hasRows(connection: DriverConnection): boolean {
 /** Keeps statements alive. With some drivers, an iterator whose statement is garbage-collected crashes the process. */
 const iterated = new Set<DriverStatement>();
 
-/** Yields null for a row that is read, so that a corrupt page is found, but that is not hashed. */
-function* rowsOf(reader: DriverConnection, hasSecondRules: boolean): Generator<DriverRow | null> {
+interface Scan {
+  readonly sql: string;
+  /**
+   * `unhashed` rows are only read, so that a corrupt page is found. A statement whose rows are `pauses` hashes its values
+   * with `kontiki_add`, and returns a row whenever a slice is over.
+   */
+  readonly rows: 'hashed' | 'unhashed' | 'pauses';
+}
+
+/** Adds the database to the hash, and yields whenever a slice is over. */
+function* hashDatabase(reader: DriverConnection, hash: RowHash, hasSecondRules: boolean): Generator<void> {
+  hash.defineOn(reader);
   const objects = prepare(
     reader,
     `SELECT type, name, tbl_name, hex(sql) AS sql FROM sqlite_schema
      WHERE name NOT IN (${OWN_TABLES}) ORDER BY type, name`,
   ).all();
   for (const { type, name, tbl_name: table, sql = null } of objects) {
-    yield { sql };
-    let scan: string | null = null;
+    if (hash.add([sql])) yield;
+    let scan: Scan | null = null;
     // The layout of a full-text index depends on the version of SQLite, so only its content and sizes are hashed.
-    const isLayout = type === 'table' && isFullTextIndex(reader, String(name));
-    if (isLayout) scan = `SELECT * FROM ${quoteName(name)}`;
+    if (type === 'table' && isFullTextIndex(reader, String(name)))
+      scan = { sql: `SELECT * FROM ${quoteName(name)}`, rows: 'unhashed' };
     // VACUUM renumbers the rows of this table.
     else if (hasSecondRules && name === 'sqlite_sequence')
-      scan = 'SELECT hex(name), quote(seq) FROM sqlite_sequence ORDER BY 1, 2';
+      scan = { sql: 'SELECT hex(name), quote(seq) FROM sqlite_sequence ORDER BY 1, 2', rows: 'hashed' };
     else if (type === 'table') scan = selectAll(reader, String(name));
     else if (type === 'index') scan = walkIndex(reader, String(table), String(name));
-    if (scan === null) continue;
-    const statement = prepare(reader, scan);
-    iterated.add(statement);
-    try {
-      for (const row of statement.iterate()) yield isLayout ? null : row;
-    } finally {
-      iterated.delete(statement);
-    }
+    if (scan !== null) yield* hashScan(reader, hash, scan);
+  }
+}
+
+function* hashScan(reader: DriverConnection, hash: RowHash, { sql, rows }: Scan): Generator<void> {
+  const statement = prepare(reader, sql);
+  iterated.add(statement);
+  try {
+    for (const row of statement.iterate())
+      if (rows === 'pauses' || hash.add(rows === 'hashed' ? Object.values(row) : null)) yield;
+  } finally {
+    iterated.delete(statement);
   }
 }
 
@@ -99,10 +143,10 @@ function* rowsOf(reader: DriverConnection, hasSecondRules: boolean): Generator<D
  * Returns a statement that visits every entry of an index, so that a corrupt page is found before a snapshot keeps
  * it. Returns null for a partial index, which SQLite uses only if the statement repeats its condition.
  */
-function walkIndex(reader: DriverConnection, table: string, index: string): string | null {
+function walkIndex(reader: DriverConnection, table: string, index: string): Scan | null {
   const row = prepare(reader, 'SELECT partial FROM pragma_index_list(?) WHERE name = ?').get(table, index);
   if (row?.partial !== 0n) return null;
-  return `SELECT NULL AS c FROM ${quoteName(table)} INDEXED BY ${quoteName(index)}`;
+  return scanOf(['NULL AS c0'], `${quoteName(table)} INDEXED BY ${quoteName(index)}`);
 }
 
 function isFullTextIndex(reader: DriverConnection, table: string): boolean {
@@ -113,7 +157,7 @@ function isFullTextIndex(reader: DriverConnection, table: string): boolean {
 }
 
 /** Returns a statement that reads a table in its stored order, which needs no sorting. */
-function selectAll(reader: DriverConnection, table: string): string | null {
+function selectAll(reader: DriverConnection, table: string): Scan | null {
   const { wr, type } = prepare(reader, 'SELECT wr, type FROM pragma_table_list(?)').get(table) ?? {};
   if (type === 'virtual') return null;
   const names = prepare(reader, 'SELECT name FROM pragma_table_xinfo(?) WHERE NOT hidden ORDER BY cid').all(
@@ -137,5 +181,19 @@ function selectAll(reader: DriverConnection, table: string): string | null {
   // A table can have as many columns as a result, which leaves none for the rowid.
   if (values.length > COLUMNS_MAX)
     values.splice(0, 2, `own._rowid_ || ' ' || quote(${values[1]?.replace(/ AS c1$/, '')}) AS c0`);
-  return `SELECT ${values.join()} FROM ${quoteName(table)} AS own ORDER BY ${order.join()}`;
+  return scanOf(values, `${quoteName(table)} AS own ORDER BY ${order.join()}`);
+}
+
+/**
+ * Returns a scan of values that are named `c0`, `c1` and so on. The drivers call a function in half the time in which
+ * they return a row. OFFSET keeps SQLite from merging the statements, so the function gets each row once and in order.
+ */
+function scanOf(values: readonly string[], source: string): Scan {
+  const sql = `SELECT ${values.join()} FROM ${source}`;
+  if (values.length > ARGUMENTS_MAX) return { sql, rows: 'hashed' };
+  const names = values.map((_, position) => `c${position}`);
+  return {
+    sql: `SELECT 1 FROM (${sql} LIMIT -1 OFFSET 0) WHERE kontiki_add(${names.join()})`,
+    rows: 'pauses',
+  };
 }
