@@ -1,8 +1,10 @@
 // A definition brings its own components to a node, so they meet the errors and hooks of another copy or release.
 import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
+import { sqliteDriverName } from '../../bench/support/sqlite-driver.ts';
 import { PREVIOUS_RELEASE, RELEASE } from '../../src/platform/release.ts';
 import { closedLater, current, type Library, loadPrevious } from '../promises/libraries.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const members = [{ id: 'a', address: 'a' }];
 const definitionOf = ({ defineStateMachine, cell }: Library) =>
@@ -45,5 +47,13 @@ it('the previous release and this one refuse the definitions of each other, with
   );
   await expect(open(current, previous)).rejects.toThrow(
     `comes from Kontiki ${PREVIOUS_RELEASE} or earlier, but the node from ${RELEASE}`,
+  );
+}, 300_000);
+
+it('the previous release refuses an SQL database of this one, with both versions', async (context) => {
+  const previous = await loadPrevious(context);
+  const stateMachine = current.sqlDatabase({ directory: temporaryFolder(), driver: sqliteDriverName });
+  await expect(previous.RaftNode.open({ ...optionsOf(previous), stateMachine })).rejects.toThrow(
+    `comes from Kontiki ${RELEASE}, but the node from ${PREVIOUS_RELEASE} or earlier`,
   );
 }, 300_000);
