@@ -103,6 +103,20 @@ export class QuiescenceCoordinator {
     this.#countTimeouts(replica, -1);
   }
 
+  /**
+   * Wakes the groups that went idle without `peer`, which has just connected. Otherwise that member would learn of its
+   * leader only by campaigning, after an election timeout. Waking is always safe, because it only resumes heartbeats.
+   */
+  onConnected(peer: NodeId, sharedGroups: readonly GroupId[]): void {
+    for (const group of sharedGroups) {
+      const led = this.#led.get(group);
+      if (led === undefined || led.members.includes(peer)) continue;
+      this.#unlist(group);
+      this.#groupsToCheck.add(group);
+      this.#replicas.get(group)?.wake(0);
+    }
+  }
+
   stop(): void {
     this.#timer.stop();
   }

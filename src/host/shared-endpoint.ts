@@ -67,6 +67,8 @@ export class SharedEndpoint {
       mayServeLater: (group) => !this.#groups.has(group),
       observe: (event) => {
         observe(event);
+        if (event.kind === 'connected')
+          this.#quiescence.onConnected(event.peer, this.#peers.groupsOf(event.peer));
         for (const group of this.#groupsConcernedBy(event)) this.#groups.get(group)?.observe(event);
       },
       receive: (envelope) => this.#receive(envelope),

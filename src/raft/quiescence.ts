@@ -110,8 +110,8 @@ function receivesOlderSnapshot(state: RaftState, peer: Progress): boolean {
 
 /**
  * Returns the peers that are in recent contact with the leader. Only these must be idle before the group
- * suspends its heartbeats (quiesces). An unreachable peer campaigns when it returns, which makes the leader
- * resume heartbeats.
+ * suspends its heartbeats (quiesces). The leader resumes them when an unreachable peer connects to its
+ * host again, or campaigns.
  */
 export function peersInContact(state: RaftState): Progress[] {
   const since = state.now - state.options.electionTimeoutMinMs;

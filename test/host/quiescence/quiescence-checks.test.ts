@@ -82,3 +82,26 @@ it('each quiescent group wakes exactly when its own timeout for missing host hea
   expect(ticks(14, null)).toEqual([false, true]);
   expect(ticks(1, null)).toEqual([false, false]);
 });
+
+it('a quiescent leader wakes when a member that was away connects, but not when a present one does', () => {
+  const { coordinator, replicaOf, ticks } = quiescentGroups();
+  const still = { term: 1, index: 1 };
+  const led = Object.assign(replicaOf(500), {
+    offer: () => ({ still, members: ['present'] }),
+    rest() {
+      this.isQuiescent = true;
+    },
+  });
+  coordinator.watch('led', led);
+  const body = plainHeartbeatBody({ led: new Map(), followed: new Map([['led', still]]) });
+  for (let sequence = 1; sequence < 15; sequence += 1) {
+    const from = { id: 'present', incarnation: '0'.repeat(16), boot: 1 };
+    coordinator.onHeartbeat(from, { kind: 'HostWord', sequence, body });
+    ticks(1);
+  }
+  coordinator.onConnected('present', ['led', 'hasty']);
+  expect(led.isQuiescent).toBe(true);
+  coordinator.onConnected('away', ['led', 'hasty']);
+  expect(led.isQuiescent).toBe(false);
+  expect(ticks(1)).toEqual([true, true]);
+});
