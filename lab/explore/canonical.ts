@@ -61,7 +61,7 @@ export function canonical(state: RaftState): string {
       sleptMs: 0,
     },
     reads: state.reads.map((read) =>
-      read.asker === null ? { ...read, readId: read.readId.sequence - oldest } : read,
+      read.asker === null ? { ...read, readId: read.readId.sequence - oldest, stamp: ago(read.stamp) } : read,
     ),
     asked:
       state.asked === null

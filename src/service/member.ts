@@ -231,6 +231,8 @@ export class Member {
     for (const [group, node] of host.nodes) {
       const { voters } = node.status().configuration;
       if (members.length > 1 && voters.length === 1 && voters[0]?.id === id) this.#alone.add(group);
+      // A replica becomes ready sooner if someone waits for that. The application learns the outcome from its probes.
+      node.ready().catch(() => {});
     }
     for (const group of ['sql', 'machine'] as const) {
       const node = host.nodes.get(group);
@@ -341,6 +343,7 @@ export class Member {
 
   /** A bootstrap list does not change a stored cluster, so members that once ran standalone would each go on alone. */
   #isAlone(group: string): boolean {
+    if (!this.#alone.has(group)) return false;
     if (this.#host?.nodes.get(group)?.status().configuration.voters.length !== 1) this.#alone.delete(group);
     return this.#alone.has(group);
   }

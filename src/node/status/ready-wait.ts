@@ -27,7 +27,11 @@ export function waitUntilReady(parts: AnyNodeParts, options: RequestLimits): Pro
   const refused = refusalOf(options, giveUp);
   if (refused !== null) return Promise.reject(refused);
   const timer = new Timer(clock);
-  const request = new AwaitedRequest<void>(clock, options, giveUp, () => timer.stop());
+  const settled = new AbortController();
+  const request = new AwaitedRequest<void>(clock, options, giveUp, () => {
+    timer.stop();
+    settled.abort();
+  });
   const poll = (): void => {
     const { stopped } = replica;
     if (stopped !== undefined) request.fail(new Closed(stopped));
@@ -35,5 +39,8 @@ export function waitUntilReady(parts: AnyNodeParts, options: RequestLimits): Pro
     else timer.start(POLL_INTERVAL_MS, poll);
   };
   poll();
+  // A read proves that the replica is current as soon as it knows the leader (raft/reads/freshness.ts). If the read
+  // fails, heartbeats still do.
+  if (!request.settled) parts.reads.uncountedBarrier(settled.signal).then(poll, () => {});
   return request.promise;
 }

@@ -21,6 +21,11 @@ import { type FreshAsOf, noFreshness } from './state.ts';
  *     follower   acks round 7, stamp 1200                                  receives stamp 1200, index 40
  *     leader              receives the stamp   sends 8   quorum acks 8   sends 9
  *
+ * A ReadIndex response (read-index.ts) is a proof too, and takes one round trip instead of two heartbeat intervals. Its
+ * index covers every entry that had been reported as committed when the read was requested, which is what makes that
+ * read linearizable. So the time of the request serves as the stamp. A read that allows a lease proves nothing, because
+ * a bound on staleness must not depend on the other replicas' clocks.
+ *
  * The leader needs no stamp for itself: it uses the send time of the latest round that a quorum acknowledged.
  */
 
@@ -100,9 +105,9 @@ export function stampNow({ now, freshness }: RaftState): number {
 
 /**
  * Updates a follower's staleness bound. The leader has returned `stamp`, a timestamp from one of this
- * process's heartbeat responses, with an `index` that covers every entry reported as committed by that time.
+ * process's heartbeat responses or reads, with an `index` that covers every entry reported as committed by that time.
  */
-export function onStampProven(state: RaftState, { stamp, index }: ProvenFreshness): void {
+export function onStampProven(state: RaftState, { stamp, index }: Omit<ProvenFreshness, 'boot'>): void {
   recordFreshness(state, { at: stamp - state.freshness.sleptMs, index });
 }
 

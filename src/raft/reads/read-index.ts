@@ -12,6 +12,7 @@ import { resolveMissingEnd } from '../replication/damage.ts';
 import { confirmedRound, sendHeartbeats } from '../replication/heartbeats.ts';
 import { progressOf } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
+import { onStampProven } from './freshness.ts';
 import { holdsLease } from './lease.ts';
 import { type PendingRead, READ_WINDOW } from './state.ts';
 import { nextRound } from './waiting-reads.ts';
@@ -81,7 +82,7 @@ export function handleReadIndexRequest(context: Context, from: ReplicaId, messag
   // A request never replaces an earlier one, which a steady stream of them could otherwise postpone for ever.
   // If a held request covers this one, its response does too. One that exceeds the window will be resent.
   if (held.length >= READ_WINDOW || held.some((read) => read.readId.sequence >= readId.sequence)) return;
-  state.reads.push({ readId, asker: from, lease, round: nextRound(state) });
+  state.reads.push({ readId, asker: from, lease, round: nextRound(state), stamp: null });
 }
 
 /** Handles a ReadIndexResponse. The caller has checked that its term is the current term. */
@@ -105,6 +106,8 @@ export function handleReadIndexResponse(context: Context, from: ReplicaId, messa
   // The index in a ReadIndex response is the current leader's commit index, so advance the local commit index
   // now instead of waiting for the next heartbeat.
   followCommit(context, index);
+  const stamp = covered.findLast(({ lease }) => !lease)?.stamp ?? null;
+  if (stamp !== null) onStampProven(state, { stamp, index });
 }
 
 function confirmReads(context: Context): void {

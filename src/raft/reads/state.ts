@@ -20,6 +20,8 @@ export interface PendingRead {
    * this replica is the leader.
    */
   round: number | null;
+  /** The time at which a local read was requested, in the form of `stampNow`. Null for another replica's read. */
+  readonly stamp: number | null;
 }
 
 /** The latest ReadIndexRequest that a follower or learner has in flight to the leader. */

@@ -2,6 +2,7 @@ import type { Context } from '../context.ts';
 import { nextRequestId } from '../context.ts';
 import type { RequestId } from '../identity.ts';
 import type { RaftState } from '../state.ts';
+import { stampNow } from './freshness.ts';
 
 /**
  * Maintains the list of pending reads and the ReadIndexRequest in flight for them, as reads are added or
@@ -11,7 +12,7 @@ import type { RaftState } from '../state.ts';
 export function requestRead(context: Context, lease: boolean): RequestId {
   const { state } = context;
   const readId = nextRequestId(state);
-  state.reads.push({ readId, asker: null, lease, round: nextRound(state) });
+  state.reads.push({ readId, asker: null, lease, round: nextRound(state), stamp: stampNow(state) });
   return readId;
 }
 

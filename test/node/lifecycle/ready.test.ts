@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { Closed, ReadFailed } from '../../../src/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { electedAmong } from '../../support/replicas.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { eventually } from '../../support/waiting.ts';
 import { type Node, Nodes } from '../nodes.ts';
 
@@ -53,3 +54,13 @@ it('wiping each disk in turn loses no data if each step waits for ready()', asyn
   }
   for (const node of running.values()) expect(await node.read('total')).toBe(acknowledged);
 });
+
+it('a restarted follower is ready as soon as it knows its leader, without waiting for further heartbeats', () =>
+  VirtualCluster.play(async (cluster) => {
+    const { followers } = await cluster.bootstrap(three);
+    await cluster.stop(followers[0].id);
+    const back = await cluster.start(followers[0].id);
+    const ready = back.ready().then(() => 'ready');
+    await back.waitForLeader();
+    expect(await Promise.race([ready, cluster.sleep(30)])).toBe('ready');
+  }));

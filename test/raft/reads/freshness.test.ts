@@ -92,3 +92,40 @@ describe("a leader's upper bound on the staleness of its local reads", () => {
     expect(n1.core.staleness(30)).toBe(0);
   });
 });
+
+describe('a read of a follower that has no bound on its staleness', () => {
+  /** Returns a follower whose read of time 1000 the leader has granted at time 1030. */
+  function granted(lease: boolean, index: number, meanwhile = (_: Single) => {}): Single {
+    const n1 = new Single({ options: { clockGapMs: 1_000_000 } });
+    n1.now = 1000;
+    n1.receive('n2', heartbeat(1));
+    const readId = n1.core.requestRead(1000, lease);
+    meanwhile(n1);
+    n1.now += 30;
+    return n1.drain().receive('n2', { kind: 'ReadIndexResponse', term: 1, readId, index });
+  }
+
+  test('gives it one, which counts from the request and not from the response', () => {
+    expect(granted(false, 0).core.staleness(1050)).toBe(50);
+  });
+
+  test('gives it none until it has applied the read index', () => {
+    expect(granted(false, 1).core.staleness(1050)).toBe(null);
+  });
+
+  test('gives it none if a lease may have granted the read', () => {
+    expect(granted(true, 0).core.staleness(1050)).toBe(null);
+  });
+
+  test('gives it none if its clock has stepped back since the request', () => {
+    expect(granted(false, 0, (n1) => n1.at(400)).core.staleness(450)).toBe(null);
+  });
+
+  test('does not count from a later read, which the response does not cover', () => {
+    const later = (n1: Single) => {
+      n1.drain().now = 1020;
+      n1.core.requestRead(1020, false);
+    };
+    expect(granted(false, 0, later).core.staleness(1050)).toBe(50);
+  });
+});
