@@ -130,8 +130,10 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
     random: platform?.random ?? nodeRandom(),
   };
   if (secret !== undefined) {
-    const derive = async (): Promise<TlsLinks> =>
-      new TlsLinks(await certificatesFor(secret, plain), settings);
+    // The secret is stretched on another thread while the storage opens. `derive` reports a failure.
+    const derived = certificatesFor(secret, plain);
+    derived.catch(() => {});
+    const derive = async (): Promise<TlsLinks> => new TlsLinks(await derived, settings);
     return { ...settings, tls: null, derive };
   }
   return { ...settings, tls: certificates === null ? null : new TlsLinks(certificates, settings) };

@@ -135,8 +135,9 @@ async function endOfWritten(bytes: SegmentBytes, from: number): Promise<number> 
   for (let at = from; at < bytes.size; ) {
     const piece =
       bytes.cached(at, sizes.segmentSearchBytes) ?? (await bytes.load(at, sizes.segmentSearchBytes));
-    const last = piece.findLastIndex((byte) => byte !== 0);
-    if (last !== -1) end = at + last + 1;
+    // Most pieces are preallocated space, which one native comparison rules out.
+    if (Buffer.compare(piece, new Uint8Array(piece.length)) !== 0)
+      end = at + piece.findLastIndex((byte) => byte !== 0) + 1;
     at += piece.length;
   }
   return end === from ? from : Math.min(bytes.size, Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES);

@@ -80,10 +80,12 @@ function remembered<Value>(values: Map<string, Value>, key: string, compute: () 
 }
 
 async function materialOf(secrets: readonly string[]): Promise<TlsOptions> {
-  const { issueCertificate } = await import('./certificate-writer.ts');
+  const [seeds, { issueCertificate }] = await Promise.all([
+    Promise.all(secrets.map(stretch)),
+    import('./certificate-writer.ts'),
+  ]);
   const authorities: Issuer[] = [];
-  for (const secret of secrets) {
-    const seed = await stretch(secret);
+  for (const seed of seeds) {
     const key = createPrivateKey({ key: Buffer.concat([KEY_HEAD, seed]), format: 'der', type: 'pkcs8' });
     // OpenSSL would try only the first of two authorities with one name.
     const name = `Kontiki secret ${createPublicKey(key).export({ format: 'jwk' }).x}`;
