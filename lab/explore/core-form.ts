@@ -24,13 +24,20 @@ export function coreForm(state: RaftState, scope: Scope): string {
     // This list and the next are only ever searched, so their order does not matter.
     votes: state.votes.toSorted(byMember),
     // A peer's boot number matters only if it can change, and the time of its last message only if a
-    // successor can ask to join. `sinceRound` decides only about a notice that the network does not carry.
+    // successor can ask to join. `sinceRound` decides only about a notice that the network does not carry,
+    // and `isLost` only about leadership transfers, which no step begins.
     boots: state.boots
       .filter(({ member }) => restarts(member))
-      .map((known) => ({ ...known, sinceRound: 0, heardAt: isWiped(known.member.id) ? known.heardAt : now }))
+      .map((known) => ({
+        ...known,
+        sinceRound: 0,
+        isLost: false,
+        heardAt: isWiped(known.member.id) ? known.heardAt : now,
+      }))
       .sort(byMember),
     // The network removes the timestamps on which the staleness bounds of local reads rest.
     freshness: noFreshness,
+    reads: state.reads.map((read) => ({ ...read, stamp: null })),
     progress: state.progress.map((progress) => ({
       ...progress,
       stamped: null,

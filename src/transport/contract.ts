@@ -113,7 +113,7 @@ export interface LocalEndpoint {
   /**
    * A transport may call this when the process of a peer seems to be gone: the connections in both directions have
    * closed, and a new attempt to connect has failed. If that peer was the leader, an election then starts without
-   * waiting for a timeout. Call it after delivering the peer's last message. A false report is safe, but it causes
+   * waiting for a timeout. If it was to succeed a closing leader, that leader chooses another. Call it after delivering the peer's last message. A false report is safe, but it causes
    * a needless election if a quorum gets it.
    */
   peerLost?(peer: NodeId): void;

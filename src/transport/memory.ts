@@ -191,9 +191,22 @@ class MemoryTransport implements Transport {
   }
 
   async close(): Promise<void> {
-    if (this.#fabric.endpoints.get(this.address) === this) this.#fabric.endpoints.delete(this.address);
     this.#closed = true;
     this.#clients.close();
+    if (this.#fabric.endpoints.get(this.address) !== this) return;
+    this.#fabric.endpoints.delete(this.address);
+    for (const other of this.#fabric.endpoints.values()) this.#reportLossTo(other);
+  }
+
+  /** Tells a peer that this endpoint has closed, as a closed socket would. The report follows the messages in flight. */
+  #reportLossTo(other: MemoryTransport): void {
+    const { address } = this;
+    const id = this.#identity?.id ?? '';
+    if (!other.#peers.listsAddress(id, address) || this.#fabric.isCut({ from: address, to: other.address }))
+      return;
+    this.#fabric.later(() => {
+      if (!other.#closed && !this.#fabric.endpoints.has(address)) other.#local?.peerLost?.(id);
+    });
   }
 
   #identityAt(address: string): TransportIdentity | null {

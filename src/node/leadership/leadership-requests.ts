@@ -8,8 +8,10 @@ import {
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
 import { type GiveUp, type RequestLimits, refusalOf, sameRequest } from '../../common/requests/request.ts';
 import type { Clock } from '../../platform/clock.ts';
+import type { OngoingLeadershipTransfer } from '../../raft/election/state.ts';
 import type { RaftEvent } from '../../raft/event.ts';
-import type { NodeId, RequestId } from '../../raft/identity.ts';
+import type { MemberId, NodeId, RequestId } from '../../raft/identity.ts';
+import { isInContact, isLost } from '../../raft/replication/presence.ts';
 import { addressOf, leaderOf } from '../base/leader.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
 
@@ -37,20 +39,36 @@ export class LeadershipRequests {
   }
 
   /**
-   * Transfers leadership to the most suitable voter, or joins the transfer in progress. Resolves once this
-   * replica has stepped down or the transfer has failed. Never rejects.
+   * Transfers leadership to the most suitable voter, or joins the transfer in progress. If that voter turns out to be
+   * gone, it tries another. Resolves once this replica has stepped down or has given up. Never rejects.
    */
-  relinquishLeadership(timeoutMs: number): Promise<void> {
+  async relinquishLeadership(timeoutMs: number): Promise<void> {
+    const endsAt = this.#clock.now() + timeoutMs;
+    for (let leftMs = timeoutMs; leftMs > 0; leftMs = endsAt - this.#clock.now()) {
+      const successor = await this.#tryToRelinquish(leftMs);
+      const isGone = this.#replica.withCore(
+        (_now, { state }) =>
+          state.role === 'leader' &&
+          successor !== undefined &&
+          (isLost(state, successor) || !isInContact(state, successor)),
+      );
+      if (isGone !== true) return;
+    }
+  }
+
+  /** Resolves with the target of the transfer when that has ended, or with nothing if none could begin. */
+  #tryToRelinquish(timeoutMs: number): Promise<MemberId | undefined> {
+    const current = (): OngoingLeadershipTransfer | null =>
+      this.#replica.withCore((_now, core) => core.state.leadershipTransfer);
     return new Promise((resolve) => {
-      const inProgress = this.#replica.withCore((_now, core) => core.state.leadershipTransfer);
+      const inProgress = current();
+      const onEnded = (): void => resolve(successor);
       const outcome =
         inProgress === null
-          ? this.transfer(null, { timeoutMs }, resolve)
-          : this.#await(inProgress.leadershipTransferId, inProgress.to.id, { timeoutMs }, resolve);
-      outcome.then(
-        () => resolve(),
-        () => resolve(),
-      );
+          ? this.transfer(null, { timeoutMs }, onEnded)
+          : this.#await(inProgress.leadershipTransferId, inProgress.to.id, { timeoutMs }, onEnded);
+      const successor = current()?.to;
+      outcome.then(onEnded, onEnded);
     });
   }
 

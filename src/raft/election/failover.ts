@@ -4,9 +4,11 @@ import { isVoter, members } from '../membership/configuration.ts';
 import { currentConfiguration, mayCampaign } from '../membership/membership.ts';
 import { failsOverFast } from '../options.ts';
 import { wake } from '../quiescence.ts';
+import { recordLoss } from '../replication/boots.ts';
 import type { RaftState } from '../state.ts';
 import { repeatRefusedPreVotes, requestPreVotes } from './election.ts';
 import { currentHeadStartMs } from './election-timer.ts';
+import { endLeadershipTransfer } from './ongoing-leadership-transfer.ts';
 import { endFailover, setLeader } from './roles.ts';
 import { isStoringVote } from './slow-votes.ts';
 import { isStorageStalled } from './stall.ts';
@@ -30,9 +32,15 @@ import { isStorageStalled } from './stall.ts';
  * refuses, and so does every voter that has had no report of its own. The next heartbeat undoes the report.
  *
  * If a quorum gets false reports, a new leader can be elected before the old one steps down; see check-quorum.ts.
+ *
+ * A leader acts on reports too: it chooses no lost peer as its successor, and ends a transfer to one at once. That is
+ * the transfer's timeout come early, and no argument depends on its length (dissertation 3.10). The lease stays
+ * forfeited, so the target may still campaign. If a second target does too, they compete like any two candidates.
  */
 export function onPeerLost(context: Context, peer: NodeId): void {
   const { state } = context;
+  recordLoss(state, peer);
+  if (state.leadershipTransfer?.to.id === peer) endLeadershipTransfer(context, 'timed-out');
   if (!failsOverFast(state.options) || state.role !== 'follower' || state.leader?.id !== peer) return;
   wake(context, 0);
   state.leaderHeardAt = null;

@@ -5,7 +5,7 @@ import { isVoter } from '../membership/configuration.ts';
 import { canLeadAlone, currentConfiguration } from '../membership/membership.ts';
 import { onLeaderContact } from '../replication/append-entries.ts';
 import { roundSentAt } from '../replication/heartbeats.ts';
-import { hasRecentMessageOnly, isInContact } from '../replication/presence.ts';
+import { hasRecentMessageOnly, isInContact, isLost } from '../replication/presence.ts';
 import { type Progress, progressOf } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
 import { campaignByTransfer } from './election.ts';
@@ -168,7 +168,7 @@ export function handleTimeoutNow(context: Context, from: ReplicaId): void {
 /**
  * Returns the best target for a leadership transfer: the fittest eligible voter, and among equals the one with the
  * longest log. A voter whose log is far behind comes last, however fit it is. The target must be in recent contact,
- * have free disk space and not be isolated. Returns null if there is none.
+ * have free disk space, and be neither isolated nor reported as gone. Returns null if there is none.
  */
 export function bestTransferTarget(
   state: RaftState,
@@ -182,6 +182,7 @@ export function bestTransferTarget(
       state.stall.isolatedMembers.includes(progress.member.id) ||
       !mayTakeOver(state, progress) ||
       !isPresent(state, progress.member) ||
+      isLost(state, progress.member) ||
       !isEligible(progress)
     )
       continue;

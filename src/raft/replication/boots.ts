@@ -1,4 +1,4 @@
-import type { MemberId, ReplicaId } from '../identity.ts';
+import type { MemberId, NodeId, ReplicaId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
 import { isMember } from '../membership/configuration.ts';
 import { currentConfiguration } from '../membership/membership.ts';
@@ -34,8 +34,16 @@ export function knownBoot(state: RaftState, member: MemberId): KnownBoot | null 
 export function recordBoot(state: RaftState, from: ReplicaId, message: RaftMessage): void {
   if (message.kind === 'RequestPreVote' || message.kind === 'RequestVote') return;
   const known = knownBoot(state, from);
-  if (known !== null && known.boot === from.boot) known.heardAt = state.now;
-  else raiseBoot(state, from, state.now);
+  if (known === null || known.boot !== from.boot) raiseBoot(state, from, state.now);
+  else {
+    known.heardAt = state.now;
+    known.isLost = false;
+  }
+}
+
+/** Records the transport's report that the process of `peer` is gone. Its next message undoes that. */
+export function recordLoss(state: RaftState, peer: NodeId): void {
+  for (const known of state.boots) if (known.member.id === peer) known.isLost = true;
 }
 
 /**
@@ -54,7 +62,7 @@ export function recordReportedBoot(state: RaftState, replica: ReplicaId): void {
 
 function raiseBoot(state: RaftState, from: ReplicaId, heardAt: number | null): void {
   const known = knownBoot(state, from);
-  const latest = { boot: from.boot, heardAt, sinceRound: state.lastRound };
+  const latest = { boot: from.boot, heardAt, sinceRound: state.lastRound, isLost: false };
   if (known === null) {
     evictNonMember(state);
     state.boots.push({ member: { id: from.id, incarnation: from.incarnation }, ...latest });

@@ -36,6 +36,11 @@ export function hasRecentMessageOnly(state: RaftState, member: MemberId): boolea
   return heardAt !== null && state.now - heardAt < state.options.electionTimeoutMinMs;
 }
 
+/** Returns whether the transport has reported the member as gone. The report is only a hint (election/failover.ts). */
+export function isLost(state: RaftState, member: MemberId): boolean {
+  return knownBoot(state, member)?.isLost === true;
+}
+
 /**
  * Returns whether this leader has listened for `electionTimeoutMinMs` in its current term without receiving a
  * message from the member.

@@ -20,6 +20,8 @@ export interface KnownBoot {
    * directory.
    */
   sinceRound: number;
+  /** Whether the transport has reported the member's process as gone, and no message from it has arrived since. */
+  isLost: boolean;
 }
 
 /**

@@ -102,3 +102,20 @@ it('a closing replica that is made the leader again hands over again', () =>
     await cluster.sleep(30);
     expect(followers.filter((node) => node.status().role === 'leader')).toHaveLength(1);
   }));
+
+it('three replicas that close together wait for no transfer', () =>
+  VirtualCluster.play(async (cluster) => {
+    const { leader, followers } = await cluster.bootstrap(three);
+    const closed = Promise.all([leader, ...followers].map((node) => node.close()));
+    expect(await Promise.race([closed.then(() => 'closed'), cluster.sleep(50)])).toBe('closed');
+  }));
+
+it.each([0, 1])('a closing leader hands over to a follower that stays, if follower %i closes too', (at) =>
+  VirtualCluster.play(async (cluster) => {
+    const { leader, followers } = await cluster.bootstrap([...three, 'd', 'e']);
+    for (const node of [leader, followers[at]]) void node.close();
+    await cluster.sleep(50);
+    expect(leader.status().state).toBe('stopped');
+    expect(followers.filter((node) => node.status().role === 'leader')).toHaveLength(1);
+  }),
+);

@@ -159,3 +159,37 @@ describe('a false report', () => {
     },
   );
 });
+
+describe('a leader whose peer is reported gone', () => {
+  test('chooses another successor, until that peer answers again', () => {
+    for (const [lost, other] of [
+      ['n2', 'n3'],
+      ['n3', 'n2'],
+    ]) {
+      const cluster = clusterWithLeader();
+      report(cluster, lost, 'n1');
+      expect(cluster.transfer('n1')).toMatchObject({ accepted: true, to: other });
+    }
+    const cluster = clusterWithLeader();
+    report(cluster, 'n2', 'n1');
+    report(cluster, 'n3', 'n1');
+    expect(cluster.transfer('n1')).toMatchObject({ accepted: false, reason: 'nobody-fit' });
+    cluster.run(200);
+    expect(cluster.transfer('n1')).toMatchObject({ accepted: true });
+  });
+
+  test('ends a transfer to that peer only, and never uses its lease again', () => {
+    const cluster = clusterWithLeader(LEASES);
+    cluster.transfer('n1', 'n2');
+    const { state } = cluster.core('n1');
+    report(cluster, 'n3', 'n1');
+    expect(state.leadershipTransfer?.to.id).toBe('n2');
+    report(cluster, 'n2', 'n1');
+    expect(state.leadershipTransfer).toBe(null);
+    expect(holdsLease(state)).toBe(false);
+    // The report was false, so both targets campaign.
+    cluster.transfer('n1', 'n3');
+    cluster.run(3000);
+    expect(leaders(cluster)).toHaveLength(1);
+  });
+});
