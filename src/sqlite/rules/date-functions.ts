@@ -18,7 +18,7 @@ export function dateFunction(
   const byArity = new Map<number, DriverStatement>();
   const format = UNIX_TIME_FORMATS[name];
   return (...values) => {
-    if (format !== undefined && isPlainUnixTime(values)) return format(new Date(Number(values[0]) * 1000));
+    if (format !== undefined && isPlainUnixTime(values)) return format(Number(values[0]));
     resolveKeywords(name, values, now);
     let statement = byArity.get(values.length);
     if (statement === undefined) {
@@ -64,17 +64,31 @@ function isPlainUnixTime(values: readonly DriverValue[]): boolean {
   return isInRange && values.length === 2 && values[1] === 'unixepoch';
 }
 
-const twoDigits = (value: number): string => (value < 10 ? `0${value}` : `${value}`);
-// `toISOString` takes about as long as the statement.
-const dayOf = (date: Date): string =>
-  `${date.getUTCFullYear()}-${twoDigits(date.getUTCMonth() + 1)}-${twoDigits(date.getUTCDate())}`;
-const timeOf = (date: Date): string =>
-  `${twoDigits(date.getUTCHours())}:${twoDigits(date.getUTCMinutes())}:${twoDigits(date.getUTCSeconds())}`;
+const DAY_SECONDS = 86_400;
+const TWO_DIGITS = Array.from({ length: 60 }, (_, value) => String(value).padStart(2, '0'));
 
-const UNIX_TIME_FORMATS: Readonly<Record<string, (date: Date) => string>> = {
+/** Neighbouring rows often have the same day, and the methods of `Date` are the slowest part of a call. */
+const latest = { day: 0, text: '1970-01-01' };
+
+function dayOf(seconds: number): string {
+  const day = Math.floor(seconds / DAY_SECONDS);
+  if (day === latest.day) return latest.text;
+  const date = new Date(seconds * 1000);
+  latest.day = day;
+  latest.text = `${date.getUTCFullYear()}-${TWO_DIGITS[date.getUTCMonth() + 1]}-${TWO_DIGITS[date.getUTCDate()]}`;
+  return latest.text;
+}
+
+function timeOf(seconds: number): string {
+  const ofDay = seconds % DAY_SECONDS;
+  const minutes = Math.floor(ofDay / 60);
+  return `${TWO_DIGITS[Math.floor(minutes / 60)]}:${TWO_DIGITS[minutes % 60]}:${TWO_DIGITS[ofDay % 60]}`;
+}
+
+const UNIX_TIME_FORMATS: Readonly<Record<string, (seconds: number) => string>> = {
   date: dayOf,
   time: timeOf,
-  datetime: (date) => `${dayOf(date)} ${timeOf(date)}`,
+  datetime: (seconds) => `${dayOf(seconds)} ${timeOf(seconds)}`,
 };
 
 export function refuseCall(call: string): never {
