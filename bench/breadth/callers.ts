@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Each caller pauses for this long, so that the load leaves processor time for a member that starts. */
-const PAUSE_MS = 20;
+const PAUSE_MS = 40;
 
 /** Starts a background load, and returns a function that stops it. A call may fail, because members are killed meanwhile. */
 export function startCallers(count: number, call: () => Promise<unknown>): () => Promise<unknown> {

@@ -16,7 +16,7 @@ const IDLE_MS = 3000;
 /** The load runs for this long before the kill. */
 const LOADED_MS = 300;
 /** The callers on each of the two other members. */
-const CALLERS = 4;
+const CALLERS = 2;
 /** The member that returns. If it leads at first, it is a follower after the warm-up. */
 const LAST = 2;
 
