@@ -103,6 +103,8 @@ export class Queries {
     try {
       return await answer;
     } catch (error) {
+      // The client then sends these statements one by one, which shows the one that is to blame.
+      if (step.following !== undefined) return 'unknown';
       if (!(error instanceof WriterDied)) throw error;
       // The client then sends all its writes again, but only once.
       if (error.exit.exceeded === undefined || !error.wasRunning)

@@ -50,7 +50,7 @@ export class DatabaseSize implements Pages {
   }
 
   get usedBytes(): number {
-    return this.databaseBytes - this.#pragma('freelist_count') * this.#pageBytes;
+    return this.databaseBytes - this.#freeBytes;
   }
 
   /** The space that the WAL keeps for ordinary writes. It goes on growing while a snapshot or a digest delays its checkpoint. */
@@ -64,7 +64,8 @@ export class DatabaseSize implements Pages {
   }
 
   get footprint(): Footprint {
-    const { databaseBytes, usedBytes } = this;
+    const { databaseBytes } = this;
+    const usedBytes = databaseBytes - this.#freeBytes;
     // A WAL of the usual size may have been restarted, so all of it can belong to this transaction.
     const earlierBytes = this.isWalLong ? this.committedWalBytes : 0;
     const writtenBytes = this.hasSpilled ? this.walBytes - earlierBytes + this.checkpointBytes / 2 : 0;
@@ -90,6 +91,10 @@ export class DatabaseSize implements Pages {
   limit(bytesMax: number): void {
     const pages = Math.max(1, Math.min(Math.floor(bytesMax / this.#pageBytes), PAGES_MAX));
     this.#writer.exec(`PRAGMA main.max_page_count = ${pages}`);
+  }
+
+  get #freeBytes(): number {
+    return this.#pragma('freelist_count') * this.#pageBytes;
   }
 
   #pragma(name: string): number {

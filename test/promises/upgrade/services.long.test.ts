@@ -42,6 +42,11 @@ class Services {
     return closedLater(await startService(kontiki, join(this.#folder, 'client'), options));
   }
 
+  sqlClient(timeoutMs: number) {
+    const cluster = closedLater(current.connect({ members: this.#endpoints, group: 'sql' }));
+    return new current.SqlClient(cluster as never, { timeoutMs });
+  }
+
   admin(kontiki: Library) {
     return closedLater(kontiki.connectAdmin({ members: this.#endpoints, requestTimeoutMs: 60_000 }));
   }
@@ -112,4 +117,45 @@ it('members of both builds bootstrap together, take over a job, and see the drai
     expect((await hosts.list()).hosts.filter(({ drained }) => drained)).toMatchObject([{ id }]);
     expect((await hosts.release(id)).hosts.filter(({ drained }) => drained)).toEqual([]);
   }
+});
+
+it('a batch in a transaction keeps its results and its error between the builds', async (context) => {
+  const release = await loadPrevious(context);
+  const services = new Services(await freePorts(3));
+  const insert = (id: number) => ({ sql: 'INSERT INTO batched VALUES (?, random())', args: [id] });
+  let count = 0;
+  const writeThrough = async ({ sql }: Service): Promise<void> => {
+    await sql.execute('CREATE TABLE IF NOT EXISTS batched (id INTEGER PRIMARY KEY, value)');
+    const added = Array.from({ length: 20 }, () => ++count);
+    const transaction = await sql.transaction();
+    const results = await transaction.batch(added.map(insert));
+    expect(results.map(({ lastInsertRowid }) => Number(lastInsertRowid))).toEqual(added);
+    await expect(transaction.batch([++count, ++count, 1, 0].map(insert))).rejects.toMatchObject({
+      extendedCode: 'SQLITE_CONSTRAINT_PRIMARYKEY',
+      statementIndex: 2,
+    });
+    const { rows } = await transaction.execute('SELECT id, value % 1000 FROM batched');
+    await transaction.commit();
+    expect(rows).toHaveLength(count);
+    expect((await sql.execute('SELECT id, value % 1000 FROM batched')).rows).toEqual(rows);
+  };
+
+  // All members have one build, so a client of the other has no member of its own to turn to.
+  await Promise.all(ids.map((id) => services.deploy(id, release)));
+  const newClient = await services.client(current);
+  await writeThrough(newClient);
+  const endless =
+    'INSERT INTO batched SELECT 0, count(*) FROM (WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT 1 FROM n) SELECT i FROM n)';
+  const hurried = await services.sqlClient(4000).transaction();
+  await expect(hurried.batch([endless, insert(-1)])).rejects.toThrow('ran for longer than 1800 ms');
+
+  const members = [await services.deploy('n1', current), await services.deploy('n2', release)];
+  for (const leader of ['n1', 'n2']) {
+    await services.admin(current).group('sql').transferLeadership(leader).catch(unlessLeader);
+    for (const member of members) await writeThrough(member);
+  }
+  expect(await services.admin(current).group('sql').checkConsistency()).toMatchObject({ verdict: 'agreed' });
+
+  for (const id of ['n2', 'n3']) await services.deploy(id, current);
+  await writeThrough(await services.client(release));
 });

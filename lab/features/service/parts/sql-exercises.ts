@@ -64,14 +64,15 @@ export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
     const transaction = await sql.transaction();
     try {
       await transaction.executeMultiple(`${insert(key)}; ${increment(key)}`);
-      await expectFailure(transaction.execute(insert(key)), /UNIQUE/);
+      const batch = transaction.batch([increment(key), insert(key), increment(key)]);
+      await expectFailure(batch, /UNIQUE.*, at 1$/);
       await transaction.execute(increment(key));
       await transaction.commit();
     } finally {
       transaction.close();
     }
     await expectFailure(transaction.execute(increment(key)), /TRANSACTION_CLOSED/);
-    await expectValue(sql, key, 3);
+    await expectValue(sql, key, 4);
   },
   async 'a refused name in a transaction'({ sql }, key) {
     const transaction = await sql.transaction();

@@ -108,7 +108,7 @@ export class SqlClient {
     this.#reads = new ReadGroups(this.#link, this.#direct);
     this.#writes = new PlainWrites(this.#link, options.busyTimeoutMs ?? BUSY_TIMEOUT_MS);
     this.#shared = options.sharedCommits ? new SharedCommits(this.#link, this.#writes) : null;
-    this.#steps = options.sharedCommits && access ? new DirectSteps(this.#link, access) : null;
+    this.#steps = access === undefined ? null : new DirectSteps(this.#link, access);
     this.#groups = new WriteGroups(this.#link.clock, (statements) =>
       this.#writes.propose((ticket) => ['each', ticket, statements]),
     );

@@ -1,8 +1,15 @@
 import type { DirectConnection } from '../../../platform/processes.ts';
 import { Timer } from '../../../platform/timer.ts';
-import type { Failure, Ticket, WireStatement } from '../protocol/protocol.ts';
-import { isQuery, SqlError, sizeOfValues } from '../protocol/statements.ts';
-import { type DirectStepReply, PERMIT_MS, type Step, type StepAnswer, stepQuery } from '../protocol/steps.ts';
+import type { Failure, Ticket } from '../protocol/protocol.ts';
+import { isQuery, SqlError } from '../protocol/statements.ts';
+import {
+  type DirectStepReply,
+  isPlain,
+  PERMIT_MS,
+  type Step,
+  type StepAnswer,
+  stepQuery,
+} from '../protocol/steps.ts';
 import type { ClusterLink } from './cluster-link.ts';
 import { type DirectAccess, DirectLine } from './direct-line.ts';
 
@@ -15,11 +22,10 @@ interface Pending {
 
 /** After this time without a reply, the client asks the replica about its step. */
 const SLOW_MS = 50;
-const STATEMENT_BYTES_MAX = 32 * 1024;
 
 /**
- * Sends the statements of a shared hold from the application's thread straight to the writer, so that they do
- * not wake the replica's thread. The hold's first step goes through the replica, which then permits others
+ * Sends single statements of transactions from the application's thread straight to the writer, so that they
+ * do not wake the replica's thread. A hold's first step goes through the replica, which then permits others
  * for a short time. `DirectAdmission` decides which may run, and explains why that changes no guarantee.
  *
  * **Why a statement takes effect once.** A step is sent again only if the writer has declined it. If the
@@ -48,7 +54,7 @@ export class DirectSteps {
 
   async run(step: Step): Promise<StepAnswer> {
     // A step is pending here only if its transaction was closed meanwhile.
-    const connection = this.#pending === null ? this.#line.use() : null;
+    const connection = this.#pending === null && step.following === undefined ? this.#line.use() : null;
     if (connection === null) return this.#link.readLong(stepQuery(step));
     if (this.#mayGoDirect(step)) {
       const reply = await this.#send(connection, step);
@@ -124,20 +130,4 @@ export class DirectSteps {
     this.#slowTimer.stop();
     return pending;
   }
-}
-
-/**
- * Whether the codec would neither refuse nor change a statement. Its commit passes through the codec, so any
- * other statement could run differently there, or fail the successors too.
- */
-function isPlain(statement: WireStatement): boolean {
-  const [sql, values] = statement;
-  const names = Array.isArray(values) ? [] : Object.keys(values ?? {});
-  return (
-    sql.length + sizeOfValues(statement) <= STATEMENT_BYTES_MAX &&
-    names.every((name) => /^\w+$/.test(name) && name !== '__proto__') &&
-    [sql, ...Object.values(values ?? {}).flat()].every(
-      (value) => typeof value !== 'string' || value.isWellFormed(),
-    )
-  );
 }

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
-import type { Answer, TransactionWrite, Turn, WireResult, WireStatement } from '../protocol/protocol.ts';
+import type { Answer, TransactionWrite, Turn, WireStatement } from '../protocol/protocol.ts';
 import { refusalIn } from '../protocol/refusals.ts';
 import {
   decodeResult,
@@ -14,7 +14,14 @@ import {
   roleOf,
   SqlError,
 } from '../protocol/statements.ts';
-import { type Step, type StepAnswer, stepQuery } from '../protocol/steps.ts';
+import {
+  isPlain,
+  STEP_BYTES_MAX,
+  type Step,
+  type StepAnswer,
+  sizeOfStatement,
+  stepQuery,
+} from '../protocol/steps.ts';
 import { type ClusterLink, resultsOf } from './cluster-link.ts';
 import type { DirectSteps } from './direct-steps.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
@@ -46,6 +53,7 @@ export interface TransactionSettings {
   onEnded(): void;
 }
 
+const OFFER_GROWTH = 4;
 const LOCAL = { consistency: 'local' } as const;
 
 /** A transaction keeps its writes, so that it can continue on another replica, and proposes them as one command. */
@@ -57,6 +65,8 @@ export class Transaction implements SqlTransaction {
   readonly #settings: TransactionSettings;
   readonly #idleTimer: Timer;
   readonly #writes: TransactionWrite[] = [];
+  /** The writes before this position are sent one by one, because the step that they shared may have exceeded a limit. */
+  #singleUntil = 0;
   /** Settles when the latest call has ended. */
   #lastCall: Promise<unknown> = Promise.resolve();
   #whyClosed: string | null = null;
@@ -125,7 +135,16 @@ export class Transaction implements SqlTransaction {
     return this.#inOrder(async () => {
       const results: ResultSet[] = [];
       try {
-        for (const statement of statements) results.push(await this.#run(statement));
+        for (let countMax = statements.length; results.length < statements.length; ) {
+          const from = results.length;
+          await this.#run(
+            statements[from] as WireStatement,
+            this.#following(statements, from, countMax),
+            results,
+          );
+          // The writes that the writer leaves out are sent again, so a step offers few more than the last has run.
+          countMax = OFFER_GROWTH * (results.length - from);
+        }
       } catch (error) {
         throw locate(error, results.length);
       }
@@ -133,15 +152,41 @@ export class Transaction implements SqlTransaction {
     });
   }
 
-  async #run(statement: WireStatement): Promise<ResultSet> {
+  /** Returns the writes that can share the step of the statement at `from`, in a step of at most `countMax` statements. */
+  #following(statements: readonly WireStatement[], from: number, countMax: number): Step['following'] {
+    if (
+      from + 1 === statements.length ||
+      this.#settings.isReadOnly ||
+      this.#writes.length < this.#singleUntil
+    )
+      return undefined;
+    let [end, bytes] = [from, 0];
+    for (; end < Math.min(statements.length, from + countMax); end += 1) {
+      const statement = statements[end] as WireStatement;
+      const role = roleOf(statement[0]);
+      bytes += sizeOfStatement(statement);
+      if (bytes > STEP_BYTES_MAX || (role !== 'write' && role !== 'savepoint') || !isPlain(statement)) break;
+    }
+    return end > from + 1 ? statements.slice(from + 1, end) : undefined;
+  }
+
+  /** Runs a statement and some of those that follow it. `results` grows by the number of those that have succeeded. */
+  async #run(statement: WireStatement, following: Step['following'], results: ResultSet[]): Promise<void> {
     this.#assertOpen();
     const role = roleOf(statement[0]);
     if (role === 'transaction') throw misuse('end a transaction with commit() or rollback()');
     if (role === 'connection') throw misuse('a transaction cannot turn foreign keys off: use migrate()');
     if (role === 'write' && this.#settings.isReadOnly) throw readOnly();
-    const answer = await this.#ask(statement, role === 'query');
-    if (role !== 'query') this.#writes.push([statement, 'code' in answer]);
-    return decodeResult(resultsOf(answer)[0] as WireResult, this.#settings.intMode);
+    const answer = await this.#ask(statement, role === 'query', following);
+    const hasFailed = 'code' in answer;
+    const succeeded = hasFailed ? (answer.statementIndex ?? 0) : answer.length;
+    if (role !== 'query')
+      for (const [at, write] of [statement, ...(following ?? [])]
+        .slice(0, succeeded + Number(hasFailed))
+        .entries())
+        this.#writes.push([write, at === succeeded]);
+    if (hasFailed) results.length += succeeded;
+    for (const result of resultsOf(answer)) results.push(decodeResult(result, this.#settings.intMode));
   }
 
   /** Makes the checks of the commit in advance, so that a violated constraint does not fail the successors too. */
@@ -152,9 +197,13 @@ export class Transaction implements SqlTransaction {
     throw new SqlError(answer);
   }
 
-  async #ask(statement: WireStatement | null, isQuery: boolean): Promise<Answer> {
+  async #ask(
+    statement: WireStatement | null,
+    isQuery: boolean,
+    following?: Step['following'],
+  ): Promise<Answer> {
     try {
-      const answer = await this.#send(statement, isQuery);
+      const answer = await this.#send(statement, isQuery, following);
       if (answer === null) throw conflict();
       return answer;
     } catch (error) {
@@ -166,7 +215,11 @@ export class Transaction implements SqlTransaction {
     }
   }
 
-  async #send(statement: WireStatement | null, isQuery: boolean): Promise<Answer | null> {
+  async #send(
+    statement: WireStatement | null,
+    isQuery: boolean,
+    following: Step['following'],
+  ): Promise<Answer | null> {
     const [{ ticket, isConfirmed }, writes, turn] = [this.#hold, this.#writes, this.#turn];
     // Until its first write, a transaction sees the committed state, and so can read under the time limit.
     if (statement !== null && isQuery && writes.length === 0 && isConfirmed) {
@@ -175,8 +228,9 @@ export class Transaction implements SqlTransaction {
       return this.#hold.turn === turn ? answer : null;
     }
     const step = { ticket, turn, statement, position: writes.length, writes: null };
-    const answer = await this.#step(step);
+    const answer = await this.#step({ ...step, following });
     if (answer !== 'unknown') return answer;
+    if (following !== undefined) this.#singleUntil = writes.length + 1 + following.length;
     // Another replica or a new writer gets the writes of the predecessors from the log.
     this.#hold.flush();
     await this.#confirmReads();

@@ -89,9 +89,10 @@ function decodeStep([
   writes,
   ...rest
 ]: readonly unknown[]): TransactionStep | null {
-  const [turn, timeoutMs] = kind === 'step' ? [FIRST_TURN, ...rest] : rest;
+  const [turn, timeoutMs, offered] = kind === 'step' ? [FIRST_TURN, ...rest] : rest;
   if (!isTurn(turn) || !(sql === null || isStatement(sql)) || !isListOf(writes ?? [], isWrite)) return null;
-  const step = { ticket, turn, statement: sql, position, writes } as Step;
+  const following = isListOf(offered, isStatement) ? offered : undefined;
+  const step = { ticket, turn, statement: sql, position, writes, following } as Step;
   return { ...step, kind: 'step', wantsPermit: kind === 'step-direct', timeoutMs: durationOf(timeoutMs) };
 }
 

@@ -78,6 +78,17 @@ export type SqlQuery =
       writes: readonly TransactionWrite[] | null,
       turn: Turn,
     ]
+  /** Also runs writes that follow the statement: see `Step.following`. Version 0.11.0 ignores them. */
+  | readonly [
+      kind: 'step-turn',
+      ticket: Ticket,
+      statement: WireStatement | null,
+      position: number,
+      writes: readonly TransactionWrite[] | null,
+      turn: Turn,
+      timeoutMs: number | null,
+      following: readonly WireStatement[],
+    ]
   /** Runs a statement after `position` writes. Answers 'unknown' if the replica lacks them, and null as `read` does. */
   | readonly [
       kind: 'step',
@@ -124,6 +135,9 @@ export interface CommandFormat {
   refusedStatement(failure: Failure): WireStatement;
 }
 
+/** The position of the timeout in the query `step-turn`, where every release expects it. */
+const STEP_TIMEOUT_AT = 6;
+
 /**
  * A client that has a timeout of its own appends it to a command that runs statements, and to the query `step`. Only the
  * time limit of a trial depends on it.
@@ -133,7 +147,9 @@ export function withTimeout<Message extends SqlCommand | SqlQuery>(
   timeoutMs: number | undefined,
 ): Message {
   const runsInWriter = message.length > 2 && message[0] !== 'read' && message[0] !== 'wait';
-  return timeoutMs === undefined || !runsInWriter ? message : ([...message, timeoutMs] as unknown as Message);
+  if (timeoutMs === undefined || !runsInWriter) return message;
+  const at = message[0] === 'step-turn' ? STEP_TIMEOUT_AT : message.length;
+  return [...message.slice(0, at), timeoutMs, ...message.slice(at + 1)] as unknown as Message;
 }
 
 /** Returns `commit` if that has the same meaning, because every format has it. */

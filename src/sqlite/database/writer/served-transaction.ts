@@ -1,8 +1,16 @@
 import type { Stamp } from '../../../node/base/state-machine.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import type { SqlConnection } from '../../base/connection.ts';
 import type { Speculation } from '../../state/open-state.ts';
 import { stampAt, stampOfTurn } from '../commands/commands.ts';
-import type { Answer, Ticket, TransactionWrite, Turn, WireStatement } from '../protocol/protocol.ts';
+import type {
+  Answer,
+  Ticket,
+  TransactionWrite,
+  Turn,
+  WireResult,
+  WireStatement,
+} from '../protocol/protocol.ts';
 import { refusalOfSize, textOf } from '../protocol/refusals.ts';
 import { failureOf, runStatement } from '../protocol/run-statements.ts';
 import { isQuery } from '../protocol/statements.ts';
@@ -22,9 +30,13 @@ interface Served {
   readonly writes: TransactionWrite[];
 }
 
+/** A step begins no further statement after this time, so that slow statements do not add up to its time limit. */
+const STEP_MS = 20;
+
 /** Runs the statements of the transactions that hold the write lock, in a speculation that no other read can see. */
 export class ServedTransaction {
   readonly #engine: Engine;
+  readonly #clock: Clock;
   #ticket: Ticket | null = null;
   #latestTurn = 0;
   #current: Served | null = null;
@@ -35,13 +47,14 @@ export class ServedTransaction {
   #predecessor: number | null = null;
   #reads = 0;
 
-  constructor(engine: Engine) {
+  constructor(engine: Engine, clock: Clock) {
     this.#engine = engine;
+    this.#clock = clock;
   }
 
   /** Continues the speculation, or builds it again if an entry, a trial, a snapshot or a digest has rolled it back. */
   step(step: Step, grant: Grant): StepAnswer {
-    const { ticket, turn, statement, position, writes } = step;
+    const { ticket, turn, statement, following, position, writes } = step;
     // A transaction can be closed while its step is on its way, and that must not disturb a successor that has overtaken it.
     if (ticket === this.#ticket && turn[0] < this.#latestTurn) return null;
     if (writes !== null || position === 0) this.#begin(step, grant);
@@ -51,9 +64,10 @@ export class ServedTransaction {
       return 'unknown';
     const speculation = this.#speculation?.isOpen ? this.#speculation : this.#rebuild(current, grant);
     if (speculation === null) return 'unknown';
-    return statement === null
-      ? this.#finish(speculation, current)
-      : this.#run(speculation, current, statement);
+    if (statement === null) return this.#finish(speculation, current);
+    return following === undefined
+      ? this.#run(speculation, current, statement)
+      : this.#runSome(speculation, current, [statement, ...following]);
   }
 
   #begin({ ticket, turn, writes }: Step, grant: Grant): void {
@@ -65,6 +79,20 @@ export class ServedTransaction {
     this.#latestTurn = turn[0];
     this.#predecessor = turn[1];
     this.#current = { turn, stamp: stampOfTurn(grant.stamp, turn), writes: [...(writes ?? [])] };
+  }
+
+  /** Runs the first statement, and then the others until one fails or returns rows, or until `STEP_MS` have passed. */
+  #runSome(speculation: Speculation, current: Served, statements: readonly WireStatement[]): Answer {
+    const endsAt = this.#clock.now() + STEP_MS;
+    const results: WireResult[] = [];
+    for (const statement of statements) {
+      const answer = this.#run(speculation, current, statement);
+      if ('code' in answer) return { ...answer, statementIndex: results.length };
+      results.push(...answer);
+      // The client may be unable to convert an integer in these rows, and then no later statement must have run.
+      if (answer.some(([, , rows]) => rows.length > 0) || this.#clock.now() >= endsAt) break;
+    }
+    return results;
   }
 
   #run(speculation: Speculation, { stamp, writes }: Served, statement: WireStatement): Answer {

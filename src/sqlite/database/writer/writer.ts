@@ -125,7 +125,7 @@ export class Writer {
     this.#steps = steps;
     this.#space = new OwnSpace(this.#engine, { ...platform, disk: platform.disk ?? nodeDisk() }, space);
     this.#trialSpace = new TrialSpace(this.#engine, this.#space);
-    this.#transaction = new ServedTransaction(this.#engine);
+    this.#transaction = new ServedTransaction(this.#engine, platform.clock);
     this.#admission = new DirectAdmission(platform.clock, (...parameters) => this.step(...parameters));
   }
 
@@ -305,7 +305,8 @@ export class Writer {
   }
 
   step(step: Step, granted: Grant, limits: WriteLimits): StepAnswer {
-    const texts = step.statement === null ? [] : [step.statement[0]];
+    const texts =
+      step.statement === null ? [] : [step.statement, ...(step.following ?? [])].map(([text]) => text);
     return this.#platform.limited(limits, () =>
       this.#trialSpace.within(limits.room, { kind: 'statement', texts }, () =>
         this.#transaction.step(step, granted),

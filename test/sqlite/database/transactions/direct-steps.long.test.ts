@@ -20,7 +20,7 @@ class Caller {
   /** Called when the writer has run a direct step whose text has the mark. */
   onMarked = (_writer) => {};
 
-  constructor(cluster: Deployments) {
+  constructor(cluster: Deployments, sharedCommits = true) {
     const { leader, thread } = cluster;
     const { files } = cluster.disks.get(leader.id);
     const read = (query, options) => {
@@ -37,7 +37,7 @@ class Caller {
     });
     this.db = new DirectSqlClient(
       { propose: leader.propose.bind(leader), read },
-      { sharedCommits: true, timeoutMs: 2000, platform: { clock: thread.clock } },
+      { sharedCommits, timeoutMs: 2000, platform: { clock: thread.clock } },
       files.accessFrom(thread),
     );
   }
@@ -74,7 +74,7 @@ it('no query returns the address of a child process, or cuts the connection of t
       await expect(cluster.leader.read(query, { consistency: 'local' })).rejects.toThrow(
         'not one of sqlDatabase',
       );
-    expect(await caller.run(`${COUNT}; ${COUNT}`)).toEqual(['ok']);
+    expect(await caller.run(COUNT, COUNT)).toEqual(['ok', 'ok']);
     expect(caller.direct).toContain('answered');
   }));
 
@@ -84,6 +84,16 @@ it('only the first step of a hold goes through the replica', () =>
     expect(await caller.run(twice, twice)).toEqual(['ok', 'ok']);
     expect([caller.ordinary, caller.direct]).toEqual([[COUNT], Array(6).fill('answered')]);
     expect(await cluster.runs()).toEqual([0, 1, 2, 3]);
+  }));
+
+it('a client without sharedCommits takes direct steps too', () =>
+  play(async (_, cluster) => {
+    const caller = new Caller(cluster, false);
+    await caller.run(COUNT);
+    await cluster.sleep(100);
+    expect(await caller.run(`${COUNT}; SELECT * FROM runs; ${COUNT}`)).toEqual(['ok']);
+    expect(caller.direct).toEqual(['answered', 'answered']);
+    expect(await cluster.runs()).toEqual([0, 1, 2]);
   }));
 
 it.each([
@@ -157,7 +167,11 @@ it('a slow step is not sent again', () =>
 it('a step whose writer is killed takes effect once', () =>
   play(async (caller, cluster) => {
     caller.onMarked = (writer) => writer.kill();
-    expect(await caller.run(COUNT, `${COUNT}; ${MARKED}; ${COUNT}`)).toEqual(['ok', 'ok']);
+    expect(await caller.run(COUNT, `${COUNT}; SELECT 1; ${MARKED}; SELECT 1; ${COUNT}`)).toEqual([
+      'ok',
+      'ok',
+    ]);
+    expect(cluster.leader.metrics()).toMatchObject({ raft_sql_writer_restarts_total: 1 });
     expect(await cluster.runs()).toEqual([0, 1, 2, 3]);
   }));
 
