@@ -48,7 +48,12 @@ function visit(value: unknown, root: string, keeps: Kept): unknown {
  * the same bytes.
  */
 export function asData<Value>(value: Value, root: string): Value {
-  return isSimple(value, 0) ? value : copyData(value, root);
+  return isSimple(value, 0, false) ? value : copyData(value, root);
+}
+
+/** Like `asData`, for a value that a decoder has just built. Its lists and dates have no fields of their own that a copy would drop. */
+export function asDecodedData<Value>(value: Value, root: string): Value {
+  return isSimple(value, 0, true) ? value : copyData(value, root);
 }
 
 /** Throws what `copyData` would throw, without keeping a copy. */
@@ -57,14 +62,16 @@ export function checkData(value: unknown, root: string): void {
 }
 
 /** Recognizes the most common data without allocating. It may return false for any value. */
-function isSimple(value: unknown, depth: number): boolean {
+function isSimple(value: unknown, depth: number, isDecoded: boolean): boolean {
   if (typeof value === 'string') return isPlainText(value);
   if (typeof value !== 'object') return typeof value === 'number' || typeof value === 'boolean';
   if (value === null) return true;
-  if (depth === DEPTH_MAX || Array.isArray(value) || Object.getPrototypeOf(value) !== Object.prototype)
-    return false;
+  if (depth === DEPTH_MAX) return false;
+  if (Array.isArray(value)) return isDecoded && value.every((item) => isSimple(item, depth + 1, true));
+  if (Object.getPrototypeOf(value) !== Object.prototype)
+    return isDecoded && value instanceof Date && !Number.isNaN(value.getTime());
   for (const name in value)
-    if (name === '__proto__' || !isPlainText(name) || !isSimple(value[name as never], depth + 1))
+    if (name === '__proto__' || !isPlainText(name) || !isSimple(value[name as never], depth + 1, isDecoded))
       return false;
   return true;
 }

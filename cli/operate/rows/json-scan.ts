@@ -13,8 +13,7 @@ export interface JsonScan {
   beginning(): string;
 }
 
-/** Matches the quote that begins a string, a number, a comma, a colon or a bracket. */
-const TOKEN = /-?\d[\d.eE+-]*|["{}[\],:]/g;
+const NUMBER = /-?\d[\d.eE+-]*/y;
 
 export function scanJson(text: string): JsonScan {
   const scan = new Scan(text);
@@ -47,18 +46,36 @@ class Scan implements JsonScan {
 
   run(): void {
     const text = this.#text;
-    let quoted = '';
-    for (let from = 0; this.excess === null; ) {
-      TOKEN.lastIndex = from;
-      const match = TOKEN.exec(text);
-      if (match === null) return;
-      const [token] = match;
-      from = token === '"' ? endOfString(text, match.index) : match.index + token.length;
-      if (token === '"') quoted = text.slice(match.index, from);
-      else if (token === ':') {
-        this.#addName(quoted);
-        quoted = '';
-      } else this.#add(token, match.index);
+    // The latest string, which is a name if a colon follows.
+    let quotedFrom = 0;
+    let quotedTo = 0;
+    for (let at = 0, next = 1; at < text.length && this.excess === null; at = next, next += 1) {
+      const character = text[at] as string;
+      switch (character) {
+        case '"':
+          next = endOfString(text, at);
+          quotedFrom = at;
+          quotedTo = next;
+          break;
+        case ':':
+          this.#addName(quotedFrom, quotedTo);
+          quotedFrom = quotedTo;
+          break;
+        case ',':
+        case '{':
+        case '[':
+          this.#addValue(character, at);
+          break;
+        case '}':
+        case ']':
+          this.#level = this.#level?.parent ?? null;
+          break;
+        default:
+          NUMBER.lastIndex = at;
+          if (!NUMBER.test(text)) break;
+          next = NUMBER.lastIndex;
+          this.#addNumber(text.slice(at, next));
+      }
     }
   }
 
@@ -68,18 +85,19 @@ class Scan implements JsonScan {
     return this.#text.slice(0, this.#cutAt) + end;
   }
 
-  #add(token: string, at: number): void {
-    const level = this.#level;
-    if (token === '}' || token === ']') this.#level = level?.parent ?? null;
-    else if (token === ',' || token === '{' || token === '[') {
-      this.#cutAt = at;
-      this.#cutLevel = level;
-      if (token === ',') this.#commas += 1;
-      else this.#open(token);
-      // Each comma precedes a value, each bracket begins one, and a value takes at least one byte of a row.
-      if (Math.max(this.#commas, this.#brackets) > ROW_BYTES_MAX) this.excess = 'size';
-    } else if (this.loss === null && !isExact(token))
-      this.loss = `a number cannot hold ${shortened(token)} exactly. Write it as text, or as {"$bigint":"..."}`;
+  /** @param token - The comma that precedes a value, or the bracket that begins one. */
+  #addValue(token: string, at: number): void {
+    this.#cutAt = at;
+    this.#cutLevel = this.#level;
+    if (token === ',') this.#commas += 1;
+    else this.#open(token);
+    // A value takes at least one byte of a row.
+    if (Math.max(this.#commas, this.#brackets) > ROW_BYTES_MAX) this.excess = 'size';
+  }
+
+  #addNumber(text: string): void {
+    if (this.loss === null && !isExact(text))
+      this.loss = `a number cannot hold ${shortened(text)} exactly. Write it as text, or as {"$bigint":"..."}`;
   }
 
   #open(bracket: string): void {
@@ -90,21 +108,23 @@ class Scan implements JsonScan {
     if (depth > DEPTH_MAX + 1) this.excess = 'depth';
   }
 
-  #addName(quoted: string): void {
+  /** @param from - The position of the name's opening quote. */
+  #addName(from: number, to: number): void {
     const names = this.#level?.names;
     // Every name after the first follows a comma, so more names than that are a mistake of syntax.
     if (!names || this.loss !== null || names.size > this.#commas) return;
-    const name = nameIn(quoted);
-    if (names.has(name)) this.loss = `the field ${shortened(quoted)} appears twice`;
-    names.add(name);
+    const quoted = this.#text.slice(from, to);
+    const { size } = names;
+    if (names.add(nameIn(quoted)).size === size) this.loss = `the field ${shortened(quoted)} appears twice`;
   }
 }
 
 /** Returns the position after the string that begins at `start`, or the end of the text if that string has no end. */
 export function endOfString(text: string, start: number): number {
-  for (let at = start + 1; at < text.length; at += 1) {
-    if (text[at] === '"') return at + 1;
-    if (text[at] === '\\') at += 1;
+  for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
+    let escapesFrom = at;
+    while (text[escapesFrom - 1] === '\\') escapesFrom -= 1;
+    if ((at - escapesFrom) % 2 === 0) return at + 1;
   }
   return text.length;
 }

@@ -1,6 +1,6 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
-import { copyData } from '../../../src/definition/data.ts';
+import { asDecodedData } from '../../../src/definition/data.ts';
 import { encodeRow, itemOf, ROW_BYTES_MAX } from '../../../src/definition/tables/row-writer.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { InvalidInput } from '../cluster/failures.ts';
@@ -11,7 +11,7 @@ export const ROW_TEXT_MAX = 32 * 2 ** 20;
 /** Encodes a parsed row as the item that a member takes, with one character for each byte. @throws InvalidInput */
 export function itemFrom(value: unknown, source: string): string {
   try {
-    const row = encodeRow(copyData(value, 'row'));
+    const row = encodeRow(asDecodedData(value, 'row'));
     if (row === null) throw tooLarge(value, source);
     return itemOf(row);
   } catch (error) {

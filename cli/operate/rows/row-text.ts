@@ -85,21 +85,24 @@ const TAGS: Readonly<Record<string, TagReader>> = {
   },
 };
 
-/** @param path - Leads to `json`. All calls share it, because a copy for each value would multiply the cost by the depth. */
+/**
+ * Converts the result of `JSON.parse`, in place unless a name changes.
+ *
+ * @param path - Leads to `json`. All calls share it, because a copy for each value would multiply the cost by the depth.
+ */
 function untagged(json: unknown, source: string, path: (string | number)[]): unknown {
-  if (typeof json !== 'object') return json;
-  const child = (value: unknown, step: string | number): unknown => {
-    path.push(step);
-    const result = untagged(value, source, path);
-    path.pop();
-    return result;
-  };
-  if (Array.isArray(json)) return json.map(child);
+  if (Array.isArray(json)) {
+    for (let at = 0; at < json.length; at += 1) untagChild(json, at, source, path);
+    return json;
+  }
   if (!hasFields(json)) return json;
   const names = Object.keys(json);
-  const tag = names.find((name) => /^\$(?!\$)/.test(name));
-  if (tag === undefined)
-    return Object.fromEntries(names.map((name) => [name.replace(/^\$/, ''), child(json[name], name)]));
+  const tag = names.find((name) => name[0] === '$' && name[1] !== '$');
+  if (tag === undefined) {
+    for (const name of names) untagChild(json, name, source, path);
+    if (!names.some((name) => name[0] === '$')) return json;
+    return Object.fromEntries(names.map((name) => [name.replace(/^\$/, ''), json[name]]));
+  }
   if (names.length === 1 && json.$undefined === true) return undefined;
   const reader = names.length === 1 ? TAGS[tag] : undefined;
   const text = json[tag];
@@ -108,6 +111,16 @@ function untagged(json: unknown, source: string, path: (string | number)[]): unk
   throw new InvalidInput(
     `${source}: ${fieldOf('row', [...path, tag])}: ${describeBadTag(tag, text, reader)}`,
   );
+}
+
+/** `step` is an own field, so even an assignment to `__proto__` sets no prototype. */
+function untagChild(parent: object, step: string | number, source: string, path: (string | number)[]): void {
+  const children = parent as Record<string | number, unknown>;
+  const child = children[step];
+  if (typeof child !== 'object') return;
+  path.push(step);
+  children[step] = untagged(child, source, path);
+  path.pop();
 }
 
 const MONGODB_TAGS =
@@ -133,11 +146,16 @@ function adviceOnTag(tag: string, found: unknown): string {
   return `. SQLite's strftime returns null for a time that it cannot read, such as a Unix time, so export as in ${recipe}. Only if the source has no value, write null without $date`;
 }
 
+/** Matches the form that an export has, on a day that exists in every year. */
+const EXPORTED_DATE =
+  /^\d{4}-(?!02-29|02-30)(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|30)T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d\.\d{3}Z$/;
+
 /**
  * `Date` alone would read a time without a zone as local, and turn 30 February into a day of March. Postgres prints a zone
  * without its minutes, and microseconds, which are dropped as its driver drops them.
  */
 function dateIn(given: string): Date | null {
+  if (EXPORTED_DATE.test(given)) return new Date(given);
   const text = given
     .replace(' ', 'T')
     .replace(/(\.\d{3})\d{1,6}/, '$1')

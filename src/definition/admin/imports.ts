@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
 import type { OperatorCall } from '../../node/base/operator.ts';
 import type { Shortage } from '../../node/memory/memory-guard.ts';
-import { copyData } from '../data.ts';
+import { asDecodedData } from '../data.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Undo } from '../tables/indexes.ts';
 import { operatorRows } from '../tables/row-limits.ts';
@@ -59,7 +59,7 @@ export function importTarget(tables: Tables, table: string): { readonly store: S
 /** @throws CommandRefused if the item is not a row. */
 export function importedRow(item: unknown, { name }: Store): object {
   if (typeof item !== 'object' || item === null) throw invalidValue(name, 'takes only objects as rows');
-  return copyData(item, name);
+  return asDecodedData(item, name);
 }
 
 class Batch {

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { accessSync, constants, createReadStream, openSync, type Stats, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { addAbortSignal, type Readable } from 'node:stream';
@@ -40,9 +41,8 @@ export class InputText {
   async *read(signal: AbortSignal): AsyncGenerator<string> {
     const decode = utf8Decoder();
     for await (const chunk of this.#chunks(signal)) {
-      // A decoder does not say where it has failed, so it gets one line at a time.
       const lines: string[] = [];
-      for (const bytes of linesOf(chunk)) {
+      for (const bytes of partsOf(chunk)) {
         const line = decode(bytes, false);
         if (line === null) {
           yield lines.join('');
@@ -89,6 +89,17 @@ function statsOf(path: string): Stats {
   } catch (cause) {
     throw new FileRefused(`${path}: ${describeReadError(cause)}`, { cause });
   }
+}
+
+/**
+ * Divides bytes for a decoder, which does not say where it has failed. It therefore gets one line at a time, unless the lines
+ * are known to be text. The first and the last line can share a character with another chunk.
+ */
+function partsOf(bytes: Uint8Array): Iterable<Uint8Array> {
+  const [from, to] = [bytes.indexOf(0x0a) + 1, bytes.lastIndexOf(0x0a) + 1];
+  const whole = bytes.subarray(from, to);
+  if (!isUtf8(whole) || whole.includes(0)) return linesOf(bytes);
+  return [...linesOf(bytes.subarray(0, from)), whole, ...linesOf(bytes.subarray(to))];
 }
 
 /** Divides bytes after each run of line breaks. */

@@ -38,7 +38,7 @@ export class RowCheck {
   }
 
   async firstMistyped(rows: readonly InputRow[]): Promise<UnsuitableRow | null> {
-    if (this.#differenceIn(rows) === undefined) return null;
+    if (this.stored.rows === 0 || this.#differenceIn(rows) === undefined) return null;
     for (const [position, row] of rows.entries()) {
       if (this.#differenceIn([row]) === undefined) continue;
       // The sample can miss a rare type, which must not stop the repetition of an import.

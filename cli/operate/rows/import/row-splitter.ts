@@ -26,6 +26,9 @@ const BETWEEN_ROWS = ' \t\r\n,\ufeff';
 /** A first line that is longer than this, and begins a list of objects, is taken for an array of rows. */
 const LOOKAHEAD_MAX = 4 * 2 ** 20;
 const SHORT_HEAD_MAX = 4096;
+/** These match text that changes neither the depth nor the line. The repetitions are limited, because each takes stack. */
+const WITHIN_STRING = /[^"\\\r\n]*/y;
+const WITHIN_ROW = /(?:[^"{}[\]\r\n]+|"[^"\\\r\n]*"){0,100}/y;
 
 const CSV_ADVICE =
   'found CSV, which has no types: 007 could be text or a number. Convert it to one JSON object per line, with the types that your handlers expect';
@@ -87,7 +90,7 @@ export class RowSplitter {
 
   *#split(text: string): Generator<RowText> {
     let from = 0;
-    for (let at = 0; at < text.length; at += 1) {
+    for (let at = this.#skip(text, 0); at < text.length; at = this.#skip(text, at + 1)) {
       const character = text[at] as string;
       if (this.#row === null && this.#beginsRow(text, at)) {
         this.#row = { line: this.line, text: '' };
@@ -103,6 +106,15 @@ export class RowSplitter {
     if (this.#row === null) return;
     this.#row.text += text.slice(from);
     if (this.#row.text.length > ROW_TEXT_MAX) yield { ...this.#row, isUnfinished: true };
+  }
+
+  /** Returns the first position from `at` on whose character may change the state. */
+  #skip(text: string, at: number): number {
+    if (this.#row === null || this.#isEscaped || this.#isAfterReturn) return at;
+    const skipped = this.#isInString ? WITHIN_STRING : WITHIN_ROW;
+    skipped.lastIndex = at;
+    skipped.test(text);
+    return skipped.lastIndex;
   }
 
   #countLine(character: string): void {

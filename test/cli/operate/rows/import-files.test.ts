@@ -90,6 +90,8 @@ it.each([
   [Buffer.from('{"id":3}', 'utf16le'), 'Save the file as UTF-8'],
   ['// the end', 'delete the comments'],
   [Buffer.from('{"name":"Zoë"}', 'latin1'), 'found invalid UTF-8'],
+  [Buffer.from('{"name":"Zoë"}\n{"id":4}\n', 'latin1'), 'found invalid UTF-8'],
+  ['{"name":"\0"}\n{"id":4}\n', 'or a zero byte'],
   [Buffer.from('{"name":"Zoë').subarray(0, -1), 'ends within a character'],
 ])('the bad line %# stops the input after the earlier rows', async (bad, message) => {
   const { rows, error } = await read(Buffer.concat([Buffer.from(EXPORT), Buffer.from(bad)]));
