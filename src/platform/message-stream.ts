@@ -85,7 +85,8 @@ class ValueWriter {
     const at = this.#length;
     this.#length += 1 + contentBytes;
     if (this.#length > this.#buffer.length) {
-      const larger = Buffer.allocUnsafeSlow(2 * this.#length);
+      // Twice the size of one large value would only bring the next garbage collection forward.
+      const larger = Buffer.allocUnsafeSlow(this.#length + Math.max(at, scratch.length));
       this.#buffer.copy(larger, 0, 0, at);
       this.#buffer = larger;
     }

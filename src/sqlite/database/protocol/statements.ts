@@ -197,7 +197,9 @@ export function decodeResult(
 }
 
 function decodeValue(value: ReturnType<typeof fromWire>, intMode: IntMode): Value {
-  if (types.isUint8Array(value)) return new Uint8Array(value).buffer;
+  // Bytes that fill their memory were allocated for this result, and need no copy.
+  if (types.isUint8Array(value))
+    return (value.length === value.buffer.byteLength ? value : new Uint8Array(value)).buffer as ArrayBuffer;
   if (typeof value !== 'bigint' || intMode === 'bigint') return value;
   if (intMode === 'string') return String(value);
   if (Number.isSafeInteger(Number(value))) return Number(value);
