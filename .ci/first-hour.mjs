@@ -28,25 +28,26 @@ function installAndRunPrograms() {
   const startedAt = performance.now();
   const { stderr } = runShell(last, first);
   if (/warn/i.test(stderr)) throw new Error(`npm install printed a warning:\n${stderr}`);
-  runPrograms('Replicate a state machine');
+  runPrograms('Replicate a state machine', 'Open the nodes yourself');
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   console.log(`${seconds} s from npm install to the first replicated value`);
   expectIn(runPrograms('Run a fault scenario'), 'PASSED');
   expectIn(runPrograms('Test a property'), 'pass 1');
-  runPrograms('Use the ready-made service');
+  runPrograms('Use locks, keys, jobs and SQL');
 }
 
-/** Saves the files of a section of the README, runs the commands that it gives for them, and returns their output. */
-function runPrograms(section) {
+/** Saves the files of some sections of the README, runs the commands that it gives for them, and returns their output. */
+function runPrograms(...sections) {
   const files = /[Ss]ave\s(?:this|it)\sas\s`(\S+)`(?:,\sand\srun\s`([^`]+)`)?:\n\n```\w+\n([\s\S]*?)```/g;
   let output = '';
-  for (const [, name, command, code] of sectionOf(readme, section).matchAll(files)) {
+  const text = sections.map((section) => sectionOf(readme, section)).join('\n');
+  for (const [, name, command, code] of text.matchAll(files)) {
     writeFileSync(join(first, name), code);
     if (command === undefined) continue;
     output += runShell(command, first).stdout;
     for (const [, line] of code.matchAll(/console\.log\(.*\); \/\/ (.*)/g)) expectIn(output, line);
   }
-  if (output === '') throw new Error(`the README has no program under "${section}"`);
+  if (output === '') throw new Error(`the README has no program under "${sections}"`);
   return output;
 }
 
