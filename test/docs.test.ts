@@ -56,10 +56,14 @@ it('every relative link in the documentation points to an existing file and anch
 
 it('the pages in the package link only to files in the package', () => {
   const isPacked = (path: string): boolean =>
-    manifest.files.some((entry) => `${path}/`.startsWith(`${entry}/`));
+    manifest.files
+      .findLast((entry) => `${path}/`.startsWith(`${entry.replace('!', '')}/`))?.[0]
+      .match(/\w/) != null;
   const packed = links.filter(({ page }) => isPacked(page));
   expect(packed.length).toBeGreaterThan(100);
-  expect(packed.filter(({ target }) => !isPacked(target))).toEqual([]);
+  // The README is also the front page of the repository.
+  const isForContributors = ({ page, target }) => page === 'README.md' && target === 'docs/architecture.md';
+  expect(packed.filter((link) => !isPacked(link.target) && !isForContributors(link))).toEqual([]);
 });
 
 it('every path in the repository that the manual names exists', () => {
@@ -133,10 +137,14 @@ it('every page that an error message, an alert, a comment or a script names exis
   );
 });
 
-it('docs/README.md lists every page', () => {
-  const index = read('docs/README.md');
-  const shelved = pages.filter((page) => /^docs\/\w+\/[\w-]+\.md$/.test(page));
-  expect(shelved.filter((page) => !index.includes(`(${page.replace('docs/', '')})`))).toEqual([]);
+it.each([
+  ['docs/', /^docs\/(guide|reference)\/[\w-]+\.md$/],
+  ['docs/internals/', /^docs\/internals\/(?!README)[\w-]+\.md$/],
+])('%sREADME.md lists every page', (folder, pattern) => {
+  const index = read(`${folder}README.md`);
+  const shelved = pages.filter((page) => pattern.test(page));
+  expect(shelved.length).toBeGreaterThan(10);
+  expect(shelved.filter((page) => !index.includes(`(${page.replace(folder, '')})`))).toEqual([]);
 });
 
 it.each(referencePages())('%s is up to date (`npm run reference`)', (path, text) => {

@@ -1,8 +1,10 @@
 // A TypeDoc plugin for `npm run docs`. It names each page after its heading, and puts it on its shelf in the
-// order of docs/README.md.
+// order of the two indexes.
 import { readFileSync } from 'node:fs';
 
-const index = readFileSync('docs/README.md', 'utf8');
+const index =
+  readFileSync('docs/README.md', 'utf8') +
+  readFileSync('docs/internals/README.md', 'utf8').replaceAll('](', '](internals/');
 const shelves = [
   ['docs/guide/', 'Guide'],
   ['docs/reference/', 'Reference'],

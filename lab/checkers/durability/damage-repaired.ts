@@ -10,8 +10,7 @@ import { ShadowStateChecker } from '../shadow-state.ts';
  */
 export class DamageRepaired extends ShadowStateChecker implements Checker {
   readonly name = 'damage-repaired';
-  readonly property =
-    'Log damage is detected, and is repaired by the end of the run (docs/internals/decisions/0010).';
+  readonly property = 'Log damage is detected, and is repaired by the end of the run.';
   readonly #damaged = new Set<NodeId>();
   /**
    * The replicas whose hard state, when last observed, still recorded that log entries are missing because of

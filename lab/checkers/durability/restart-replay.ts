@@ -30,7 +30,7 @@ interface Restart {
 export class RestartReplay extends ShadowStateChecker implements Checker {
   readonly name = 'restart-replay';
   readonly property =
-    'A restarted replica replays its log to the saved committed position before it answers a local read (docs/internals/decisions/0023).';
+    'A restarted replica replays its log to the saved committed position before it answers a local read.';
   readonly watches = ['opened', 'step', 'stopped'] as const;
   hasExamined = false;
   readonly #readLocally: LocalRead;

@@ -29,8 +29,7 @@ class Boot {
  */
 export class RefusalConfirmed implements Checker {
   readonly name = 'refusal-confirmed';
-  readonly property =
-    'A leader refuses a newcomer only if a quorum has recently confirmed it (docs/internals/identity.md).';
+  readonly property = 'A leader refuses a newcomer only if a quorum has recently confirmed it.';
   readonly watches = ['opened', 'step', 'sent', 'received'] as const;
   hasExamined = false;
   readonly #isTimed: boolean;

@@ -22,7 +22,7 @@ interface Cluster {
  */
 export class OneCluster implements Checker {
   readonly name = 'one-cluster';
-  readonly property = 'At most one cluster is ever bootstrapped (docs/internals/identity.md).';
+  readonly property = 'At most one cluster is ever bootstrapped.';
   readonly watches = ['write', 'persisted', 'raft-event'] as const;
   #first: Cluster | null = null;
   /**
