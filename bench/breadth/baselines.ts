@@ -66,6 +66,8 @@ export async function startEtcd(size: number): Promise<Etcd | null> {
 export function programBaseline(program: string, words: string[], prepare?: () => unknown): Work | null {
   if (!isInstalled(program)) return null;
   return {
+    // Linux counts the time of a process that has exited in ticks of 10 ms.
+    roundMs: 150,
     async run() {
       await prepare?.();
       await execute(program, ...words);

@@ -29,6 +29,8 @@ export interface Work {
   finish?(): unknown;
   /** Whether a round has one call, because the call uses up what `prepare` made. */
   readonly isOnce?: boolean;
+  /** Replaces the usual length of a round. */
+  readonly roundMs?: number;
 }
 
 export interface Sample {
@@ -82,7 +84,7 @@ async function time(work: Work, { isElapsed }: Row, durationMs: number): Promise
   do {
     await work.run(calls++);
     count += 1;
-  } while (!work.isOnce && performance.now() - startedAt < durationMs);
+  } while (!work.isOnce && performance.now() - startedAt < (work.roundMs ?? durationMs));
   const [elapsedMs, { user, system }] = [performance.now() - startedAt, process.cpuUsage(usageBefore)];
   const processorMs = (user + system) / 1000 + descendantsMs() - othersBefore;
   await work.finish?.();

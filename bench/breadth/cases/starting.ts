@@ -2,7 +2,7 @@
 import { MODULE } from '../application.ts';
 import { programBaseline, startEtcd } from '../baselines.ts';
 import { COMMAND_LINE, endpointFlags, START, startStandalone } from '../interfaces.ts';
-import { atEnd, type Case, compare, compareSlow } from '../measure.ts';
+import { atEnd, type Case, compareSlow } from '../measure.ts';
 import { SQL_OPTIONS } from '../orders.ts';
 import { kontiki, script } from '../programs.ts';
 
@@ -19,10 +19,10 @@ const COMMANDS = [
 
 export async function* timeCase(): Case {
   const baseline = 'Node.js alone';
-  const nodeAlone = { run: () => script('') };
+  const nodeAlone = programBaseline(process.execPath, ['--input-type=module', '-e', '']);
   for (const entry of ['kontiki', 'kontiki/service', 'kontiki/lab']) {
     const row = { operation: `Import \`${entry}\``, via: 'a process', input: '', baseline };
-    yield* compare(row, { run: () => script(`import '${entry}'`) }, nodeAlone);
+    yield* compareSlow(row, { run: () => script(`import '${entry}'`) }, nodeAlone);
   }
   for (const [input, options] of Object.entries(MEMBERS)) {
     const run = (call: number): Promise<void> =>
@@ -46,7 +46,7 @@ export async function* timeCase(): Case {
   atEnd(() => service.close());
   const etcd = await startEtcd(1);
   for (const { words, etcdctl } of COMMANDS)
-    yield* compare(
+    yield* compareSlow(
       { operation: `\`${words.join(' ')}\``, via: COMMAND_LINE, input: '', baseline: 'etcdctl' },
       { run: () => kontiki(...words, ...endpointFlags(service)) },
       etcd && programBaseline('etcdctl', ['--endpoints', etcd.urls.join(), ...etcdctl]),
