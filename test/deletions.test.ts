@@ -17,14 +17,14 @@ const INDIRECT = ['src/platform/disk.ts', 'src/storage/disk/file-storage-instanc
 /** The conformance suite deletes only the logs that it has written. */
 const SUITE = 'src/storage/conformance/';
 
-const named = [...read('docs/reference/deletions.md').matchAll(/`([\w/-]+\.ts)`/g)].map(([, path = '']) => ({
+const named = [...read('docs/internals/deletions.md').matchAll(/`([\w/-]+\.ts)`/g)].map(([, path = '']) => ({
   path,
   file: ['', 'src/storage/disk/', 'cli/', 'cli/operate/', 'cli/lab/']
     .map((base) => base + path)
     .find((one) => existsSync(join(root, one))),
 }));
 
-it('docs/reference/deletions.md names every source file that removes, truncates, renames or overwrites', () => {
+it('docs/internals/deletions.md names every source file that removes, truncates, renames or overwrites', () => {
   const destructive = ['src', 'cli']
     .flatMap((folder) =>
       readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map(
@@ -40,6 +40,6 @@ it('docs/reference/deletions.md names every source file that removes, truncates,
   expect(destructive.filter((file) => !named.some((one) => one.file === file))).toEqual([]);
 });
 
-it('every source file that docs/reference/deletions.md names exists', () => {
+it('every source file that docs/internals/deletions.md names exists', () => {
   expect(named.filter(({ file }) => file === undefined)).toEqual([]);
 });

@@ -200,7 +200,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     name: 'memory-guard-ignores-peers',
     description: 'A member admits puts by its own heap alone.',
-    source: 'docs/reference/coordination.md: memory',
+    source: 'docs/reference/memory.md: keys',
     testOnly: true,
     file: 'src/node/memory/memory-guard.js',
     edits: [{ find: 'body.length >= 8', plant: 'false' }],
