@@ -12,10 +12,17 @@ import { packageFolder } from '../../src/tooling/package.ts';
 
 const MARKER = '<!-- `npm run reference` generates the rest of this page. -->\n';
 
+/** The commands that only test Kontiki itself. `kontiki help --all` lists them, and the internals describe them. */
+const OWN_TEST_COMMANDS = ['zoo', 'explore'];
+
+/** The options that many commands for a running cluster share, beside those of the connection. */
+const SHARED_OPTIONS = ['--service', '--concurrency <n>', '--allow-unrelated-hosts'];
+
 /** Returns the text that each generated page must have, by its path in the package. */
 export function referencePages(): [path: string, text: string][] {
   const [forUsers, forContributors] = scenarioReference().split(`## ${INTERNAL_SETTINGS}`);
-  const pointer = `The fuzzer also draws [settings that test Kontiki itself](../internals/lab-settings.md).\n`;
+  const pointer =
+    '`kontiki schema --markdown` also prints the settings and faults that only test Kontiki itself.\n';
   return [
     ['docs/reference/scenario-settings.md', `${forUsers}${pointer}`],
     ['docs/internals/lab-settings.md', `# ${INTERNAL_SETTINGS}${forContributors}`],
@@ -43,7 +50,8 @@ function commandSections(): string[] {
   const neverCalled = (): never => {
     throw new Error('the reference runs no command');
   };
-  const { commands } = defineProgram(nodeEnvironment(), neverCalled, neverCalled, neverCalled);
+  const program = defineProgram(nodeEnvironment(), neverCalled, neverCalled, neverCalled);
+  const commands = program.commands.filter((command) => !OWN_TEST_COMMANDS.includes(command.name()));
   return [...new Set(commands.map((command) => command.helpGroup()))].flatMap((group) => [
     `## ${group.replace(/:$/, '')}`,
     '',
@@ -54,7 +62,7 @@ function commandSections(): string[] {
   ]);
 }
 
-/** Lists a command, or else its subcommands. The hand-written part of the page has the connection options. */
+/** Lists a command, or else its subcommands. The hand-written part of the page has the shared options. */
 function itemsOf(command: Command, words = command.name()): string[] {
   if (command.commands.length > 0)
     return command.commands.flatMap((child) => itemsOf(child, `${words} ${child.name()}`));
@@ -64,7 +72,7 @@ function itemsOf(command: Command, words = command.name()): string[] {
   });
   const connects = command.options.some(({ long }) => long === '--endpoints');
   const options = command.options
-    .filter(({ flags }) => !(connects && flags in connectionParameters))
+    .filter(({ flags }) => !(connects && (flags in connectionParameters || SHARED_OPTIONS.includes(flags))))
     .map(({ flags, mandatory }) => (mandatory ? flags : `[${flags}]`));
   const usage = [words, ...operands, ...options].join(' ');
   return [`| \`${usage}\` | ${command.description()} |`];

@@ -58,11 +58,17 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   consistency: '{on: n1, do: repair, from: n2}',
 };
 
+/** The faults that only test Kontiki itself. */
+const ownTestFaults =
+  /^(unmount|old-volume|group|drill|consistency|deploy|writer|restore|delete-directory|hang|surge)$/;
+
 /** The settings of each section that only test Kontiki itself, with all settings below them. */
 const ownTestSettings: Readonly<Record<string, RegExp>> = {
-  cluster: /^(deletes-logs|hooks|persistence|slices|sizes|failover\.without-leases)(\.|$)/,
-  network: /^tcp\.(old|stalled)-clients$/,
-  workload: /^(long-queries|calls|coordination|definition|placement|service|patient|until|tenants)(\.|$)/,
+  cluster:
+    /^(deletes-logs|hooks|persistence|slices|sizes|segment|limits\.request-weight|failover\.(without-leases|cuts-reported))(\.|$)/,
+  network: /^(regions|tcp\.(stalled-clients|buffer|frame|queue|client-connections|handshake-timeout))$/,
+  workload:
+    /^(kind|reads-at|writes-at|quiet|bursts|long-queries|calls|coordination|definition|placement|service|patient|until|tenants)(\.|$)/,
   expect: /^(stale-read|snapshot-resumed|memory-bounded|telemetry|refusals-have-causes|events-at-most)$/,
 };
 
@@ -71,7 +77,7 @@ function testsKontiki(path: string): boolean {
   return ownTestSettings[section]?.test(setting.join('.')) ?? false;
 }
 
-/** The heading of the last section. The manual has that section on a page for contributors. */
+/** The heading from which on the manual has the reference on a page for contributors. */
 export const INTERNAL_SETTINGS = 'Settings that test Kontiki itself';
 
 /** Renders the Markdown reference of all scenario settings from the schema that validates scenario files. */
@@ -82,10 +88,13 @@ export function scenarioReference(): string {
   const others = Object.entries(step).filter(([name]) => !(name in faultExamples));
   const single = Object.entries(rest).filter(([, { properties }]) => properties === undefined);
   const sections = Object.entries(rest).filter(([, { properties }]) => properties !== undefined);
+  const faultSections = (kinds: readonly (typeof faultKeys)[number][]): string[] =>
+    kinds.flatMap((kind) => faultSection(kind, step[kind] ?? {}));
   return [
     '# Scenario settings',
     '',
-    '`npm run reference` generates this page from the schema that validates scenario files.',
+    '<!-- `npm run reference` generates this page from the schema that validates scenario files. -->',
+    '',
     '[Scenario files](scenarios.md) explains how the settings combine. In a fault, `on` [selects the replicas](scenarios.md#selecting-replicas).',
     '',
     'Write a duration as `100ms` or `5s`, a range as `10ms..50ms`, a size as `64KiB`, and a percentage as `5%`.',
@@ -96,7 +105,7 @@ export function scenarioReference(): string {
     'A list of steps. Each step has exactly one fault, and these settings:',
     '',
     ...table(others, timeline?.items ?? {}),
-    ...faultKeys.flatMap((kind) => faultSection(kind, step[kind] ?? {})),
+    ...faultSections(faultKeys.filter((kind) => !ownTestFaults.test(kind))),
     ...sections.flatMap(([name, one]) => [
       `## ${name}`,
       '',
@@ -115,6 +124,9 @@ export function scenarioReference(): string {
       rows(schema).filter(([path]) => testsKontiki(path)),
       {},
     ),
+    '## Faults that test Kontiki itself',
+    '',
+    ...faultSections(faultKeys.filter((kind) => ownTestFaults.test(kind))),
   ]
     .join('\n')
     .replace(/\n+$/, '\n');
@@ -130,13 +142,12 @@ function faultSection(name: (typeof faultKeys)[number], fault: Schema): string[]
     : [...head, ...table(rows(settings), settings)];
 }
 
-/** Flattens nested settings into rows with dotted names, such as `snapshots.entries`. */
+/** Flattens nested settings into rows with dotted names, such as `snapshots.entries`. A described section has a row too. */
 function rows({ properties = {} }: Schema): [name: string, schema: Schema][] {
-  return Object.entries(properties).flatMap(([name, schema]) =>
-    schema.properties === undefined
-      ? [[name, schema] as [string, Schema]]
-      : rows(schema).map(([inner, one]): [string, Schema] => [`${name}.${inner}`, one]),
-  );
+  return Object.entries(properties).flatMap(([name, schema]) => {
+    const inner = rows(schema).map(([key, one]): [string, Schema] => [`${name}.${key}`, one]);
+    return inner.length > 0 && schema.description === undefined ? inner : [[name, schema], ...inner];
+  });
 }
 
 function table(settings: readonly [name: string, schema: Schema][], { required = [] }: Schema): string[] {
@@ -144,7 +155,10 @@ function table(settings: readonly [name: string, schema: Schema][], { required =
     '| setting | value | default | meaning |',
     '|---|---|---|---|',
     ...settings.map(([name, schema]) => {
-      const defaultValue = schema.default === undefined || schema.default === '' ? '' : code(schema.default);
+      const defaultValue =
+        schema.default === undefined || schema.default === '' || code(schema.default) === '`{}`'
+          ? ''
+          : code(schema.default);
       // A setting that only passes on the library's option of the same name needs no explanation.
       const meaning =
         schema.description?.replace(`The option \`${name.split('.').at(-1)}\`.`, '').trim() ?? '';
@@ -169,6 +183,7 @@ function describeValue(schema: Schema): string {
       .join(' or ');
   if (schema.items?.enum !== undefined) return `a list of ${describeValue(schema.items)}`;
   if (schema.type === 'array') return describeList(schema.items ?? {});
+  if (schema.properties !== undefined) return 'section';
   if (schema.type === 'object') return 'a map of ids, such as `{n1: n4}`';
   if (schema.type === 'boolean') return 'boolean';
   if (schema.type === 'integer') return numbersOf(schema);

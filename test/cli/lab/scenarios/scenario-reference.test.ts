@@ -14,9 +14,9 @@ it('the scenario reference has a valid example for every kind of fault', () => {
     const text = `duration: 9s\n${settings}\n${example}`;
     return { fault, step: parseScenario({ file: `${fault}.yaml`, text }).timeline[0] };
   });
-  expect(faults.map(({ fault }) => fault)).toEqual(faultKeys);
+  expect(faults.map(({ fault }) => fault).toSorted()).toEqual(faultKeys.toSorted());
   expect(faults.map(({ step }) => step?.fault.kind)).toEqual(
-    faultKeys.map((key) => (key === 'transfer-leadership' ? 'hand-over' : key)),
+    faults.map(({ fault }) => (fault === 'transfer-leadership' ? 'hand-over' : fault)),
   );
   expect(page).not.toContain('hand-over');
 });
