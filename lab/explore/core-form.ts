@@ -25,7 +25,7 @@ export function coreForm(state: RaftState, scope: Scope): string {
     votes: state.votes.toSorted(byMember),
     // A peer's boot number matters only if it can change, and the time of its last message only if a
     // successor can ask to join. `sinceRound` decides only about a notice that the network does not carry,
-    // and `isLost` only about leadership transfers, which no step begins.
+    // and `isLost` only about leadership transfers and quiescence, which no step begins.
     boots: state.boots
       .filter(({ member }) => restarts(member))
       .map((known) => ({

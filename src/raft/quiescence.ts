@@ -8,6 +8,7 @@ import { isJoint, isMember, membersWithId } from './membership/configuration.ts'
 import { currentConfiguration } from './membership/membership.ts';
 import { isQuorum } from './membership/quorum.ts';
 import { updateQuorumTimer } from './replication/peers.ts';
+import { isLost } from './replication/presence.ts';
 import type { Progress } from './replication/progress.ts';
 import { snapshotInTransfer } from './replication/snapshot-transfer.ts';
 import type { RaftState } from './state.ts';
@@ -78,10 +79,13 @@ export function isFreshnessSuspended({ rests, wokeAt, now, freshness, options }:
 function isLeaderIdle(state: RaftState): boolean {
   const { self, change, leadershipTransfer, newcomers } = state;
   const configuration = currentConfiguration(state);
+  const present = peersInContact(state);
   const isBusy =
     change !== null ||
     leadershipTransfer !== null ||
     hasFitterPeer(state) ||
+    // Only a heartbeat response undoes a false report that a peer is gone (election/failover.ts).
+    present.some(({ member }) => isLost(state, member)) ||
     // A leader that is still tracking a removed peer is not idle: it needs heartbeats to notify that peer of
     // its removal and then stop tracking it.
     state.progress.some(({ departing }) => departing !== null) ||
@@ -93,7 +97,6 @@ function isLeaderIdle(state: RaftState): boolean {
     configuration.learners.some(({ id }) => membersWithId(configuration, id).length > 1) ||
     newcomers.some(({ isSilent, member }) => !isSilent && !isMember(configuration, member));
   if (isBusy) return false;
-  const present = peersInContact(state);
   return (
     present.every((one) => one.matchIndex === state.log.lastIndex && !one.nearlyFull) &&
     isQuorum(

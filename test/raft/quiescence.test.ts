@@ -91,6 +91,25 @@ function settled(one: Single): Single['state'] {
   return one.state;
 }
 
+test('a quiescent leader checks a report that its peers are gone, and so can still hand over if it was false', () => {
+  const cluster = quiescentCluster();
+  const leader = cluster.replica('n1');
+  for (const peer of ['n2', 'n3']) cluster.core('n1').peerLost(cluster.timeOf(leader), peer);
+  cluster.drain(leader);
+  cluster.run(1000);
+  expect(cluster.transfer('n1')).toMatchObject({ accepted: true });
+});
+
+test('a leader can quiesce again without a peer that is really gone', () => {
+  const cluster = quiescentCluster();
+  const leader = cluster.replica('n1');
+  cluster.crash('n3');
+  cluster.core('n1').peerLost(cluster.timeOf(leader), 'n3');
+  cluster.drain(leader);
+  cluster.run(1000);
+  expect(idleStateOf(cluster.core('n1').state)).not.toBe(null);
+});
+
 const vote = { term: 9, lastLogIndex: 0, lastLogTerm: 0, leadershipTransfer: false } as const;
 
 test.each<[string, Message]>([
