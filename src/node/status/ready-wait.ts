@@ -33,6 +33,7 @@ export function waitUntilReady(parts: AnyNodeParts, options: RequestLimits): Pro
     settled.abort();
   });
   const poll = (): void => {
+    if (request.settled) return;
     const { stopped } = replica;
     if (stopped !== undefined) request.fail(new Closed(stopped));
     else if (statusOf(parts).notReady === null) request.succeed();

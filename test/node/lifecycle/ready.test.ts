@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Closed, ReadFailed } from '../../../src/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { electedAmong } from '../../support/replicas.ts';
@@ -63,4 +63,23 @@ it('a restarted follower is ready as soon as it knows its leader, without waitin
     const ready = back.ready().then(() => 'ready');
     await back.waitForLeader();
     expect(await Promise.race([ready, cluster.sleep(30)])).toBe('ready');
+  }));
+
+it('a wait that is aborted just after its read has succeeded stops polling', () =>
+  VirtualCluster.play(async (cluster) => {
+    const { followers } = await cluster.bootstrap(three);
+    const { id } = followers[0];
+    await cluster.stop(id);
+    cluster.storages.delete(id);
+    // A wiped replica can read before it has replaced its previous incarnation, and so before it is ready.
+    const wiped = await cluster.start(id);
+    const abort = new AbortController();
+    const timers = vi.spyOn(cluster.clock, 'setTimer');
+    void wiped.read('total').then(() => {
+      abort.abort();
+      timers.mockClear();
+    });
+    await expect(wiped.ready({ signal: abort.signal })).rejects.toThrow('not yet replaced');
+    await cluster.sleep(200);
+    expect(timers.mock.calls.filter(([delayMs]) => delayMs === 50)).toEqual([]);
   }));
