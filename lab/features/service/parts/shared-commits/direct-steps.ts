@@ -21,7 +21,7 @@ export interface DirectStepContext {
   report(problem: string): void;
 }
 
-/** The documented time for which steps may bypass the replica (docs/reference/sqlite.md), and a margin for rounding. */
+/** The time for which steps may bypass a replica that refuses reads (decision 30), and a margin for rounding. */
 const BYPASS_MS = 51;
 /** A client asks the replica about a step that takes this long. */
 const SLOW_MS = 100;
