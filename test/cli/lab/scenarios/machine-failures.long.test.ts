@@ -8,7 +8,7 @@ const counter = (breaks: string, prelude = ''): string => `import { writeSync } 
 import { cell, defineStateMachine } from 'kontiki';
 import { fc } from 'kontiki/lab';
 ${prelude}
-const add = (db, amount, { time }) => {
+const add = (db, amount, { time, stamp }) => {
   writeSync(1, 'handler\\n');
   db.total.set(db.total.get() + (${breaks} ? -1000 : amount.length));
 };
@@ -73,8 +73,9 @@ describe('`kontiki replay --machine`', () => {
   });
 
   it('runs only the cluster if the failure needs one, and ends as `kontiki run` does', async () => {
-    // Without a cluster, the log's time is a multiple of 10 ms.
-    const { kontiki, read } = projectWith({ 'calm.yaml': CALM, 'bug.mjs': counter('time % 10 > 0') });
+    // The log's time begins with the simulation's date, unless a cluster must first elect a leader.
+    const afterElection = 'Math.abs(stamp.time - time - Date.UTC(2026, 0) - 500) < 400';
+    const { kontiki, read } = projectWith({ 'calm.yaml': CALM, 'bug.mjs': counter(afterElection) });
     const options = ['calm.yaml', '--machine', 'bug.mjs', '--seed', '3'];
     await kontiki('run', ...options, '--no-report', '--json', 'run.json');
     const { message, atMs } = JSON.parse(read('run.json')).results[0].violation;
