@@ -197,9 +197,13 @@ export function decodeResult(
 }
 
 function decodeValue(value: ReturnType<typeof fromWire>, intMode: IntMode): Value {
-  // Bytes that fill their memory were allocated for this result, and need no copy.
-  if (types.isUint8Array(value))
-    return (value.length === value.buffer.byteLength ? value : new Uint8Array(value)).buffer as ArrayBuffer;
+  if (types.isUint8Array(value)) {
+    const { buffer, length } = value;
+    // Bytes that fill their memory were allocated for this result. They need a copy only if a test runner's realm has another class.
+    return buffer instanceof ArrayBuffer && buffer.byteLength === length
+      ? buffer
+      : new Uint8Array(value).buffer;
+  }
   if (typeof value !== 'bigint' || intMode === 'bigint') return value;
   if (intMode === 'string') return String(value);
   if (Number.isSafeInteger(Number(value))) return Number(value);
