@@ -31,7 +31,8 @@ export function nodeSettings(
     ...options?.node,
     ...(hooks && { versionActivation: hooks.activation, isolateDiverged: hooks.isolate }),
     pendingRequestsMax: limits.pendingRequests,
-    requestWeightMax: limits.requestWeight && limits.requestWeight * (1 + (position % 2)),
+    // A replica of another release refuses an option that it does not know, even an undefined one.
+    ...(limits.requestWeight && { requestWeightMax: limits.requestWeight * (1 + (position % 2)) }),
     snapshots:
       bytes !== undefined
         ? scalingSnapshotPolicy({ bytes, keepEntries: snapshots.keepEntries })
