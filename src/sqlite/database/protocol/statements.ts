@@ -199,10 +199,9 @@ export function decodeResult(
 function decodeValue(value: ReturnType<typeof fromWire>, intMode: IntMode): Value {
   if (types.isUint8Array(value)) {
     const { buffer, length } = value;
-    // Bytes that fill their memory were allocated for this result. They need a copy only if a test runner's realm has another class.
-    return buffer instanceof ArrayBuffer && buffer.byteLength === length
-      ? buffer
-      : new Uint8Array(value).buffer;
+    // Bytes that fill their memory were allocated for this result, and need no copy unless they belong to another realm.
+    const isOwn = buffer.byteLength === length && buffer.constructor === ArrayBuffer;
+    return isOwn ? (buffer as ArrayBuffer) : new Uint8Array(value).buffer;
   }
   if (typeof value !== 'bigint' || intMode === 'bigint') return value;
   if (intMode === 'string') return String(value);
