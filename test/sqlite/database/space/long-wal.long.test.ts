@@ -60,7 +60,7 @@ describe('behind a long reader', () => {
     onSharedDisks({ sizesMiB: [40, 40, 4] }, async (cluster, n1, _n2, n3) => {
       const [db, endReader] = [cluster.client(), n3.files.beginReader()];
       await db.execute(insertPages(150));
-      await cluster.until(() => n3.files.databaseBytes > 150 * PAGE);
+      while (n3.files.databaseBytes <= 150 * PAGE) await cluster.sleep(50);
       const snapshotBytes = n3.files.databaseBytes + 70 * KIB;
       while (n3.device.freeBytes > 150 * PAGE + snapshotBytes + 150 * KIB) {
         await db.execute(rewrite(15));
