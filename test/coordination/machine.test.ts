@@ -157,11 +157,21 @@ it('a caller that modifies an answer or a result does not change the state', () 
   const m = new Machine();
   m.put('a', Buffer.of(1));
   m.apply('acquire', m.apply('grant', 1000), 0, 1, 'boss', false, false, Buffer.of(1));
-  const answers = () => [m.query('get', 'a'), m.query('range', '', null, 9, 0), m.query('leader', 'boss')];
+  const answers = () => [
+    m.query('get', 'a'),
+    m.query('range', '', null, 9, 0),
+    m.query('leader', 'boss'),
+    m.query('lock', 'boss'),
+    m.query('locks', '', null),
+    m.query('grants', 1),
+    m.query('lease', 1),
+    m.query('status').settings,
+  ];
   const before = JSON.stringify(answers());
   const erase = (value: unknown): void => {
     if (Array.isArray(value)) value.forEach(erase);
     if (Array.isArray(value) || value instanceof Uint8Array) value.fill(0);
+    else if (typeof value === 'object' && value !== null) Object.assign(value, { keysMax: 0 });
   };
   erase([answers(), m.run(['get', 'a', null, 9])]);
   expect(JSON.stringify(answers())).toBe(before);

@@ -118,10 +118,11 @@ export class CoordinationMachine
       clusterChanged: (meta) => runSteps(this.#clock, this.#onClusterChanged(meta)),
     };
     const heap = heapOf(options.platform);
-    if (heap === null) return;
     const plugin: NodePlugin = {
       release: RELEASE,
-      memory: () => memoryOf(() => this.#state, historyBytes, heap),
+      // Each result and answer is built for its call, and has its own copy of any bytes. A subclass may return anything.
+      sharesNoState: new.target === CoordinationMachine,
+      memory: () => (heap === null ? undefined : memoryOf(() => this.#state, historyBytes, heap)),
     };
     Object.assign(this[hooks], { [pluginHook]: plugin });
   }

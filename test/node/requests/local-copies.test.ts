@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { copyPlain } from '../../../src/common/plain-copy.ts';
+import { CoordinationMachine } from '../../../src/coordination/index.ts';
 import { CommandRefused } from '../../../src/index.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
@@ -75,6 +76,22 @@ it('a result with a part that cannot be read stops no replica', () => {
     await cluster.startAll();
     expect((await cluster.leader.propose(1)).id).toBe(1);
     expect((await cluster.leader.read()).draft === draft).toBe(true);
+    await cluster.close();
+  });
+});
+
+it('a subclass of CoordinationMachine still has its answers copied', () => {
+  class Extended extends CoordinationMachine {
+    state = { prices: [1] };
+    query() {
+      return this.state;
+    }
+  }
+  const cluster = new VirtualCluster(() => new Extended());
+  return cluster.play(async () => {
+    await cluster.startAll();
+    (await cluster.leader.read(['status'])).prices.push(99);
+    expect(await cluster.leader.read(['status'])).toEqual({ prices: [1] });
     await cluster.close();
   });
 });
