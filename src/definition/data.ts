@@ -16,6 +16,9 @@ export const DEPTH_MAX = 100;
 /** Converting a bigint to text takes more than linear time. */
 const BIGINT_BITS_MAX = 4096;
 
+/** Unlike `Object.hasOwn`, this costs nothing in a `for...in` loop. */
+const isOwn = Object.prototype.hasOwnProperty;
+
 /**
  * Returns a deep copy of plain data. The copy has no fields that are `undefined`, and U+FFFD in place of lone
  * surrogates.
@@ -71,9 +74,12 @@ function isSimple(value: unknown, depth: number, isDecoded: boolean): boolean {
   if (Object.getPrototypeOf(value) !== Object.prototype)
     return isDecoded && value instanceof Date && !Number.isNaN(value.getTime());
   for (const name in value)
-    if (name === '__proto__' || !isPlainText(name) || !isSimple(value[name as never], depth + 1, isDecoded))
-      return false;
+    if (!isFieldName(name) || !isSimple(value[name as never], depth + 1, isDecoded)) return false;
   return true;
+}
+
+function isFieldName(name: string): boolean {
+  return name !== '__proto__' && isPlainText(name);
 }
 
 /** Whether the codec carries a string unchanged. The first test saves a call. */
@@ -165,11 +171,12 @@ function copyFields(fields: Readonly<Record<string, unknown>>, depth: number, ke
   let name = '';
   let takesAnyKey = false;
   try {
-    for (name of Object.keys(fields)) {
+    // V8 reads the fields in a `for...in` loop by position, which is faster than by name.
+    for (name in fields) {
+      if (!isOwn.call(fields, name)) continue;
       const field = fields[name];
       if (field === undefined && keeps !== 'all') continue;
-      if (name === '__proto__' || !isPlainText(name))
-        throw new NotData('is not allowed as the name of a field');
+      if (!isFieldName(name)) throw new NotData('is not allowed as the name of a field');
       const part = copy(field, depth + 1, keeps);
       if (keeps === 'none') continue;
       if (!takesAnyKey) takesAnyKey = prepareForKey(copied, name);
