@@ -3,12 +3,14 @@
 
 /** The characters with which text could control a terminal, start a forged line or reorder what is shown. */
 const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+/** Matches all of those characters and many others, in less time. */
+const BEYOND_PLAIN_ASCII = /[^ -~]/;
 
 const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 /** Returns `text` as one line that is safe to print: control characters become `\u001b` and the like. */
 export function printable(text: string): string {
-  return text.replace(UNSAFE, escaped);
+  return BEYOND_PLAIN_ASCII.test(text) ? text.replace(UNSAFE, escaped) : text;
 }
 
 /** Like `printable`, but keeps tabs and line breaks. Every line after the first is indented, so none can pass for a new message. */

@@ -51,7 +51,8 @@ export class ItemReader {
       case Tag.utf16:
         return this.#bytes.toString('utf16le', this.#skip(this.#size()), this.#at);
       case Tag.array:
-        return this.#values(this.#size(), depth);
+        // An array that has grown has room to spare.
+        return this.#values(this.#size(), depth).slice();
       case Tag.set:
         return new Set(this.#values(this.#size(), depth));
       case Tag.map:
@@ -86,8 +87,7 @@ export class ItemReader {
   #values(count: number, depth: number): unknown[] {
     const values: unknown[] = [];
     while (values.length < count) values.push(this.#part(depth + 1));
-    // An array that has grown has room to spare.
-    return values.slice();
+    return values;
   }
 
   #map(depth: number): Map<unknown, unknown> {
