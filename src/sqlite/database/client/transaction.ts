@@ -181,10 +181,8 @@ export class Transaction implements SqlTransaction {
     const hasFailed = 'code' in answer;
     const succeeded = hasFailed ? (answer.statementIndex ?? 0) : answer.length;
     if (role !== 'query')
-      for (const [at, write] of [statement, ...(following ?? [])]
-        .slice(0, succeeded + Number(hasFailed))
-        .entries())
-        this.#writes.push([write, at === succeeded]);
+      for (let at = 0; at < succeeded + Number(hasFailed); at += 1)
+        this.#writes.push([following?.[at - 1] ?? statement, at === succeeded]);
     if (hasFailed) results.length += succeeded;
     for (const result of resultsOf(answer)) results.push(decodeResult(result, this.#settings.intMode));
   }
@@ -227,14 +225,14 @@ export class Transaction implements SqlTransaction {
       // If the transaction was rolled back meanwhile, the query may have seen a successor's commit.
       return this.#hold.turn === turn ? answer : null;
     }
-    const step = { ticket, turn, statement, position: writes.length, writes: null };
-    const answer = await this.#step({ ...step, following });
+    const step = { ticket, turn, statement, position: writes.length, writes: null, following };
+    const answer = await this.#step(step);
     if (answer !== 'unknown') return answer;
     if (following !== undefined) this.#singleUntil = writes.length + 1 + following.length;
     // Another replica or a new writer gets the writes of the predecessors from the log.
     this.#hold.flush();
     await this.#confirmReads();
-    const again = await this.#step({ ...step, writes });
+    const again = await this.#step({ ...step, writes, following: undefined });
     return again === 'unknown' ? null : again;
   }
 

@@ -137,7 +137,7 @@ export function encodeStatement(
         : [Object(statement).sql, Object(statement).args];
   if (typeof sql !== 'string' || typeof given !== 'object' || given === null)
     throw new TypeError(`expected SQL text or { sql, args }, found ${formatValue(statement)}`);
-  if (Array.isArray(given)) return withArray(sql.trimStart(), Array.from(given, encodeValue));
+  if (Array.isArray(given)) return withArray(sql.trimStart(), [...given].map(encodeValue));
   const values = objectOf(
     Object.entries(given).map(([name, each]) => [name.replace(/^[:@$]/, ''), encodeValue(each)]),
   );

@@ -76,7 +76,7 @@ export function isPlain(statement: WireStatement): boolean {
     sizeOfStatement(statement) <= STEP_BYTES_MAX &&
     names.every((name) => /^\w+$/.test(name) && name !== '__proto__') &&
     isWellFormed(sql) &&
-    Object.values(values ?? {}).every(isWellFormed)
+    (Array.isArray(values) ? values : Object.values(values ?? {})).every(isWellFormed)
   );
 }
 
