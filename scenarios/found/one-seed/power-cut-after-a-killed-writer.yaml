@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The power fails just after the SQL writers were killed. The lab once kept the index of the WAL, and reported a damaged database.
-# Seed 6 has that timing with the driver @photostructure/sqlite.
+# Seed 25 has that timing with the driver @photostructure/sqlite.
 name: power-cut-after-a-killed-writer
 cluster:
   failover: {crashes-reported: 0%}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # A removed member had failed to start, so the lab did not stop it. Its supervisor restarted it, and it then held the address
-# of a restored member. Seed 1 has that timing.
+# of a restored member. Seed 4 has that timing.
 name: removed-member-returns-for-a-restore
 cluster:
   failover: {crashes-reported: 0%}

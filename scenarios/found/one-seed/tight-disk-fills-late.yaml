@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The member with the tight disk handed over the SQL group, but went on leading the default group until its disk was full. The
-# checker took the election that followed for a leadership that does not settle. Seed 2 has that timing.
+# checker took the election that followed for a leadership that does not settle. Seed 4 has that timing.
 name: tight-disk-fills-late
 description: A leader whose tight disk fills after the settling time may be replaced.
 cluster:
