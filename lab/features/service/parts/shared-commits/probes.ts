@@ -20,8 +20,8 @@ const STATEMENTS = {
 } as const;
 type Probe = keyof typeof STATEMENTS;
 
-/** A permit for direct steps has ended after this pause. */
-const PAUSE_MS = 60;
+/** A permit for direct steps has ended after the longer pause, and is about to end after the shorter one. */
+const PAUSES_MS = [60, 45, 60];
 const EXCEEDED = /the statement ran for longer than|the result is larger than/;
 
 /** Whether a workload may stall writers and send oversized statements. That would distort the checks of rates and of disk space. */
@@ -53,9 +53,11 @@ export class Probes {
     try {
       transaction = await db.transaction();
       // The first step may have to open the connection, and the second to get the permit.
-      await transaction.batch([WRITE, WRITE, `${WRITE} ${MARKS.late}`]);
-      await sleep(clock, PAUSE_MS);
-      await transaction.execute(WRITE);
+      for (const sql of [WRITE, WRITE, `${WRITE} ${MARKS.late}`]) await transaction.execute(sql);
+      for (const pauseMs of PAUSES_MS) {
+        await sleep(clock, pauseMs);
+        await transaction.execute(WRITE);
+      }
       await this.#finish(transaction, probe);
     } catch (error) {
       this.#left.push(probe);
