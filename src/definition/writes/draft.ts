@@ -228,7 +228,8 @@ export class TableDraft implements Draft {
         const entry = this.#encode(head, outcome);
         // The expiry of records has a bound of its own, and must proceed under any limit.
         if (head.handler === EXPIRY_TIMER) return entry;
-        if (entry.length - this.#ownBytes <= entryBytesMax) return this.#withinWeight(entry);
+        this.#checkWeight(entry);
+        if (entry.length - this.#ownBytes <= entryBytesMax) return entry;
         if (head.handler === CORRECTION || head.handler === IMPORT)
           throw new RangeError(
             `it takes ${entry.length} bytes, more than commandBytesMax (${entryBytesMax})`,
@@ -248,11 +249,10 @@ export class TableDraft implements Draft {
   }
 
   /** Every replica decodes the result and the events of an entry together. */
-  #withinWeight(entry: Uint8Array): Uint8Array {
+  #checkWeight(entry: Uint8Array): void {
     const { shared } = this.#database;
     if (shared.weights?.mayExceed('command', entry.length))
       checkWeight(shared, weightOfEncoded(entry), 'the result, events and writes of the handler weigh');
-    return entry;
   }
 
   #addWeight(weight: number): void {
