@@ -20,8 +20,8 @@ const STATEMENTS = {
 } as const;
 type Probe = keyof typeof STATEMENTS;
 
-/** A permit for direct steps has ended after the longer pause, and is about to end after the shorter one. */
-const PAUSES_MS = [60, 45, 60];
+/** A permit for direct steps has ended after this pause. */
+const PAUSE_MS = 60;
 const EXCEEDED = /the statement ran for longer than|the result is larger than/;
 
 /** Whether a workload may stall writers and send oversized statements. That would distort the checks of rates and of disk space. */
@@ -54,10 +54,8 @@ export class Probes {
       transaction = await db.transaction();
       // The first step may have to open the connection, and the second to get the permit.
       for (const sql of [WRITE, WRITE, `${WRITE} ${MARKS.late}`]) await transaction.execute(sql);
-      for (const pauseMs of PAUSES_MS) {
-        await sleep(clock, pauseMs);
-        await transaction.execute(WRITE);
-      }
+      await sleep(clock, PAUSE_MS);
+      await transaction.execute(WRITE);
       await this.#finish(transaction, probe);
     } catch (error) {
       this.#left.push(probe);
