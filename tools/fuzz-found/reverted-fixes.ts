@@ -111,11 +111,6 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'true',
   ],
   'transfer-names-a-later-leader': 'transfer-names-a-later-leader',
-  'slow-step-precedes-its-permit': [
-    'lab/features/service/parts/shared-commits/direct-steps.js',
-    'toParent([kind, id, answer]) {',
-    'toParent([kind, id, answer]) { WatchedWriter.prototype.left.call(this); this.left = () => {};',
-  ],
   'unfinished-snapshot-keeps-its-space': [
     'src/storage/disk/file-storage-instance.js',
     'snapshots.close()',
