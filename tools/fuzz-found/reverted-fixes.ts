@@ -111,11 +111,6 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'true',
   ],
   'transfer-names-a-later-leader': 'transfer-names-a-later-leader',
-  'unfinished-snapshot-keeps-its-space': [
-    'src/storage/disk/file-storage-instance.js',
-    'snapshots.close()',
-    'snapshots.idle()',
-  ],
 };
 
 export const revertedFixes: ReadonlyMap<string, Mutant | undefined> = new Map(
