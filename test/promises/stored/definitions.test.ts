@@ -88,6 +88,7 @@ describe.for(Recording.since('0.11.0', 'bookmarks'))(
       const { node, desk, outcomes, contents } = await openBookmarks(current, directory, mode);
       closedLater(node);
       // With writes, the leader appends one entry with the secret of the cursors, which adds a line to the digest.
+      if (mode === 'writes') await expect.poll(async () => (await contents()).digest).toContain('#cursors');
       const opened = await contents();
       expect({ ...opened, digest: opened.digest.replace(/#cursors .*\n/, '') }).toEqual(recorded.contents);
       const replayed = Object.entries(outcomes).slice(0, mode === 'writes' ? -1 : undefined);
