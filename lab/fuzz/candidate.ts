@@ -1,6 +1,5 @@
 import { stringify } from 'yaml';
-import { BY_TIMEOUT } from '../features/failover/settings.ts';
-import type { ScenarioDocument, Settings } from '../generators/document.ts';
+import { BY_TIMEOUT, type ScenarioDocument, type Settings } from '../generators/document.ts';
 import { scenarioOf } from '../parser/parse.ts';
 import { ScenarioError } from '../scenario/problems.ts';
 import type { Scenario } from '../scenario/scenario.ts';

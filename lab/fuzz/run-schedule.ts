@@ -1,9 +1,5 @@
 import type { Feature } from '../features/contract.ts';
-import { writesFeature } from '../features/definition/writes/feature.ts';
-import { serviceWritesFeature } from '../features/service/feature.ts';
-import { storageFeature } from '../features/storage/feature.ts';
-import { connectionsFeature } from '../features/tcp/feature.ts';
-import { tenantsFeature } from '../features/tenants/feature.ts';
+import { CYCLE, FIXED_SLOTS, LENT_SLOTS, WITH_LEAD_IN, WITHOUT_OWN_SLOT } from '../features/slots.ts';
 import type { ScenarioDocument } from '../generators/document.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { type Candidate, readDocument } from './candidate.ts';
@@ -18,24 +14,10 @@ export interface GeneratedRun {
   readonly features: readonly Feature[];
 }
 
-const CYCLE = 50;
-/** These runs of each cycle always have the same focus. The guide teaches replicated writes, and calls them through `start()`. */
-const FIXED_SLOTS: ReadonlyMap<number, Feature> = new Map([
-  ...[1, 7, 13, 20, 26, 32, 38, 45].map((slot) => [slot, writesFeature] as const),
-  ...[43, 46, 48].map((slot) => [slot, serviceWritesFeature] as const),
-  [49, tenantsFeature],
-]);
-/** These focuses borrow the slots of rarer ones, in the cycles in which those are not due. That is at least every second cycle. */
-const LENT_SLOTS: ReadonlyMap<number, Feature> = new Map([
-  ...[2, 10, 23, 35].map((slot) => [slot, storageFeature] as const),
-  [47, connectionsFeature],
-]);
 const LEAD_IN_MS = 600;
 const otherSlots = Array.from({ length: CYCLE }, (_, slot) => slot).filter((slot) => !FIXED_SLOTS.has(slot));
 const owners = new Map(
-  focusable
-    .filter((one) => ![serviceWritesFeature, tenantsFeature, ...LENT_SLOTS.values()].includes(one))
-    .map((feature, at) => [otherSlots[at], feature]),
+  focusable.filter((one) => !WITHOUT_OWN_SLOT.includes(one)).map((feature, at) => [otherSlots[at], feature]),
 );
 
 /**
@@ -61,7 +43,7 @@ export class RunSchedule {
     const random = this.#random.stream(`run ${this.#number}`);
     const due = this.#focus === undefined ? this.#dueFeature() : undefined;
     const needsLeadIn = (document: ScenarioDocument): boolean =>
-      this.#focus === undefined && (due === writesFeature || beginsWithRollout(document));
+      this.#focus === undefined && (due === WITH_LEAD_IN || beginsWithRollout(document));
     const run = generateRun(random, this.#focus ?? due, needsLeadIn);
     for (const feature of run.features) this.#latest.set(feature, this.#number);
     this.#number += 1;

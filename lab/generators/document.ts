@@ -25,6 +25,9 @@ export interface StepDocument {
   readonly fault: Settings;
 }
 
+/** The value of `cluster.failover` with which the replicas notice a crash only at their election timeout. */
+export const BY_TIMEOUT = { 'crashes-reported': '0%' } as const;
+
 /** Whether the scenario has a step with one of these keys, such as `crash`. */
 export const hasStep = ({ timeline }: ScenarioDocument, ...keys: string[]): boolean =>
   timeline.some(({ fault }) => keys.some((key) => key in fault));

@@ -1,3 +1,4 @@
+import { BY_TIMEOUT } from '../../generators/document.ts';
 import type { FailoverSpec } from '../../scenario/feature-specs.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { percentage, section } from '../../scenario/settings.ts';
@@ -37,9 +38,6 @@ export const failover = section({
 
 /** The failover of a scenario that has no `cluster.failover`. The parser leaves that unset, to show that it is not written. */
 export const defaultFailover = failover.parse({}) as FailoverSpec;
-
-/** The value of `cluster.failover` with which the replicas notice a crash only at their election timeout. */
-export const BY_TIMEOUT = { 'crashes-reported': '0%' } as const;
 
 /** Makes the replicas fail over by timeout, unless the scenario has its own `cluster.failover`. */
 export function withFailoverByTimeout(scenario: Scenario): Scenario {
