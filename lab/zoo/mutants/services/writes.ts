@@ -20,12 +20,12 @@ export const writesMutants: readonly Mutant[] = [
     ...common,
     name: 'heavy-handler-keeps-its-writes',
     description:
-      'A handler fails because it exceeds the weight limit, but its earlier writes are replicated.',
-    file: 'src/definition/writes/draft.js',
+      'A handler fails because it exceeds the weight limit, but its earlier writes stay in the draft.',
+    file: 'src/definition/tables/database.js',
     edits: [
       {
-        find: 'this.#writes.length = earlierWrites;',
-        plant: "if (error.reason !== 'too-large') this.#writes.length = earlierWrites;",
+        find: 'this.#takeBack(undo.splice(kept));',
+        plant: "if (error.reason !== 'too-large') this.#takeBack(undo.splice(kept));",
       },
     ],
   },
