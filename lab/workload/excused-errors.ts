@@ -42,7 +42,6 @@ const EXCUSES: Readonly<Record<string, Excuse | Readonly<Record<string, Excuse>>
     'leader-lost': always,
     'connection-lost': always,
     'result-unavailable': always,
-    'retry-failed': (scenario, error) => isExcused(scenario, Object(error).cause),
     // The lab itself ends a call in this way when its process dies.
     unspecified: always,
   },
@@ -76,9 +75,12 @@ const EXCUSES: Readonly<Record<string, Excuse | Readonly<Record<string, Excuse>>
  * @param ownCodes - The further errors that the caller's API documents, such as `KONTIKI_LEASE_LOST`.
  */
 export function isExcused(scenario: Scenario, error: unknown, ownCodes: readonly string[] = []): boolean {
+  const { reason, cause } = Object(error);
+  // A retry may fail for any reason for which a first attempt may.
+  if (reason === 'retry-failed') return isExcused(scenario, cause, ownCodes);
   const code = codeOf(error) ?? '';
   const ofCode = EXCUSES[code];
-  const excuse = typeof ofCode === 'object' ? ofCode[Object(error).reason] : ofCode;
+  const excuse = typeof ofCode === 'object' ? ofCode[reason] : ofCode;
   return ownCodes.includes(code) || (excuse?.(scenario, error) ?? false);
 }
 

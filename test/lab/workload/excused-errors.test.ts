@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { isExcused } from '../../../lab/workload/excused-errors.ts';
 import {
+  CommandRefused,
   InvalidOptions,
   OutcomeUnknown,
   ProposalDropped,
@@ -35,4 +36,10 @@ it('only a run with a limit excuses a refusal for size', () => {
   const error = new ProposalDropped('', { reason: 'too-large' });
   expect(isExcused(calm, error)).toBe(false);
   expect(isExcused(scenarioOf('cluster: {limits: {request-weight: 12KiB}}'), error)).toBe(true);
+});
+
+it("a retry may fail with an error of the caller's own API", () => {
+  const error = retryFailed(new CommandRefused('', { reason: 'not-active' }));
+  expect(isExcused(calm, error)).toBe(false);
+  expect(isExcused(calm, error, ['KONTIKI_COMMAND_REFUSED'])).toBe(true);
 });
