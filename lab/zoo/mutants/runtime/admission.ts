@@ -15,7 +15,7 @@ export const admissionMutants: readonly Mutant[] = [
       {
         find: 'if (isSameState && isSameSeed)',
         plant:
-          'if (isSameState && isSameSeed && !turns.some(({ taken }) => taken.some((one) => one.request?.settled)))',
+          'if (isSameState && isSameSeed && !offers.some(({ taken }) => taken.some((one) => one.request?.settled)))',
       },
       // That release also tried a member's whole batch at once.
       { find: 'isCut && end.position === 0', plant: 'isCut' },

@@ -61,7 +61,7 @@ export const writesMutants: readonly Mutant[] = [
     edits: [
       {
         find: 'this.#sessions = sessions;',
-        plant: 'this.#sessions = sessions; this.applied = source.sessions;',
+        plant: 'this.#sessions = sessions; this.applied = source.sessions.applied;',
       },
       {
         find: 'this.#sessions.apply(this.index + 1, record)',
