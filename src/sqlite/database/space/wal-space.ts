@@ -55,6 +55,11 @@ export class WalSpace {
     return this.#usage.freeBytes - this.#owedBytes < reserveBytes + this.#usage.headroomBytes / 3;
   }
 
+  /** Whether the WAL is full while this member's own snapshot or digest holds it. That shortage ends by itself. */
+  get isFullForNow(): boolean {
+    return this.#usage?.isWalHeld === true && this.isFull;
+  }
+
   /** @param usage - Null if the WAL is known to be short. */
   onMeasured(usage: WriterUsage | null): void {
     this.#usage = usage;
@@ -73,6 +78,13 @@ export class WalSpace {
     } finally {
       this.isPaused = false;
     }
+  }
+
+  /** Resolves once `isFullForNow` is false, or the database is closed. */
+  untilReleased(): Promise<void> {
+    return this.#pollWhile(() => this.isFullForNow).catch((error: unknown) => {
+      if (!this.#closed.signal.aborted) throw error;
+    });
   }
 
   /** See `SnapshotGuard.whileFitting`. */

@@ -7,6 +7,7 @@ import { TRIAL_SHARE } from '../commands/options.ts';
 import type { WriteLock } from '../commands/write-lock.ts';
 import type { CommandFormat, Failure } from '../protocol/protocol.ts';
 import { refusal, refusalAfter } from '../protocol/refusals.ts';
+import type { WalSpace } from '../space/wal-space.ts';
 import type { EntryStream } from './entry-stream.ts';
 import { isSmall, SmallWrites } from './small-writes.ts';
 import { type Piece, TrialPlan } from './trial-plan.ts';
@@ -15,6 +16,7 @@ import { WriterDied, type WriterLink } from './writer-link.ts';
 export interface TrialParts {
   readonly link: WriterLink;
   readonly stream: EntryStream;
+  readonly wal: Pick<WalSpace, 'isFullForNow' | 'untilReleased'>;
   readonly host: WriterHost | null;
   readonly lock: WriteLock;
   readonly format: CommandFormat;
@@ -62,7 +64,7 @@ export class WriteTrials {
   }
 
   async try(candidates: readonly Candidate[]): Promise<TrialVerdict> {
-    const { stream, lock, format } = this.#parts;
+    const { stream, wal, lock, format } = this.#parts;
     const plan = new TrialPlan(candidates, lock.copy(), format);
     const [endsAt, index] = [this.#clock.now() + TRIAL_MS, stream.idleAt];
     for (let passes = 1; ; passes += 1) {
@@ -72,9 +74,12 @@ export class WriteTrials {
       // The earlier commands may have taken the time or the space of a later one, so it waits for a trial in which it is the first.
       const isFirst = next?.position === pieces[0]?.position;
       if (obstacle === 'late' && isFirst) plan.refuseRest(next, this.#report(tooLate()));
-      const isRefused =
-        obstacle !== null && obstacle !== 'late' && (isFirst || obstacle.code !== 'SQLITE_FULL');
-      if (isRefused) plan.refuse(next, this.#report(obstacle));
+      const failure = obstacle === 'late' ? null : obstacle;
+      // A snapshot may have taken the space, so the write waits for it as an entry would, and then has another trial.
+      const awaitsSnapshot = isFirst && failure?.code === 'SQLITE_FULL' && wal.isFullForNow;
+      if (awaitsSnapshot) await wal.untilReleased();
+      const isRefused = failure !== null && !awaitsSnapshot && (isFirst || failure.code !== 'SQLITE_FULL');
+      if (isRefused) plan.refuse(next, this.#report(failure));
       // A replica that has stopped leading may be applying entries by now.
       const mayRepeat = passes < PASSES_MAX && this.#clock.now() < endsAt && stream.idleAt === index;
       if (!isRefused || !mayRepeat || plan.pieces.length === passed)
