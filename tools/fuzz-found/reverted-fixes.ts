@@ -81,7 +81,6 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'Promise.resolve()',
   ],
   'lost-leader-event': 'lost-leader-is-not-reported',
-  'lost-vote-without-a-log': ['src/storage/disk/recovery/found-logs.js', ' && !isOnlyVoteLost', ''],
   'one-follower-knows-the-rollback': 'rollback-stays-with-a-follower',
   'only-the-isolated-replica-is-current': ['lab/features/upgrades/divergence.js', '!hasSuccessor', 'false'],
   'plain-address-needs-a-slot': [
