@@ -72,7 +72,7 @@ timeline:
 
 const WRONG_DRAFT = /but the (draft had|model has)/;
 const UNRUN_CALL = /a call that its leader has not run/;
-const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
+const cases: Record<string, readonly [keyof typeof scenarios, RegExp, seeds?: number]> = {
   'writes-are-not-activated': ['alone', /the data has the mode `replicate: 'commands'`/],
   'heavy-handler-keeps-its-writes': ['heavy', WRONG_DRAFT],
   'draft-is-copied-early': ['changeover', /but the (draft had|model has)|has not run/],
@@ -89,7 +89,8 @@ const cases: Record<string, readonly [keyof typeof scenarios, RegExp]> = {
   'unique-index-is-not-checked': ['tables', WRONG_DRAFT],
   'page-repeats-its-cursor': ['tables', WRONG_DRAFT],
   'changed-key-is-not-noticed': ['editions', WRONG_DRAFT],
-  'cursor-secret-changes': ['editions', WRONG_DRAFT],
+  // Only a quarter of the seeds act as if a member had the previous release, and so change the form of cursors.
+  'cursor-secret-changes': ['editions', WRONG_DRAFT, 16],
   'date-fires-early': ['tables', /the timer alarm/],
   'date-leaves-the-delay': ['tables', /the timer alarm/],
   'migration-loses-its-timer': ['automatic', /the timer alarm:version 2, .* overdue/],
@@ -103,7 +104,16 @@ it.each(Object.entries(scenarios))('the scenario %s passes without a mutant', as
 });
 
 it.each(writesMutants.map(({ name }) => name))('the mutant %s is caught', async (mutant) => {
-  const [scenario, message] = cases[mutant] ?? expect.unreachable();
-  const run = await firstViolation(await mutatedBuild(mutant), scenarios[scenario], SEEDS);
+  const [scenario, message, seeds = SEEDS] = cases[mutant] ?? expect.unreachable();
+  const run = await firstViolation(await mutatedBuild(mutant), scenarios[scenario], seeds);
   expect(run?.violation?.message).toMatch(message);
+  // The tests above run only the first seed without a mutant.
+  if (run !== null && run.seed > 1)
+    expect(
+      (
+        await lab.runScenario(lab.parseScenario({ text: scenarios[scenario], file: 'planted.yaml' }), {
+          seed: run.seed,
+        })
+      ).violation,
+    ).toBeNull();
 });
