@@ -29,10 +29,11 @@ describe.each([
     const ask = (call) => Promise.all(members.map(async (member) => (await member.call(call)).ok));
     const killAll = () => Promise.all(members.map((member) => member.kill()));
     await cluster.writes(100);
-    // The first member thus lacks writes that the others acknowledge.
+    // The first member thus lacks writes that the others acknowledge. After a whole round of `LostDirectory`, the second
+    // could still vouch for it, and it would rightly give up its copy.
     for (const member of members) {
       deleteDirectory(member);
-      await sleep(1200);
+      await sleep(700);
     }
     await sleep(15_000);
     await cluster.stopLoad();

@@ -28,6 +28,7 @@ const common = {
   "registry's snapshots": /^raft\/snapshots-kontiki/,
   'whole shard': /^raft\/shard-0\//,
   locks: /^(raft|sql)\/lock\//,
+  'ignore files': /^(raft|sql)\/\.gitignore$/,
   database: /^sql\/state\.db$/,
   WAL: /^sql\/state\.db-wal$/,
   'WAL index': /^sql\/state\.db-shm$/,
