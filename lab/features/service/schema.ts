@@ -52,7 +52,7 @@ export const mistakes = Object.keys(MISTAKES) as (keyof typeof MISTAKES)[];
 
 /** The extra files that each migration tool adds to a folder. None of them may run. */
 const LAYOUTS: readonly ((names: readonly string[]) => Files)[] = [
-  () => ({ '000_seed_down.sql': NEVER, '000_undo_all.sql': NEVER, '001_script.js': '' }),
+  () => ({ '000_seed_down.sql': NEVER, '000_undo_all.sql': NEVER, '000_script.js': '' }),
   () => ({
     '000_initial.sql': `-- +goose Up\n${INITIAL};\n-- +goose Down\n${NEVER}`,
     '000_seed.down.sql': NEVER,
