@@ -3,6 +3,7 @@ import type { Observation } from '../../src/node/base/observation.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { type Configuration, type Member, membersWithId } from '../../src/raft/membership/configuration.ts';
 import { isQuorum } from '../../src/raft/membership/quorum.ts';
+import { StorageRefused } from '../../src/storage/errors.ts';
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
 import { healAll } from '../faults/active-fault.ts';
 import { newcomersOf } from '../faults/membership.ts';
@@ -401,7 +402,12 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   }
 
   #isRetiredByRot(machine: NodeId, error: unknown): boolean {
-    if (error instanceof Retired && this.#durableStateRotted.has(machine)) return true;
+    // Rot between the opening of a node's storage and that of its log is only refused. The next start must quarantine it.
+    const isRefused =
+      error instanceof StorageRefused &&
+      error.lostPromises !== null &&
+      (this.#options.scenario.cluster.groups ?? 1) === 1;
+    if ((error instanceof Retired || isRefused) && this.#durableStateRotted.has(machine)) return true;
     return this.lostSnapshots.explains(machine, error);
   }
 }
