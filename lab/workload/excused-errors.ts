@@ -53,6 +53,7 @@ const EXCUSES: Readonly<Record<string, Excuse | Readonly<Record<string, Excuse>>
     'disk-nearly-full': limitsSpace,
     isolated: diverges,
   },
+  KONTIKI_COORDINATION_REFUSED: { 'store-full': hasSmallHeap },
   KONTIKI_ADMIN_FAILED: { ...OF_REQUESTS, unreachable: always },
   // A host that has just started or joined does not know all of its groups and members yet.
   KONTIKI_ADMIN_REFUSED: {
