@@ -74,12 +74,10 @@ export class WriteTrials {
       // The earlier commands may have taken the time or the space of a later one, so it waits for a trial in which it is the first.
       const isFirst = next?.position === pieces[0]?.position;
       if (obstacle === 'late' && isFirst) plan.refuseRest(next, this.#report(tooLate()));
-      const failure = obstacle === 'late' ? null : obstacle;
-      // A snapshot may have taken the space, so the write waits for it as an entry would, and then has another trial.
-      const awaitsSnapshot = isFirst && failure?.code === 'SQLITE_FULL' && wal.isFullForNow;
+      const awaitsSnapshot = isFirst && this.#lacksSpaceOfSnapshot(obstacle);
       if (awaitsSnapshot) await wal.untilReleased();
-      const isRefused = failure !== null && !awaitsSnapshot && (isFirst || failure.code !== 'SQLITE_FULL');
-      if (isRefused) plan.refuse(next, this.#report(failure));
+      const isRefused = !awaitsSnapshot && isToBlame(obstacle, isFirst);
+      if (isRefused) plan.refuse(next, this.#report(obstacle));
       // A replica that has stopped leading may be applying entries by now.
       const mayRepeat = passes < PASSES_MAX && this.#clock.now() < endsAt && stream.idleAt === index;
       if (!isRefused || !mayRepeat || plan.pieces.length === passed)
@@ -89,6 +87,11 @@ export class WriteTrials {
           usesSeed,
         };
     }
+  }
+
+  /** Such a write waits for the snapshot as an entry would, and then has another trial. */
+  #lacksSpaceOfSnapshot(obstacle: Pass['obstacle']): boolean {
+    return obstacle !== 'late' && obstacle?.code === 'SQLITE_FULL' && this.#parts.wal.isFullForNow;
   }
 
   async #run(pieces: readonly Piece[]): Promise<Pass> {
@@ -144,6 +147,10 @@ export class WriteTrials {
     this.#parts.host?.emit('write-refused', { message: `a write was refused: ${failure.message}` });
     return failure;
   }
+}
+
+function isToBlame(obstacle: Pass['obstacle'], isFirst: boolean): obstacle is Failure {
+  return obstacle !== null && obstacle !== 'late' && (isFirst || obstacle.code !== 'SQLITE_FULL');
 }
 
 function firstCommandsOf(pieces: readonly Piece[]): Piece[] {
