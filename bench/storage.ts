@@ -5,8 +5,6 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { nodeClock } from '../src/platform/system/node-clock.ts';
-import { nodeWork } from '../src/platform/system/node-work.ts';
-import { nodeVersionsWithZstd } from '../src/platform/work.ts';
 import { fileStorage, type StorageInstance } from '../src/storage/index.ts';
 import { fileSystemOf } from './support/file-system.ts';
 import { COMMAND_BYTES, orderCommands } from './support/order-commands.ts';
@@ -143,10 +141,8 @@ async function benchCodecs(directory: string, commandsPerWrite: number): Promise
   console.log(
     `\n  Codecs, one group, ${callers} callers with ${commandsLabel} per write: writes/s and log size`,
   );
-  const work = nodeWork();
   const contenders: Contender[] = [];
   for (const codec of CODECS) {
-    if (codec === 'zstd' && work.zstd === null) continue;
     const folder = join(directory, `${codec}-${commandsPerWrite}`);
     contenders.push(
       await contender(codec, await fileStorage({ directory: folder, codec }).open({ id: 'n1' }), 1),
@@ -165,7 +161,6 @@ async function benchCodecs(directory: string, commandsPerWrite: number): Promise
     );
     await instance.close();
   }
-  if (work.zstd === null) row('zstd', `needs ${nodeVersionsWithZstd}`);
 }
 
 async function contender(name: string, instance: StorageInstance, groups: number): Promise<Contender> {

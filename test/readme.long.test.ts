@@ -64,8 +64,7 @@ it('the code examples in doc comments run in sequence without errors', async () 
     ${examples.join('\n')}
     process.exit();`;
   const directory = temporaryFolder(join(root, 'dist'));
-  // Node.js 20 does not support `await using`.
-  await writeFile(join(directory, 'program.mjs'), program.replaceAll('await using', 'const'));
+  await writeFile(join(directory, 'program.mjs'), program);
   const { stdout } = await promisify(execFile)(process.execPath, ['program.mjs'], { cwd: directory });
   expect(stdout).toBe('true\n');
 });

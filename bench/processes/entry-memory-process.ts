@@ -42,7 +42,7 @@ while (log.lastIndex < ENTRIES) {
 }
 const bytes = (residentBytesAfterGc(gc) - before) / log.cache.length;
 process.send?.({ bytes, countedBytes: entryMemoryBytes(commandAt(1)) } satisfies EntryMemory);
-process.disconnect();
+process.disconnect?.();
 
 function commandAt(index: number): Entry {
   return { kind: 'command', index, term: 1, payload: codec.encode(value) };

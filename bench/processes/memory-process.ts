@@ -29,7 +29,7 @@ for (const committed of counts) {
     bytesPerCore: (usedBytesAfterGc(gc) - before) / trio.cores.size,
   } satisfies CoreMemory);
 }
-process.disconnect();
+process.disconnect?.();
 
 function propose(count: number): void {
   // Allocate a separate payload for each entry, as real commands have.

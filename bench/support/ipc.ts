@@ -43,7 +43,7 @@ export function serveParent<ParentRequest extends { readonly kind: string }>(
       (reply) => {
         process.send?.(reply);
         // Let the process exit naturally, so that a profiler can write its output.
-        if (request.kind === 'close') process.removeAllListeners('disconnect').disconnect();
+        if (request.kind === 'close') process.removeAllListeners('disconnect').disconnect?.();
       },
       (error: unknown) => {
         console.error(error);

@@ -1,4 +1,4 @@
-import { createRequire, isBuiltin } from 'node:module';
+import { createRequire } from 'node:module';
 import type { DriverConnection } from 'kontiki/sqlite';
 
 /** A connection of the driver itself, without the adapter's rules. */
@@ -14,11 +14,10 @@ export interface RawConnection extends DriverConnection {
 type Driver = new (path: string) => RawConnection;
 
 /**
- * The SQLite driver of the tests and benchmarks. Set `KONTIKI_SQLITE` to `node:sqlite`, or to the name or absolute
- * path of an installed `better-sqlite3`. The default is `node:sqlite`, or on Node 20 a prebuilt port of it.
+ * The SQLite driver of the tests and benchmarks. Set `KONTIKI_SQLITE` to the name or absolute path of another
+ * driver, such as `better-sqlite3`.
  */
-export const sqliteDriverName: string =
-  process.env.KONTIKI_SQLITE ?? (isBuiltin('node:sqlite') ? 'node:sqlite' : '@photostructure/sqlite');
+export const sqliteDriverName: string = process.env.KONTIKI_SQLITE ?? 'node:sqlite';
 
 export function connectSqlite(path: string): RawConnection {
   const loaded = createRequire(import.meta.url)(sqliteDriverName) as Driver & { DatabaseSync?: Driver };

@@ -1,4 +1,4 @@
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /srv/app
 
 # Copy files by name. `COPY . .` could put a secret or a backup into the image.

@@ -26,8 +26,7 @@ if (self === undefined) {
 }
 const port = Number(process.env.PORT ?? 8101 + members.indexOf(self));
 
-// `node:sqlite` needs Node 22.16 or later. On Node 20, install better-sqlite3 and set SQLITE=better-sqlite3.
-const stateMachine = sqlDatabase({ directory: `data/${self.id}/sqlite`, driver: process.env.SQLITE });
+const stateMachine = sqlDatabase({ directory: `data/${self.id}/sqlite` });
 
 const node = await RaftNode.open({
   id: self.id,

@@ -1,4 +1,4 @@
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /srv/app
 
 # Copy files by name. `COPY . .` could put a secret or a backup into the image.
@@ -8,7 +8,7 @@ COPY tsconfig.json *.ts ./
 RUN npx tsc && npm prune --omit=dev --ignore-scripts
 
 # The final image has neither the compiler nor the sources.
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /srv/app
 COPY --from=build /srv/app/package.json ./
 COPY --from=build /srv/app/node_modules node_modules

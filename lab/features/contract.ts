@@ -48,8 +48,6 @@ export interface Feature extends SimulatedFeature, ProcessFeature {
   readonly situations?: Situations;
   /** The share of a general campaign's runs, in thousandths, that focus on this feature because its situations are rare. */
   readonly focusPerMille?: number;
-  /** Returns a sentence if this installation lacks something that a part of the feature needs. */
-  whatIsLeftOut?(): string | null;
   /** Aims most of the scenarios that focus on this feature at its rarest situations. */
   readonly aim?: Aim;
 }

@@ -21,8 +21,6 @@ export interface ShardResult {
   readonly injected: Readonly<Record<string, number>>;
   /** The feature of `--focus`, if any. */
   readonly focus?: string | undefined;
-  /** A sentence for each part that the shard's installation could not run. */
-  readonly leftOut?: readonly string[] | undefined;
   /** These three are as in `Progress`. A file that an earlier release has written can lack them. */
   readonly planned?: number | undefined;
   readonly missed?: number | undefined;
@@ -63,7 +61,6 @@ const schema = z.object({
   wallMs: count,
   injected: z.record(z.string(), count),
   focus: z.string().optional(),
-  leftOut: z.array(z.string().regex(/^[ -~]*$/)).optional(),
   planned: count.optional(),
   missed: count.optional(),
   situations: z.record(z.string(), count).optional(),

@@ -78,7 +78,6 @@ export type Computer = (work: Promise<unknown>, next: () => void) => void;
 
 const context = new AsyncLocalStorage<Environment | undefined>();
 const ended = new WeakSet<Environment>();
-let hasAnyEnded = false;
 /** Whether a use is being reported. Formatting its stack trace may read files, which is not a use. */
 let isReporting = false;
 
@@ -104,16 +103,10 @@ export function currentEnvironment(): Environment | undefined {
 /** Gives the real globals to the code that outlives its test. */
 export function endEnvironment(environment: Environment): void {
   ended.add(environment);
-  hasAnyEnded = true;
 }
 
 export function isInEndedEnvironment(): boolean {
   return ended.has(context.getStore() as Environment);
-}
-
-/** Tracking the context slows every promise down before Node 24, but code that has outlived its test still needs it. */
-export function stopTrackingIfUnused(): void {
-  if (!hasAnyEnded) context.disable();
 }
 
 /** Reports a use by the code that has called the running function `callee`. */

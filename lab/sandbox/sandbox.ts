@@ -2,7 +2,7 @@
 // waits. Each replacement asks the current `Environment` for its answer, so the rules of a handler, a script and an
 // application differ only in their environments, and code without one notices nothing.
 import { simulateClocks } from './clocks.ts';
-import { currentEnvironment, type Environment, stopTrackingIfUnused } from './environment.ts';
+import { currentEnvironment, type Environment } from './environment.ts';
 import { importSyncer, Patches } from './patches.ts';
 import { simulateRandomness } from './randomness.ts';
 import { simulateTimers } from './timers.ts';
@@ -52,5 +52,4 @@ function removeUnusedLayers(): void {
     else layer(patches);
   }
   syncImports();
-  if (installed.size === 0) stopTrackingIfUnused();
 }

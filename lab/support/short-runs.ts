@@ -5,17 +5,14 @@ import { setFlagsFromString } from 'node:v8';
  * in interpreted code and in optimizing functions together with everything that they inline. The flags below
  * compile all code with the baseline compiler immediately, keep its bytecode, and make optimization happen
  * later and inline less. They also make minor GCs rarer, because almost no object outlives its run, and
- * single-threaded, because there is too little work to parallelize. Some flag names differ between Node
- * releases.
+ * single-threaded, because there is too little work to parallelize.
  */
-const isOldV8 = Number(process.versions.node.split('.')[0]) < 22;
 export const engineFlags: readonly string[] = [
   '--always-sparkplug',
   '--no-flush-bytecode',
   '--max-inlined-bytecode-size-cumulative=150',
   '--min-semi-space-size=16',
   '--no-parallel-scavenge',
-  ...(isOldV8 ? ['--interrupt-budget=200000'] : []),
 ];
 
 /**

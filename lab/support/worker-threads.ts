@@ -104,7 +104,7 @@ export class WorkerThreads<H extends Handler> {
     let before = processCpuMs();
     const tick = (): void => {
       const now = processCpuMs();
-      // Node 20 reports CPU time only for the whole process, so each busy thread is charged an equal share.
+      // The CPU time is that of the whole process, so each busy thread is charged an equal share.
       usedMs += Math.max(IDLE_TICK_CPU_MS, (now - before) / this.#watchdogs.size);
       before = now;
       if (usedMs >= cpuMsMax)

@@ -7,7 +7,6 @@ export type StorageRefusal =
   | 'other-cluster'
   | 'other-format'
   | 'damaged'
-  | 'missing-codec'
   | 'not-writable'
   | 'wrong-options';
 

@@ -12,10 +12,6 @@ const SUFFIXES = ['.ts', '.tsx', '.js', '.jsx', '/index.ts', '/index.tsx', '/ind
  * nothing.
  */
 export function typeScriptHint(text: string): string[] {
-  if (/Unknown file extension "\.[cm]?ts"/.test(text))
-    return [
-      `this version of Node.js cannot load TypeScript. Use Node.js 22.18 or later, compile the file, or ${USE_TSX}`,
-    ];
   if (/Unknown file extension "\.[cm]?tsx"|is not supported in strip-only mode/.test(text))
     return [`Node.js only strips types, which is not enough for this file. Compile it, or ${USE_TSX}`];
   if (UNRESOLVED_ALIAS.test(text))

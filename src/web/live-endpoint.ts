@@ -92,7 +92,8 @@ export async function sendLiveEndpoint(
   const { method, url = '' } = response.req;
   const wanted = method === 'HEAD' ? [] : wantedValuesOf(url, Object.keys(values));
   if (typeof wanted === 'string') {
-    response.writeHead(400, TEXT);
+    response.statusCode = 400;
+    response.setHeader('content-type', TEXT['content-type']);
     response.end(wanted);
     return;
   }

@@ -2,7 +2,6 @@
 // are tmpfs mounts in a private namespace, so this needs Linux and `unshare`. It installs `better-sqlite3` in a temporary folder.
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { createRequire, isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -14,15 +13,11 @@ const hasNamespaces = spawnSync('unshare', ['-rm', 'true']).status === 0;
 
 /** Each function returns the name or path of a driver's module. */
 const DRIVERS: Record<string, () => string> = {
-  'node:sqlite': () =>
-    isBuiltin('node:sqlite')
-      ? 'node:sqlite'
-      : createRequire(import.meta.url).resolve('@photostructure/sqlite'),
+  'node:sqlite': () => 'node:sqlite',
   'better-sqlite3'() {
     const folder = temporaryFolder();
-    const version = Number.parseInt(process.versions.node, 10) >= 22 ? '13.2.0' : '12.11.1';
     writeFileSync(join(folder, 'package.json'), '{ "private": true }');
-    execFileSync('npm', ['install', '--no-audit', `better-sqlite3@${version}`], { cwd: folder });
+    execFileSync('npm', ['install', '--no-audit', 'better-sqlite3@13.2.0'], { cwd: folder });
     return join(folder, 'node_modules', 'better-sqlite3');
   },
 };

@@ -2,7 +2,6 @@
 // the short-lived texts that accompany it. `settle` releases whatever else would still hold those.
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createRequire, isBuiltin } from 'node:module';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -291,10 +290,7 @@ export async function casesOf(dist) {
     },
 
     async 'SQL rows'() {
-      const driver = isBuiltin('node:sqlite')
-        ? 'node:sqlite'
-        : createRequire(import.meta.url).resolve('@photostructure/sqlite');
-      const cluster = await kontiki.start({ temporary: true, sql: { driver } });
+      const cluster = await kontiki.start({ temporary: true, sql: {} });
       const sql = 'SELECT value, CAST(value AS BLOB) FROM json_each(?)';
       return keeping(
         async (texts) => (await cluster.sql.execute(sql, [JSON.stringify(texts)])).rows,

@@ -1,7 +1,6 @@
 // Programs that pass bytes through each part of the package. `Buffer` and `TextEncoder` keep Node's own classes under jsdom,
 // while `new Uint8Array()` and `new ArrayBuffer()` give those of its window.
 import assert from 'node:assert/strict';
-import { isBuiltin } from 'node:module';
 import { buffer } from 'node:stream/consumers';
 import { cell, defineStateMachine, hooks, RaftNode, table } from 'kontiki';
 import { connect, connectAdmin } from 'kontiki/client';
@@ -108,7 +107,6 @@ export const cases = {
 
   async 'a service with SQL'() {
     const sql = {
-      driver: isBuiltin('node:sqlite') ? 'node:sqlite' : '@photostructure/sqlite',
       migrations: ['CREATE TABLE files (content BLOB)'],
     };
     const service = await start({ temporary: true, thread: 'main', module: { machine: files }, sql });

@@ -1,13 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { nodeWork } from '../../src/platform/system/node-work.ts';
-import type { Compressor } from '../../src/platform/work.ts';
 
 const work = nodeWork();
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 
-const formats: [string, Compressor][] = [['gzip', work.gzip]];
-if (work.zstd !== null) formats.push(['zstd', work.zstd]);
+const formats = Object.entries(work);
 
 /** A small input is processed on the calling thread, and a large one in the thread pool. */
 const sizes = { small: 10_000, large: 200_000 };
@@ -53,12 +50,5 @@ describe.each(formats)('the %s compressor', (_, { compress, decompress }) => {
     await expect(decompress(Buffer.from('neither of them'), 100)).rejects.toMatchObject({
       code: expect.stringMatching(/^(Z_DATA_ERROR|ZSTD_error_prefix_unknown)$/),
     });
-  });
-});
-
-describe('zstd', () => {
-  it('is available exactly on the Node versions that support it', () => {
-    const has = major >= 24 || (major === 23 && minor >= 8) || (major === 22 && minor >= 15);
-    expect(work.zstd !== null).toBe(has);
   });
 });

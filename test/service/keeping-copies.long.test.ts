@@ -12,7 +12,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { findSqlDriver } from '../../lab/features/service/sql-driver.ts';
 import { connectAdmin } from '../../src/client/index.ts';
 import { clientSettings } from '../../src/client/options.ts';
 import { BACKUP_CHANNEL } from '../../src/transport/channels/member-channel.ts';
@@ -23,7 +22,10 @@ import { DIST, endpointsOf, started } from './support.ts';
 const soon = (check) => vi.waitFor(check, { timeout: 60_000, interval: 100 });
 const reasonOf = (service, pattern) =>
   soon(async () => expect((await service.readiness()).reason).toMatch(pattern));
-const sql = { driver: findSqlDriver(), migrations: ['CREATE TABLE t (v); INSERT INTO t VALUES (7)'] };
+const sql = {
+  driver: process.env.KONTIKI_SQLITE,
+  migrations: ['CREATE TABLE t (v); INSERT INTO t VALUES (7)'],
+};
 
 async function three(common = {}) {
   const root = temporaryFolder();

@@ -3,7 +3,7 @@ import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { COUNTER, endpointsOf, moduleWith, started } from './support.ts';
 
-const sql = { driver: '@photostructure/sqlite', migrations: ['CREATE TABLE t (n INTEGER UNIQUE)'] };
+const sql = { migrations: ['CREATE TABLE t (n INTEGER UNIQUE)'] };
 const WARNS =
   "; import { isMainThread } from 'node:worker_threads'; export const node = () => { if (!isMainThread) process.emitWarning('from the worker', 'KontikiWarning'); return {}; }";
 

@@ -23,7 +23,7 @@ const commandsIn =
   (directory: string, variables = {}) =>
   (...args: string[]) =>
     runCli(args, testMachine({ variables: { KONTIKI_DIRECTORY: directory, ...variables } }));
-const sql = { driver: '@photostructure/sqlite', migrations: ['CREATE TABLE notes (text)'] };
+const sql = { migrations: ['CREATE TABLE notes (text)'] };
 const NO_ENDPOINTS = { code: 2, err: expect.stringContaining('found no endpoints') };
 
 it('`rows` and `status` find the standalone member of their folder while it runs, also after a restart', async () => {

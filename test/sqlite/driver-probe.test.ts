@@ -48,7 +48,7 @@ it('a driver that ignores errors in SQL functions is refused', async () => {
     };
     Object.defineProperty(db, 'function', { value });
   });
-  await expect(opening).rejects.toThrow(/replicas would diverge: use Node.js 22.16 or later/);
+  await expect(opening).rejects.toThrow(/replicas would diverge: use node:sqlite/);
 });
 
 it('a driver without FTS5 runs the first rules', async () => {

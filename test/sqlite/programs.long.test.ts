@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
-import { sqliteDriverName } from '../../bench/support/sqlite-driver.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { eventually } from '../examples/kv-cluster.ts';
 import { temporaryFolder } from '../support/folders.ts';
@@ -21,7 +20,6 @@ it('examples/sql runs atomic batches and queries, refuses bad requests, and keep
   const start = async (): Promise<ChildProcess> => {
     const env = {
       ...process.env,
-      SQLITE: sqliteDriverName,
       MEMBERS: `n1=127.0.0.1:${raftPort}`,
       PORT: String(port),
     };

@@ -2,7 +2,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
 import { basename, dirname, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'rolldown/utils';
@@ -50,21 +49,14 @@ export const isTest = ({ code }: Block): boolean => code.includes("from 'node:te
 export const isProgram = (block: Block): boolean =>
   isScript(block) && (block.output.length > 0 || isTest(block));
 
-/** Node.js 20 has no `node:sqlite`, so the programs, their workers and their child processes get a port of it. */
-const SQLITE_PORT = '@photostructure/sqlite';
-const RESOLVE_SQLITE_PORT = `const Module = require('node:module');
-  const resolve = Module._resolveFilename;
-  Module._resolveFilename = (name, ...rest) => resolve(name === 'node:sqlite' ? '${SQLITE_PORT}' : name, ...rest);`;
-
 function save(folder: string, { code, language, line, name }: Block): string {
-  // Node.js 20 cannot run TypeScript, so such a file is saved and imported under the name of a JavaScript one.
+  // A TypeScript file is compiled, and then saved and imported under the name of a JavaScript one.
   const file = join(
     folder,
     name?.replace(/\.ts$/, '.mjs') ?? `line-${line}.${language === 'cjs' ? 'cjs' : 'mjs'}`,
   );
   let text = /^(m?ts|typescript)$/.test(language) ? transformSync('block.ts', code).code : code;
   text = text.replace(/(from ['"]\.\/[\w-]+)\.ts\b/g, '$1.mjs');
-  if (!isBuiltin('node:sqlite')) text = text.replace(/from ['"]node:sqlite['"]/, `from '${SQLITE_PORT}'`);
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, text);
   return file;
@@ -76,11 +68,6 @@ async function run(file: string, block: Block, folder: string, page: string): Pr
   // A user's shell has none of the variables that configure Kontiki or the test runner.
   for (const [name, value] of Object.entries(process.env))
     if (!/^(KONTIKI|KUBERNETES|NODE)_|^PORT$|_COLOR$/.test(name)) env[name] = value;
-  // The README's programs must run with nothing but Kontiki.
-  if (!isBuiltin('node:sqlite') && page !== 'README.md') {
-    writeFileSync(join(folder, 'sqlite-port.cjs'), RESOLVE_SQLITE_PORT);
-    env.NODE_OPTIONS = `--require ${JSON.stringify(join(folder, 'sqlite-port.cjs'))}`;
-  }
   const child = spawn(process.execPath, [file], { cwd: folder, env });
   onTestFinished(() => void child.kill('SIGKILL'));
   let [stdout, stderr] = ['', ''];

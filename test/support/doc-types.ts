@@ -56,9 +56,9 @@ export function scriptsOf(page: string, from = root): [string, string][] {
 export function typeErrorsOfGuide(from = root): string {
   const files = {
     ...Object.fromEntries(guidePages(from).flatMap((page) => scriptsOf(page, from))),
-    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs the frameworks.
+    // One page copies a transport from the examples, and only a campaign installs the frameworks.
     'others.d.ts':
-      "declare module 'node:sqlite'; declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '$app/*'; declare module 'next/*'; declare module 'react'; declare const location: { reload(): void }; declare namespace JSX { interface IntrinsicAttributes { key?: unknown } }",
+      "declare module '*/one-file-storage.mjs'; declare module '*/websocket-transport.mjs'; declare module '$app/*'; declare module 'next/*'; declare module 'react'; declare const location: { reload(): void }; declare namespace JSX { interface IntrinsicAttributes { key?: unknown } }",
   };
   return typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false, jsx: 'preserve' });
 }

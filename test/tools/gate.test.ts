@@ -9,7 +9,6 @@ const root = join(import.meta.dirname, '../..');
 /** Stands for every program that the gate calls. It records its command line, and fails if that matches $FAILING. */
 const PROGRAM = `#!/usr/bin/env bash
 case $2 in
-  *process.versions*) echo "$NODE_MAJOR"; exit ;;
   *package.json*) exec "$REAL_NODE" "$@" ;;
 esac
 line="\${0##*/} $*"
@@ -17,6 +16,9 @@ echo "$line" >>calls
 [[ $line =~ $FAILING ]] || { echo PASSED; exit; }
 [[ $line != *vitest* ]] || printf '# it timed out\\ntest/one.test.ts\\ntest/two.test.ts\\n' >"$GATE_FAILED_FILES"
 exit "$CODE"`;
+
+/** Bash imports this variable as a function, which hides every Chromium on the PATH. */
+const WITHOUT_CHROMIUM = { 'BASH_FUNC_command%%': '() { [[ $* != *chromium* ]] && builtin command "$@"; }' };
 
 function gate(args, env = {}) {
   const folder = temporaryFolder();
@@ -28,7 +30,7 @@ function gate(args, env = {}) {
     writeFileSync(join(folder, 'bin', name), PROGRAM, { mode: 0o755 });
   writeFileSync(join(folder, 'scenarios/found/one-seed/bug.yaml'), '# Seed 13 fails without the fix.');
   writeFileSync(join(folder, 'calls'), '');
-  const defaults = { REAL_NODE: process.execPath, NODE_MAJOR: '24', FAILING: '^$', CODE: '1' };
+  const defaults = { REAL_NODE: process.execPath, FAILING: '^$', CODE: '1' };
   const { status, stdout } = spawnSync('bash', [join(folder, '.ci/run'), ...args], {
     encoding: 'utf8',
     env: { PATH: `${folder}/bin:${process.env.PATH}`, ...defaults, ...env },
@@ -60,7 +62,7 @@ describe.skipIf(process.platform === 'win32')('the gate', () => {
       'nice -n 19 .ci/regression scenarios/found/one-seed/bug.yaml',
     ]);
     expect(summary).toMatch(/^# it timed out\n.* test\/one.test.ts$/m);
-    expect(summary).toMatch(/^sqlite-fast .* passed$/m);
+    expect(summary).toMatch(/^scenarios +the shipped scenarios .* passed$/m);
   });
 
   it('ends after a failed installation', () => {
@@ -74,9 +76,9 @@ describe.skipIf(process.platform === 'win32')('the gate', () => {
   });
 
   it('skips a stage that lacks its program, unless the stage was named', () => {
-    const summary = expect.stringContaining('Skipped: the stage sqlite-fast');
-    expect(gate([], { NODE_MAJOR: '20' })).toMatchObject({ status: 0, summary });
-    expect(gate(['node-sqlite'], { NODE_MAJOR: '20' })).toMatchObject({ status: 1, summary });
+    const summary = expect.stringContaining('Skipped: the stage browser');
+    expect(gate(['full'], WITHOUT_CHROMIUM)).toMatchObject({ status: 0, summary });
+    expect(gate(['browser'], WITHOUT_CHROMIUM)).toMatchObject({ status: 1, summary });
   });
 
   it('runs nothing if a name is unknown', () => {

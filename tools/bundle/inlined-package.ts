@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Plugin } from 'rolldown';
 
-/** This package has no CommonJS form, and Node.js 21 and 22 before 22.12 cannot `require` an ES module. So the bundle holds a copy. */
+/** This package has no CommonJS form, and Jest cannot `require` an ES module. So the bundle holds a copy. */
 export const INLINED_PACKAGE = 'fast-string-truncated-width';
 
 /** A plugin that ships the licence of that copy. */

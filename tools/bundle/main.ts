@@ -20,12 +20,12 @@ await build([
       },
     ],
   },
-  // Node.js 22.0 to 22.11 cannot `--require` an ES module.
+  // Every thread of a user's commands loads this program, so it is one file.
   {
     input: 'lab/commands/preload/main.ts',
     platform: 'node',
     external: /^node:/,
-    transform: { target: 'es2023' },
+    transform: { target: 'es2025' },
     output: {
       file: 'dist/lab/commands/preload/main.cjs',
       format: 'cjs',
@@ -65,7 +65,7 @@ async function scriptOf(input: string, modules: Record<string, string>): Promise
     input,
     platform: 'node',
     external,
-    transform: { target: 'es2023', define },
+    transform: { target: 'es2025', define },
   });
   // Names stay, for stack traces and because an error is named after its class.
   const minify = { compress: false, mangle: false };

@@ -33,7 +33,7 @@ export const packageBundle: BuildOptions = {
   ]),
   platform: 'node',
   external: PACKAGES,
-  transform: { target: 'es2023', define: { IS_BUNDLE: 'true' } },
+  transform: { target: 'es2025', define: { IS_BUNDLE: 'true' } },
   checks: { bundlerTimings: false },
   plugins: [
     separateUrls(),

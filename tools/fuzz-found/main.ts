@@ -30,7 +30,7 @@ Exit codes:
 
 const folder = join(packageFolder, 'scenarios', 'found');
 
-// One scenario depends on how this driver closes its connections, so every version of Node.js uses it.
+// One scenario depends on how this driver closes its connections, so the check uses it by default.
 process.env.KONTIKI_SQLITE ??= '@photostructure/sqlite';
 
 await runTool(definition, checkAll);

@@ -1,11 +1,10 @@
 /** The module that the service's worker loads: a counter on `sqliteStateMachine`, and frequent snapshots. */
 
-import { createRequire, isBuiltin } from 'node:module';
+import { createRequire } from 'node:module';
 import { type StateMachine, snapshotPolicy } from '../../src/index.ts';
 import { sqliteStateMachine } from '../../src/sqlite/index.ts';
 
-export const driver =
-  process.env.KONTIKI_SQLITE ?? (isBuiltin('node:sqlite') ? 'node:sqlite' : '@photostructure/sqlite');
+export const driver = process.env.KONTIKI_SQLITE ?? 'node:sqlite';
 
 export const node = () => ({ snapshots: snapshotPolicy({ entries: 20, keepEntries: 5 }) });
 

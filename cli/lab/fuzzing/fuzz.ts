@@ -1,4 +1,3 @@
-import { features } from '../../../lab/features/list.ts';
 import { buildDigest } from '../../../lab/fuzz/build-digest.ts';
 import { type Finding, type Progress, runCampaign } from '../../../lab/fuzz/campaign.ts';
 import { readDocument } from '../../../lab/fuzz/candidate.ts';
@@ -53,7 +52,6 @@ export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Pro
         ...counts
       } = await fuzz(request, context);
       const ending = { wallMs: Math.round(env.now() - beganAt), interrupted: signal.aborted };
-      const leftOut = printLeftOut(request, env);
       const shrinkMs = Math.max(SHRINK_MIN_MS, (request.timeMs * SHRINK_SHARE) / findings.size);
       const counterexamples: Counterexample[] = [];
       for (const [kind, finding] of findings) {
@@ -65,7 +63,6 @@ export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Pro
         ...counts,
         injected: Object.fromEntries(injected),
         focus: args.focus,
-        leftOut,
         situations: Object.fromEntries(situations),
         counterexamples,
       };
@@ -83,13 +80,6 @@ export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Pro
       await context.pool.close();
     }
   });
-}
-
-/** Prints and returns what this installation could not run. */
-function printLeftOut({ focus }: FuzzRequest, env: CliEnvironment): string[] {
-  const lines = (focus ? [focus] : features).flatMap((one) => one.whatIsLeftOut?.() ?? []);
-  for (const line of lines) env.print(`${line}\n`);
-  return lines;
 }
 
 interface FuzzContext {

@@ -144,8 +144,7 @@ function formatTotals(
   return (
     `${shards.length} of ${formatCounted(shard.of, 'shard')}, seed ${seed}: ${formatRuns(sum('runs'), sum('inconclusive'))}, ` +
     `${formatMoment(sum('virtualMs'))} of virtual time, ${formatCounted(kinds, 'kind')} of violation; ${formatInjected(sumByName('injected'))}\n` +
-    (reach.planned + reach.situations.size === 0 ? '' : formatReach(reach, listsSituations)) +
-    [...new Set(shards.flatMap(({ leftOut = [] }) => leftOut))].map((line) => `${line}\n`).join('')
+    (reach.planned + reach.situations.size === 0 ? '' : formatReach(reach, listsSituations))
   );
 }
 

@@ -1,5 +1,5 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createRequire, isBuiltin } from 'node:module';
+import { createRequire } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
 import { quote } from '../../../lab/report/replay.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
@@ -29,12 +29,7 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
       tests: 'run three simulated instances through faults, for about a minute',
       chaos: 'chaos.yaml',
       folders: ['migrations'],
-      packages: {
-        // This port of `node:sqlite` is prebuilt, so it needs no install script.
-        ...(isBuiltin('node:sqlite') ? {} : { '@photostructure/sqlite': '^1.2.1' }),
-        fastify: '^5.0.0',
-        'prom-client': '^15.0.0',
-      },
+      packages: { fastify: '^5.0.0', 'prom-client': '^15.0.0' },
     },
   ],
   [
@@ -53,7 +48,7 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
           start: 'tsc && node dist/cluster.js',
           test: 'tsc && node --test dist/hotel.test.js dist/outbox.test.js',
         },
-        devDependencies: { '@types/node': '^20.19.0', tsx: '^4.20.0', typescript: '^5.9.0' },
+        devDependencies: { '@types/node': '^26.0.0', tsx: '^4.20.0', typescript: '^7.0.0' },
       },
     },
   ],

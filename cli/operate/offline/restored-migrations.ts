@@ -1,4 +1,3 @@
-import type { Connect } from '../../../src/sqlite/base/driver.ts';
 import { type BackupMigrations, migrationsInBackup } from '../../../src/sqlite/database/backup-database.ts';
 import { DEFAULT_DRIVER, loadDriver } from '../../../src/sqlite/database/driver-module.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
@@ -20,7 +19,7 @@ export async function restoredMigrations(
 ): Promise<GroupMigrations[]> {
   const { disk } = nodeStoragePlatform();
   // No member's id has a tilde.
-  const settings = { disk, scratch: `${out}/migrations~`, load: anyDriver };
+  const settings = { disk, scratch: `${out}/migrations~`, load: () => loadDriver(DEFAULT_DRIVER) };
   const found: GroupMigrations[] = [];
   for (const path of backups) {
     await withBackupGroups(disk, path, signal, async ({ groups }) => {
@@ -49,15 +48,4 @@ export function formatMigrations(groups: readonly GroupMigrations[]): string {
     `\n${lines.join('\n')}\nAny other migration is pending again, and a service runs it as soon as it starts. If one of them made this\n` +
     'restore necessary, remove or correct it on every member before the start.\n'
   );
-}
-
-function anyDriver(): Connect {
-  for (const name of [DEFAULT_DRIVER, 'better-sqlite3', '@photostructure/sqlite']) {
-    try {
-      return loadDriver(name);
-    } catch {
-      // The next one may be installed.
-    }
-  }
-  throw new Error('no SQLite driver is installed in this folder');
 }

@@ -3,7 +3,7 @@ import { connectionHelp, connectionParameters, networkOptions } from '../cluster
 
 const driver = {
   '--driver <module>': {
-    help: 'the SQLite driver, such as better-sqlite3 on Node 20',
+    help: 'the SQLite driver, such as better-sqlite3',
     default: 'node:sqlite',
   },
 } as const;

@@ -7,7 +7,10 @@ import { type Claim, gaugesOf } from './gauges.ts';
 
 /** The part of a `RaftNode` through which it reports to its program. */
 export interface ReportingNode {
-  on(name: keyof RaftNodeEvents, listener: (event: never) => void): unknown;
+  on<Name extends keyof RaftNodeEvents>(
+    name: Name,
+    listener: (event: RaftNodeEvents[Name][0]) => void,
+  ): unknown;
   status(): NodeStatus;
   metrics(): Metrics;
 }

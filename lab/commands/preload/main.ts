@@ -1,6 +1,5 @@
 // Node.js runs this file first on every thread of the user's commands, including those of tools such as npm. It therefore
-// loads the agent only when a member starts. The build bundles it as CommonJS, because Node.js 22.0 to 22.11 cannot
-// `--require` an ES module.
+// loads the agent only when a member starts.
 
 import { isMainThread } from 'node:worker_threads';
 import { LAB_HOOKS, LAB_VARIABLE, type LabHooks } from '../../../src/platform/lab-hooks.ts';

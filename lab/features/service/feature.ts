@@ -4,7 +4,6 @@ import { generateService, generateServiceWrites } from './generate.ts';
 import { serviceParts } from './parts/list.ts';
 import { Services } from './services.ts';
 import { service, steps } from './settings.ts';
-import { findSqlDriver } from './sql-driver.ts';
 
 /**
  * `workload.service` and `deploy` steps: real services with SQL and jobs.
@@ -35,10 +34,6 @@ export const serviceFeature: Feature = {
       'a write waits for a transaction': 'for (let attempt = 0; results === null; attempt += 1) {',
     },
   }),
-  whatIsLeftOut: () =>
-    findSqlDriver() === null
-      ? 'SQL was left out, because no SQLite driver could be loaded: use Node 22.16 or later, or install better-sqlite3'
-      : null,
   notOnProcesses: ({ workload }) => ({
     '`workload.service`: no service is started': workload.service !== undefined,
   }),

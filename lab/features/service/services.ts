@@ -30,7 +30,6 @@ import { serviceParts } from './parts/list.ts';
 import { followWriters } from './parts/writer-calls.ts';
 import { Restores } from './restores.ts';
 import { INITIAL_FILES, migrationsOf } from './schema.ts';
-import { findSqlDriver } from './sql-driver.ts';
 import { SqlSerializable } from './sql-serializable.ts';
 import { SqlWorkload } from './sql-workload.ts';
 import { ServiceSubject } from './subject.ts';
@@ -47,7 +46,6 @@ export class Services implements Extension {
   readonly subject: ServiceSubject | undefined;
   readonly #run: SimulatedRun;
   readonly #spec: ServiceSpec;
-  readonly #driver: string | null;
   readonly #deployment: Deployment;
   readonly #sql: SqlWorkload;
   readonly #jobs: JobWorkload;
@@ -79,7 +77,6 @@ export class Services implements Extension {
     this.#run = run;
     this.#spec = spec;
     this.#losses = new DataLosses(run);
-    this.#driver = spec.sql ? findSqlDriver() : null;
     this.#jobs = new JobWorkload(hasTrueDates ? wall : () => Number.POSITIVE_INFINITY);
     this.#serializable = new SqlSerializable(hasTrueDates);
     this.#migrations = new MigrationsOnce(() =>
@@ -88,7 +85,7 @@ export class Services implements Extension {
     const context: ServiceRun = {
       run,
       spec,
-      hasSql: this.#driver !== null,
+      hasSql: spec.sql,
       instances: () => this.#instances,
       groups: () => this.#groups.map(({ view }) => view),
       viewOf: (group) => this.#group(group)?.view,
@@ -165,7 +162,7 @@ export class Services implements Extension {
   }
 
   leaderOf(group: string): NodeId | null {
-    // Without a driver, the clients call `default` instead of `sql`.
+    // Without SQL, the clients call `default` instead of `sql`.
     return (this.#group(group) ?? this.#group('default'))?.view.leader() ?? null;
   }
 
@@ -254,7 +251,7 @@ export class Services implements Extension {
   /** The last deploy has the migrations of all releases, as if their branches had been merged, so each must then run. */
   async #checkAndClose(): Promise<void> {
     const { migrations } = this.#lastRelease;
-    const hasSql = this.#driver !== null;
+    const hasSql = this.#spec.sql;
     await this.#step('answer all SQL calls', () => this.#until(() => this.#sql.isIdle));
     await this.#stopRemovedMembers();
     await this.#awaitReadiness();
@@ -305,7 +302,7 @@ export class Services implements Extension {
     const { nowMs } = cluster;
     const restoreDelays = removeDelays(cluster);
     for (const instance of this.#instances)
-      for (const [name, call] of validCalls(this.#spec, this.#driver !== null))
+      for (const [name, call] of validCalls(this.#spec))
         await this.#step(`serve ${name} on ${instance.id} before its last deploy`, () =>
           this.#repeatUntilServed(instance, call),
         );
@@ -397,7 +394,7 @@ export class Services implements Extension {
 
   /** The bank's transactions can hold the write lock for seconds, during which no rate is served. */
   get #hasBank(): boolean {
-    return this.#driver !== null && !this.#run.scenario.expect.rateRecovers;
+    return this.#spec.sql && !this.#run.scenario.expect.rateRecovers;
   }
 
   #followActivations({ threads }: Boot): void {
@@ -412,22 +409,20 @@ export class Services implements Extension {
 
   #optionsOf(release: ServiceRelease, { threads }: Boot): SimulatedServiceOptions {
     const cluster = { ...specOfMember(this.#run.scenario.cluster, threads.machine.id), hooks: undefined };
-    const driver = this.#driver;
     const options: SimulatedServiceOptions = {
       coordinator: { ttlMs: TTL_MS },
       onGroupFailure: this.#spec.isolate ? 'isolate' : 'stop',
       storage: storageSettings(cluster),
       node: { requestTimeoutMs: 3000, sessionWindow: 3 },
       module: { node: () => nodeSettings(cluster) },
-      sql:
-        driver === null
-          ? undefined
-          : {
-              driver,
-              migrations: migrationsOf(release, this.#run.simulation.seed),
-              queryProcessesMax: 2,
-              client: this.#sql.drawClientOptions(),
-            },
+      sql: !this.#spec.sql
+        ? undefined
+        : {
+            driver: process.env.KONTIKI_SQLITE,
+            migrations: migrationsOf(release, this.#run.simulation.seed),
+            queryProcessesMax: 2,
+            client: this.#sql.drawClientOptions(),
+          },
     };
     return this.#parts.reduce((changed, part) => part.options?.(changed, threads) ?? changed, options);
   }

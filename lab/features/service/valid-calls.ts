@@ -44,11 +44,11 @@ const OF_MACHINE: readonly NamedCall[] = [
 ];
 
 /** Returns one call of each kind that a healthy instance must serve. None of them disturbs the data of a workload. */
-export function validCalls({ machine, heap, disks }: ServiceSpec, hasSql: boolean): NamedCall[] {
+export function validCalls({ machine, heap, disks, sql }: ServiceSpec): NamedCall[] {
   // The workload of `heap` fills the store, which then refuses puts (docs/reference/memory.md).
   const puts = heap === undefined ? [PUT] : [];
   const ofSql = disks === undefined ? OF_SQL : [...OF_SQL, LARGE_INSERT];
-  return [...puts, ...OF_COORDINATION, ...(hasSql ? ofSql : []), ...(machine ? OF_MACHINE : [])];
+  return [...puts, ...OF_COORDINATION, ...(sql ? ofSql : []), ...(machine ? OF_MACHINE : [])];
 }
 
 /** Makes a call on the application's thread. It fails if the instance is down, or dies meanwhile. */

@@ -115,7 +115,6 @@ export function chooseSizes(simulation: Simulation, { cluster }: Scenario): void
 function withTinySizes(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const isHosted = 'groups' in document.cluster;
   if (!random.chance(isHosted ? HOSTED_PER_MILLE : TINY_PER_MILLE)) return document;
-  // A service refuses zstd on a Node.js that lacks it, even in the simulator.
   const codec = random.chance(isHosted ? HOSTED_PER_MILLE : TINY_PER_MILLE) && { codec: 'gzip' };
   return { ...document, cluster: { ...document.cluster, ...codec, sizes: 'tiny' } };
 }

@@ -16,16 +16,10 @@ import { currentThread, loadingThreads } from './threads.ts';
 export const callbackContext = new AsyncLocalStorage<object>();
 
 const environments = new WeakMap<SimulatedThread, Environment>();
-let tests = 0;
 
 /** While `work` lasts, code on simulated threads gets simulated time and randomness, and cannot do real I/O. */
 export function withApplicationSandbox<Result>(work: () => Promise<Result>): Promise<Result> {
-  tests += 1;
-  return withSandbox([watchResources, guardThreads], work).finally(() => {
-    tests -= 1;
-    // Before Node 24, a context that is in use slows every promise down.
-    if (tests === 0) callbackContext.disable();
-  });
+  return withSandbox([watchResources, guardThreads], work);
 }
 
 export function enterThread<Result>(thread: SimulatedThread, callback: () => Result): Result {

@@ -91,7 +91,7 @@ class ReplicaProgram {
       // Stop listening to the parent process. After the node has closed, this process must exit by itself,
       // which shows that the node left no timers or sockets open.
       process.removeAllListeners('disconnect');
-      node.close().then(() => process.disconnect());
+      node.close().then(() => process.disconnect?.());
     }
   }
 

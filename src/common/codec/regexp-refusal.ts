@@ -62,8 +62,8 @@ const TOO_NEW: RegExpRefusal = {
 const CLASS_DEPTH_MAX = 100;
 
 /**
- * Matches RegExp syntax that the oldest supported Node version lacks: modifiers such as `(?i:x)`, and
- * duplicate group names.
+ * Matches RegExp syntax that Node 20 lacks, on which a member of the previous release may run: modifiers such as
+ * `(?i:x)`, and duplicate group names.
  */
 const NEWER_SYNTAX = /(?<!\\)\(\?(?!:)[ims]*-?[ims]*:|\(\?<([^<=!>]+)>[\s\S]*\(\?<\1>/;
 /** An escape can hide that two groups have the same name. */

@@ -82,12 +82,12 @@ export type EventMessage = {
  * without subscribers.
  */
 export const channels = {
-  propose: tracingChannel<unknown, ProposeMessage>('kontiki:propose'),
-  read: tracingChannel<unknown, ReadMessage>('kontiki:read'),
+  propose: tracingChannel<ProposeMessage>('kontiki:propose'),
+  read: tracingChannel<ReadMessage>('kontiki:read'),
   append: channel('kontiki:append'),
   persist: channel('kontiki:persist'),
   commit: channel('kontiki:commit'),
-  apply: tracingChannel<unknown, ApplyMessage>('kontiki:apply'),
-  storageWrite: tracingChannel<unknown, StorageWriteMessage>('kontiki:storage-write'),
+  apply: tracingChannel<ApplyMessage>('kontiki:apply'),
+  storageWrite: tracingChannel<StorageWriteMessage>('kontiki:storage-write'),
   event: channel('kontiki:event'),
 };

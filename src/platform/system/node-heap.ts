@@ -9,7 +9,7 @@ const MIB = 2 ** 20;
 const CONTAINER_READ_EVERY_MS = 30_000;
 /** Unless a flag sets it, the young generation takes at most this share of the heap, and at most three semispaces. */
 const YOUNG_SHARE_MAX = 1 / 10;
-const SEMISPACE_MIB_MAX = Number.parseInt(process.versions.node, 10) < 23 ? 16 : 64;
+const SEMISPACE_MIB_MAX = 64;
 
 let oldGenerationBytes: number | undefined;
 let container = { limit: 0, readAt: Number.NEGATIVE_INFINITY };

@@ -34,48 +34,33 @@ function gzipCompressor(): Compressor {
     {
       pack: promisify<Uint8Array, zlib.ZlibOptions, Buffer>(zlib.gzip),
       packSync: zlib.gzipSync,
-      unpack: promisify<Uint8Array, zlib.ZlibOptions, Buffer>(zlib.gunzip),
+      unpack: promisify<Uint8Array, DecompressOptions, Buffer>(zlib.gunzip),
       unpackSync: zlib.gunzipSync,
     },
   );
 }
 
-/** The zstd API, which is missing from the type declarations of the oldest supported Node version. */
-interface WithZstd {
-  zstdCompressSync(data: Uint8Array, options: ZstdOptions): Buffer;
-  zstdCompress(data: Uint8Array, options: ZstdOptions, callback: Callback): void;
-  zstdDecompressSync(data: Uint8Array, options: zlib.ZlibOptions): Buffer;
-  zstdDecompress(data: Uint8Array, options: zlib.ZlibOptions, callback: Callback): void;
-  readonly constants: { readonly ZSTD_c_compressionLevel: number; readonly ZSTD_c_checksumFlag: number };
-}
-
-interface ZstdOptions {
-  readonly params: Readonly<Record<number, number>>;
-}
-
-type Callback = (error: Error | null, result: Buffer) => void;
-
-function zstdCompressor(): Compressor | null {
-  if (!('zstdCompress' in zlib)) return null;
-  const zstd = zlib as unknown as WithZstd;
-  const { ZSTD_c_compressionLevel, ZSTD_c_checksumFlag } = zstd.constants;
+function zstdCompressor(): Compressor {
+  const { ZSTD_c_compressionLevel, ZSTD_c_checksumFlag } = zlib.constants;
   return compressor(
     { params: { [ZSTD_c_compressionLevel]: 1, [ZSTD_c_checksumFlag]: 1 } },
     {
-      pack: promisify<Uint8Array, ZstdOptions, Buffer>(zstd.zstdCompress),
-      packSync: zstd.zstdCompressSync,
-      unpack: promisify<Uint8Array, zlib.ZlibOptions, Buffer>(zstd.zstdDecompress),
-      unpackSync: zstd.zstdDecompressSync,
+      pack: promisify<Uint8Array, zlib.ZstdOptions, Buffer>(zlib.zstdCompress),
+      packSync: zlib.zstdCompressSync,
+      unpack: promisify<Uint8Array, DecompressOptions, Buffer>(zlib.zstdDecompress),
+      unpackSync: zlib.zstdDecompressSync,
     },
   );
 }
+
+type DecompressOptions = Pick<zlib.ZlibOptions, 'maxOutputLength' | 'chunkSize'>;
 
 /** Node's asynchronous (thread pool) and synchronous functions for one compression format. */
 interface Format<Options> {
   pack(data: Uint8Array, options: Options): Promise<Buffer>;
   packSync(data: Uint8Array, options: Options): Buffer;
-  unpack(data: Uint8Array, options: zlib.ZlibOptions): Promise<Buffer>;
-  unpackSync(data: Uint8Array, options: zlib.ZlibOptions): Buffer;
+  unpack(data: Uint8Array, options: DecompressOptions): Promise<Buffer>;
+  unpackSync(data: Uint8Array, options: DecompressOptions): Buffer;
 }
 
 function compressor<Options>(level: Options, format: Format<Options>): Compressor {
@@ -101,14 +86,14 @@ function isSmall(bytes: number): boolean {
  * Returns the options for decompressing to `length` bytes. The buffer is one byte larger, because zlib
  * allocates another one if it fills exactly.
  */
-function decompressOptions(length: number): zlib.ZlibOptions {
+function decompressOptions(length: number): DecompressOptions {
   const chunkSize = Math.max(CHUNK_BYTES_MIN, Math.min(length + 1, UNPACKED_CHUNK_BYTES_MAX));
   return { maxOutputLength: Math.max(1, length), chunkSize };
 }
 
 /**
- * Throws unless the decompressed data has the expected length. Node 22 silently returns partial output for
- * truncated zstd input.
+ * Throws unless the decompressed data has the expected length. A runtime may return partial output for truncated
+ * zstd input.
  */
 function checkLength(data: Buffer, length: number): Buffer {
   if (data.length === length) return data;

@@ -289,7 +289,7 @@ export class Sqlite<Command, Result, Query, Answer>
   #testDriver(): void {
     const probe = probeDriver(this.#options.connect);
     this.#probe = probe;
-    const remedy = 'use Node.js 22.16 or later, or better-sqlite3';
+    const remedy = 'use node:sqlite or better-sqlite3';
     if (!probe.canRefuse)
       throw new Error(
         `the SQLite driver (${probe.environment}) ignores errors in SQL functions, so it cannot refuse random() and the current time, and the replicas would diverge: ${remedy}`,

@@ -46,7 +46,7 @@ export interface RowShape {
 export interface SqlStatement {
   /** Whether the statement returns rows. */
   readonly reader: boolean;
-  /** Describes the columns of the rows. `node:sqlite` supports this from Node 22.16. */
+  /** Describes the columns of the rows. */
   columns(): SqlColumn[];
   /** Makes `get` and `all` return each row as an array, which keeps columns that have the same name. */
   raw(enabled?: boolean): this;

@@ -22,7 +22,6 @@ export interface DriverStatement {
   iterate(...values: DriverValue[]): IterableIterator<DriverRow>;
   /** In `better-sqlite3`, false if the statement returns no rows, in which case only `run` is allowed. */
   readonly reader?: boolean;
-  /** `node:sqlite` has it from Node 22.16. */
   columns?(): readonly { readonly name: string; readonly type?: string | null }[];
   setReturnArrays?(enabled: boolean): unknown;
   raw?(enabled: boolean): unknown;
@@ -131,7 +130,7 @@ function resultCodeOf(error: unknown): string | undefined {
   // The low byte of an extended result code is its primary code.
   if (typeof errcode === 'number') return RESULT_CODES[errcode & 0xff];
   if (codeOf(error) !== 'ERR_SQLITE_ERROR') return /^SQLITE_([A-Z]+)/.exec(String(codeOf(error)))?.[1];
-  // `@photostructure/sqlite`, a port of `node:sqlite` to Node 20, omits the number from some errors. The whole
+  // `@photostructure/sqlite`, a port of `node:sqlite`, omits the number from some errors. The whole
   // message must match, because a trigger can raise a message that begins with any text.
   const message = messageOf(error);
   if (

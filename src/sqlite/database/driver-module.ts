@@ -18,8 +18,6 @@ export function loadDriver(name: string): Connect {
     new Database(':memory:').close();
     return (path) => new Database(path);
   } catch (error) {
-    const advice =
-      name === DEFAULT_DRIVER ? '; on Node 20, install better-sqlite3 and name it as the driver' : '';
-    throw new InvalidOptions([`driver: cannot load ${name}: ${messageOf(error).split('\n')[0]}${advice}`]);
+    throw new InvalidOptions([`driver: cannot load ${name}: ${messageOf(error).split('\n')[0]}`]);
   }
 }

@@ -12,7 +12,7 @@ export function warnOfLimitations({ migrations, driver = '' }: SqlDatabaseOption
   if (process.platform === 'win32' && /@photostructure[/\\]sqlite/.test(driver))
     process.emitWarning(
       'on Windows, @photostructure/sqlite keeps closed databases open, so this member cannot install a snapshot, and ' +
-        'fails if it falls far behind: use node:sqlite, which Node.js 24 has',
+        'fails if it falls far behind: use node:sqlite',
       { type: 'KontikiWarning', code: 'KONTIKI_SQLITE_DRIVER' },
     );
 }

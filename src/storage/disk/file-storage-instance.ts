@@ -107,7 +107,6 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       const { logs, hardStates, marks } = instance.#files();
       if (isNew) await logs.refuseUnlessEmpty(names);
       else await logs.refuseDamage();
-      logs.refuseMissingCodec();
       // Unreadable blocks are quarantined at the first write, when it would be too late to refuse the storage.
       const [unreadable] = instance.#shards.flatMap(({ found }) => found.unreadable ?? []);
       if (unreadable !== undefined) refuseTooManyQuarantines(settings.directory, names, unreadable);

@@ -1,7 +1,5 @@
 import { basename } from 'node:path';
 import { fileNameProblem } from '../../platform/file-names.ts';
-import { nodeWork } from '../../platform/system/node-work.ts';
-import { nodeVersionsWithZstd } from '../../platform/work.ts';
 import {
   andThen,
   type Check,
@@ -29,8 +27,7 @@ export interface FileStorageOptions {
   readonly backend?: 'files' | 'level' | undefined;
   /**
    * The compression for new log blocks, applied where it saves space. Existing blocks stay readable when it
-   * changes. `zstd` needs Node 22.15, 23.8, or 24 and later, both to write and to open the directory
-   * afterwards. Default `none`.
+   * changes. Default `none`.
    */
   readonly codec?: CodecName | undefined;
   /**
@@ -71,10 +68,7 @@ export interface FileStorageOptions {
 export const storageOptions: OptionTable<FileStorageOptions> = {
   directory: required(andThen(expecting('a path', isText), validateDirectoryName)),
   backend: expecting('"files" or "level"', (name) => name === 'files' || name === 'level'),
-  codec: andThen(
-    expecting('"none", "gzip" or "zstd"', (name) => isText(name) && Object.hasOwn(codecs, name)),
-    validateCodecSupport,
-  ),
+  codec: expecting('"none", "gzip" or "zstd"', (name) => isText(name) && Object.hasOwn(codecs, name)),
   shards: anInteger(1, 64),
   segmentBytes: anInteger(SEGMENT_BYTES_MIN),
   reserveBytes: anInteger(0),
@@ -97,10 +91,4 @@ function anInteger(min: number, max?: number): Check {
 function validateDirectoryName(name: string, path: unknown, options: FileStorageOptions): string[] {
   const problem = options.platform === undefined ? fileNameProblem(basename(String(path))) : null;
   return problem === null ? [] : [`${name}: found ${formatValue(path)}, but ${problem}`];
-}
-
-function validateCodecSupport(name: string, codec: unknown, options: FileStorageOptions): string[] {
-  const { platform } = options;
-  if (codec !== 'zstd' || (isOptions(platform) ? platform.work : nodeWork()).zstd !== null) return [];
-  return [`${name}: "zstd" needs ${nodeVersionsWithZstd}; this Node does not have it`];
 }

@@ -1,9 +1,6 @@
 import { isOutOfSpaceError } from '../../platform/files/free-space.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import { nodeVersionsWithZstd, type Work } from '../../platform/work.ts';
-import type { GroupId } from '../../raft/identity.ts';
 import { type LostPromises, QUARANTINES_ADVICE, StorageFailed, StorageRefused } from '../errors.ts';
-import type { ScannedBlock } from './backends/backend.ts';
 
 const NOT_WRITABLE: ReadonlySet<string> = new Set([
   // LevelDB cannot be opened for a reason other than corruption: an I/O error, or a handle that is not closed
@@ -94,31 +91,4 @@ export function lostIdentityError(directory: string, what: string): StorageRefus
   const advice = 'Keep a copy, then restore the directory from an intact copy or replace this replica.';
   const lostPromises = { what, configurations: [] };
   return new StorageRefused('damaged', `${directory}: ${what}. ${advice}`, { lostPromises });
-}
-
-/**
- * Refuses a log with blocks that this Node version cannot decompress. Such blocks are intact, so the problem
- * would otherwise only show when they are read.
- *
- * @throws StorageRefused (`missing-codec`)
- */
-export function refuseMissingCodec(
-  blocks: Iterable<ScannedBlock>,
-  where: { readonly directory: string; readonly group: GroupId; readonly lowestNumber: number },
-  work: Work,
-): void {
-  if (work.zstd !== null) return;
-  const { directory, group, lowestNumber } = where;
-  let [count, first] = [0, Number.POSITIVE_INFINITY];
-  for (const block of blocks) {
-    if (!block.intact || block.header.codec !== 'zstd' || block.header.number < lowestNumber) continue;
-    count += 1;
-    first = Math.min(first, block.header.number);
-  }
-  if (count === 0) return;
-  throw new StorageRefused(
-    'missing-codec',
-    `${directory}: ${count} blocks of group ${group}, from block ${first} on, are compressed with zstd, which this ` +
-      `Node does not have. Open it with ${nodeVersionsWithZstd}.`,
-  );
 }

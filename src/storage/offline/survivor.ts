@@ -235,14 +235,10 @@ export async function inspect(
     const damage = opened.lost === null ? null : `${directory}: ${opened.lost}`;
     return { directory, identity: inGroup, held: opened.held, damage };
   } catch (error) {
+    if (!isDamage(error)) throw error;
     // An error's message names the temporary copy of the replica's directory, so substitute the original
     // path, which the operator knows.
-    const describe = (what: Error): string => what.message.replaceAll(options.scratch, directory);
-    if (error instanceof StorageRefused && error.reason === 'missing-codec') {
-      throw new RecoveryRefused('unreadable', describe(error), { cause: error });
-    }
-    if (!isDamage(error)) throw error;
-    return { directory, identity, held: null, damage: describe(error) };
+    return { directory, identity, held: null, damage: error.message.replaceAll(options.scratch, directory) };
   }
 }
 

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
-import { findSqlDriver } from '../../../lab/features/service/sql-driver.ts';
 import { endpointsOf } from '../../service/support.ts';
 import { kontiki } from '../../support/cli.ts';
 
@@ -67,7 +66,10 @@ export async function clusterUnderLoad({ onTestFinished, onTestFailed }, options
   const root = mkdtempSync(join(tmpdir(), 'kontiki-damage-'));
   const ids = ['n1', 'n2', 'n3'];
   const endpoints = (await endpointsOf(...ids)).join();
-  const sql = { driver: findSqlDriver(), migrations: ['CREATE TABLE t (key TEXT PRIMARY KEY, value TEXT)'] };
+  const sql = {
+    driver: process.env.KONTIKI_SQLITE,
+    migrations: ['CREATE TABLE t (key TEXT PRIMARY KEY, value TEXT)'],
+  };
   const common = { endpoints, sql, waitUntilReady: false, node: { requestTimeoutMs: 3000 }, ...options };
   const members = ids.map((id) => new Supervised({ id, directory: join(root, id), ...common }));
   const acknowledged = { put: [], insert: [] };

@@ -36,7 +36,7 @@ export class Deployment {
     const modules = join(this.folder, 'node_modules');
     mkdirSync(modules);
     symlinkSync(packageFolder, join(modules, 'kontiki'));
-    for (const name of ['fastify', 'prom-client', '@photostructure'])
+    for (const name of ['fastify', 'prom-client'])
       symlinkSync(join(packageFolder, 'node_modules', name), join(modules, name));
     onTestFinished(async ({ task }) => {
       if (task.result?.state === 'fail')

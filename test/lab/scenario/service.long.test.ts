@@ -1,7 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { parseScenario, runScenario } from 'kontiki/lab';
 import { afterEach, expect, it, vi } from 'vitest';
-import { serviceFeature } from '../../../lab/features/service/feature.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 
 const parse = (rest: string) =>
@@ -22,15 +21,6 @@ it('a service passes its checkers through a deploy, repeatably, and leaves no fi
   expect((await runScenario(parse(DEPLOY), { seed: 1 })).digest).toBe(digest);
   await runScenario(parse(DEPLOY), { seed: 1, untilMs: 1000 });
   expect(readdirSync(folder)).toEqual([]);
-  expect(serviceFeature.whatIsLeftOut?.()).toBeNull();
-});
-
-it('without a driver, SQL is reported as left out and not as passed', async () => {
-  vi.stubEnv('KONTIKI_SQLITE', 'no-such-driver');
-  const { violation, notChecked } = await runScenario(parse(DEPLOY), { seed: 1 });
-  expect(violation).toBeNull();
-  expect(notChecked).toEqual(expect.arrayContaining(SQL_CHECKERS));
-  expect(serviceFeature.whatIsLeftOut?.()).toContain('SQL was left out');
 });
 
 it('a deploy needs a service', () => {

@@ -1,4 +1,4 @@
-import { DatabaseSync } from '@photostructure/sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { fc, replicaDirectory, underFaults } from '../../../lab/index.ts';
 import { type ApplyMeta, hooks, type Stamp } from '../../../src/index.ts';

@@ -1,6 +1,6 @@
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import { crc32 } from '../../../platform/bytes/checksum.ts';
-import { nodeVersionsWithZstd, type Work } from '../../../platform/work.ts';
+import type { Work } from '../../../platform/work.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { type Entry, runsOf, type Term, type TermRun } from '../../../raft/log/entry.ts';
 import { decodeEntryPayload, encodeEntryPayload } from '../../../raft/log/entry-codec.ts';
@@ -162,8 +162,6 @@ function bodyOf({ group, runs }: BlockHeader, block: Buffer): Buffer {
 
 function decompress({ codec, rawLength }: BlockHeader, stored: Buffer, work: Work): Promise<Uint8Array> {
   const compressor = codec === 'zstd' ? work.zstd : work.gzip;
-  if (compressor === null)
-    throw new Error(`the block is compressed with zstd, which needs ${nodeVersionsWithZstd}`);
   return compressor.decompress(stored, rawLength);
 }
 

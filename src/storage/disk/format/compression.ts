@@ -34,12 +34,9 @@ export class Compression {
   readonly #compressor: Compressor | null;
   readonly #backoffs = new Map<GroupId, Backoff>();
 
-  /** @throws Error if the platform does not provide the codec. */
   constructor(codec: CodecName, work: Work) {
     this.#codec = codec;
     this.#compressor = codec === 'none' ? null : work[codec];
-    if (codec !== 'none' && this.#compressor === null)
-      throw new Error(`the ${codec} codec is not available on this platform`);
   }
 
   /** Returns the compression function for a group, or null if compression is disabled. */

@@ -6,7 +6,7 @@ import type { FileStorageSettings } from '../file-storage-settings.ts';
 import type { GroupLog } from '../log/group-log.ts';
 import type { FloorRecord } from '../metadata/floor-file.ts';
 import { findSnapshot } from '../own-files.ts';
-import { asRefusal, damagedLogError, lostIdentityError, refuseMissingCodec } from '../refusals.ts';
+import { asRefusal, damagedLogError, lostIdentityError } from '../refusals.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { classifyLog, type LogClassification } from './classify-log.ts';
 import { describeVerdict } from './describe-verdict.ts';
@@ -145,15 +145,6 @@ export class FoundLogs {
       );
     }
     return { configurations };
-  }
-
-  refuseMissingCodec(): void {
-    const { directory, platform } = this.#settings;
-    for (const group of this.groups) {
-      const { lowestNumber } = this.#files.marks.find(group);
-      const blocks = this.shardOf(group).found.of(group);
-      refuseMissingCodec(blocks, { directory, group, lowestNumber }, platform.work);
-    }
   }
 
   async #classify(

@@ -27,7 +27,6 @@ async function refusalOf(command: readonly string[], file: string, source: strin
 }
 
 describe.each([[['run', 'baseline']], [['fuzz']]])('kontiki %j', (command) => {
-  // Node.js 20 refuses the extension, and later versions refuse the import or the enum.
   it.each(["import './counter';", 'enum Step { Large }'])(
     'suggests tsx for `%s` in TypeScript',
     async (source) => {

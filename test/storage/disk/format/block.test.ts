@@ -92,48 +92,45 @@ const sample: BlockContent = {
 };
 
 for (const codec of ['none', 'gzip', 'zstd'] as const) {
-  describe.skipIf(codec === 'zstd' && work.zstd === null)(
-    `a block of log entries stored with the compression codec ${codec}`,
-    () => {
-      it('decodes to the header fields and entries it was built from', async () => {
-        await fc.assert(
-          fc.asyncProperty(content, async (given) => {
-            const { bytes, header } = await sealWith(given, codec);
-            const parsed = parseHeader(bytes, seed);
-            const { entries, ...headerFields } = given;
-            expect(parsed).toMatchObject({
-              valid: true,
-              header: { ...headerFields, entryCount: entries.length },
-            });
-            expect(parsed.valid ? parsed.header : null).toEqual(header);
-            expect(await unseal(bytes)).toEqual(entries);
-          }),
-          { numRuns: 150 },
-        );
-      });
+  describe(`a block of log entries stored with the compression codec ${codec}`, () => {
+    it('decodes to the header fields and entries it was built from', async () => {
+      await fc.assert(
+        fc.asyncProperty(content, async (given) => {
+          const { bytes, header } = await sealWith(given, codec);
+          const parsed = parseHeader(bytes, seed);
+          const { entries, ...headerFields } = given;
+          expect(parsed).toMatchObject({
+            valid: true,
+            header: { ...headerFields, entryCount: entries.length },
+          });
+          expect(parsed.valid ? parsed.header : null).toEqual(header);
+          expect(await unseal(bytes)).toEqual(entries);
+        }),
+        { numRuns: 150 },
+      );
+    });
 
-      it('fails verification when any one bit is flipped', async () => {
-        const { bytes } = await sealWith(sample, codec);
-        for (let at = 0; at < bytes.length * 8; at += 1) {
-          const flipped = Buffer.from(bytes);
-          flipped.writeUInt8(flipped.readUInt8(at >> 3) ^ (1 << (at & 7)), at >> 3);
-          expect(await unseal(flipped), `bit ${at}`).toBeNull();
-        }
-      });
+    it('fails verification when any one bit is flipped', async () => {
+      const { bytes } = await sealWith(sample, codec);
+      for (let at = 0; at < bytes.length * 8; at += 1) {
+        const flipped = Buffer.from(bytes);
+        flipped.writeUInt8(flipped.readUInt8(at >> 3) ^ (1 << (at & 7)), at >> 3);
+        expect(await unseal(flipped), `bit ${at}`).toBeNull();
+      }
+    });
 
-      it('fails verification when truncated at any length', async () => {
-        const { bytes } = await sealWith(sample, codec);
-        for (let length = 0; length < bytes.length; length += 1) {
-          expect(await unseal(bytes.subarray(0, length)), `${length} bytes`).toBeNull();
-        }
-      });
+    it('fails verification when truncated at any length', async () => {
+      const { bytes } = await sealWith(sample, codec);
+      for (let length = 0; length < bytes.length; length += 1) {
+        expect(await unseal(bytes.subarray(0, length)), `${length} bytes`).toBeNull();
+      }
+    });
 
-      it('fails verification with the checksum seed of another storage', async () => {
-        const { bytes } = await sealWith(sample, codec);
-        expect(await unseal(bytes, seed + 1)).toBeNull();
-      });
-    },
-  );
+    it('fails verification with the checksum seed of another storage', async () => {
+      const { bytes } = await sealWith(sample, codec);
+      expect(await unseal(bytes, seed + 1)).toBeNull();
+    });
+  });
 }
 
 describe('a stored block of log entries', () => {

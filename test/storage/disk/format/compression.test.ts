@@ -1,11 +1,9 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { nodeWork } from '../../../../src/platform/system/node-work.ts';
-import type { Work } from '../../../../src/platform/work.ts';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import {
   type BlockContent,
-  bodyIsIntact,
   type CompressBody,
   packCompressed,
   readEntries,
@@ -40,7 +38,7 @@ class CompressionProbe {
       this.tried.push(data.length);
       return gzip.compress(data);
     };
-    this.#compression = new Compression('gzip', { gzip: { ...gzip, compress }, zstd: null });
+    this.#compression = new Compression('gzip', { ...work, gzip: { ...gzip, compress } });
   }
 
   async codecOf(raw: Buffer, group = 'a'): Promise<string> {
@@ -119,10 +117,8 @@ describe('a block of log entries compressed with zstd', () => {
     'KLUv/WSNEr0BAOQCAIgTAAB7InR5cGUiOiJvcmRlci5wbGFjZWQiLCJjdXN0b21lciI6ImMtMTcifQEA5hrWqzIFY4wh',
     'base64',
   );
-  const withoutZstd: Work = { gzip: work.gzip, zstd: null };
   /** The first four bytes of every zstd frame (RFC 8878). */
   const zstdMagic = '28b52ffd';
-  const itWithZstd = it.skipIf(work.zstd === null);
 
   async function sealed(compress: CompressBody | null): Promise<SealedBlock> {
     if (compress === null) throw new Error('compression is disabled');
@@ -130,7 +126,7 @@ describe('a block of log entries compressed with zstd', () => {
     return seal(position, await packCompressed('a', entries, compress), seed);
   }
 
-  itWithZstd('is written as a zstd frame and read back (needs a Node with zstd)', async () => {
+  it('is written as a zstd frame and read back', async () => {
     const { header, bytes } = await sealed(new Compression('zstd', work).of('a'));
     expect(header.codec).toBe('zstd');
     expect(header.bodyLength).toBeLessThan(header.rawLength / 10);
@@ -138,22 +134,8 @@ describe('a block of log entries compressed with zstd', () => {
     expect(await readEntries(header, bytes, work)).toEqual(entries);
   });
 
-  itWithZstd('is decoded from a recorded zstd frame (needs a Node with zstd)', async () => {
+  it('is decoded from a recorded zstd frame', async () => {
     const { header, bytes } = await sealed(async () => ({ codec: 'zstd', body: recordedFrame }));
     expect(await readEntries(header, bytes, work)).toEqual(entries);
-  });
-
-  it('passes verification on a platform without zstd, but decoding it fails naming the required Node versions', async () => {
-    const { header, bytes } = await sealed(async () => ({ codec: 'zstd', body: recordedFrame }));
-    expect(bodyIsIntact(header, bytes)).toBe(true);
-    await expect(readEntries(header, bytes, withoutZstd)).rejects.toThrow(
-      'compressed with zstd, which needs Node 22.15, 23.8, or 24 and later',
-    );
-  });
-
-  it('cannot be written on a platform without zstd', () => {
-    expect(() => new Compression('zstd', withoutZstd)).toThrow(
-      'the zstd codec is not available on this platform',
-    );
   });
 });

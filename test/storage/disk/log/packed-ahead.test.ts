@@ -92,7 +92,11 @@ class Fixture {
   }
 
   async open(): Promise<LogStorage> {
-    const platform = { ...nodeStoragePlatform(), disk: this.disk, work: { gzip: this.gzip, zstd: null } };
+    const platform = {
+      ...nodeStoragePlatform(),
+      disk: this.disk,
+      work: { gzip: this.gzip, zstd: this.gzip },
+    };
     this.#instance = await fileStorage({ directory: '/data', codec: 'gzip', platform }).open({ id: 'n1' });
     this.#log = await this.#instance.openLog('a');
     return this.#log;

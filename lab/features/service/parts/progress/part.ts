@@ -133,17 +133,14 @@ function isRunningWell({ instances, viewOf }: ServiceRun, machine: NodeId): bool
 }
 
 /** A client instance owes its calls if its machine has no fault, and reaches the whole majority. */
-function callsOn(
-  { run: { cluster }, spec, hasSql, instances }: ServiceRun,
-  members: readonly NodeId[],
-): OwedCall[] {
+function callsOn({ run: { cluster }, spec, instances }: ServiceRun, members: readonly NodeId[]): OwedCall[] {
   const owes = ({ id, runsOn, running }: ServiceInstance): boolean =>
     id === runsOn
       ? members.includes(id)
       : running !== null &&
         cluster.machine(runsOn).running &&
         members.every((member) => member === runsOn || cluster.areConnected(runsOn, member));
-  const calls = [['the readiness probe', probe] as const, ...validCalls(spec, hasSql)];
+  const calls = [['the readiness probe', probe] as const, ...validCalls(spec)];
   return instances()
     .filter(owes)
     .flatMap((instance) =>
