@@ -9,12 +9,14 @@ import { fileURLToPath } from 'node:url';
 import { SetupError } from './setup-error.ts';
 import { updateWindowsCheckout } from './windows-checkout.ts';
 
-const NODE_VERSION = '22.22.2';
+const NODE_VERSION = '26';
+/** Node.js 26 crashes at its start under Wine 8. */
+const WINE_VERSION_MIN = 10;
 const USAGE = `Usage: npm run wine [-- COMMAND [ARGUMENT...]]
 
 Without a command, runs the platform check (storage, SQLite, coordination and the service) under Wine.
 COMMAND is node, npm, npx or the path of a Windows program. npm and npx run in .kontiki/wine, a copy of
-the working tree with the packages for Windows, and need Wine 9 or later.
+the working tree with the packages for Windows.
 
   KONTIKI_WINE_NODE  the path of node.exe (default: Node ${NODE_VERSION} from conda-forge, fetched with micromamba)
   WINEPREFIX         Wine's directory (default: one in node_modules/.cache)
@@ -107,17 +109,15 @@ async function main(args: readonly string[]): Promise<number> {
     process.stdout.write(USAGE);
     return args[0] === '--help' || args[0] === '-h' ? 0 : 2;
   }
-  if (spawnSync('wine', ['--version']).status !== 0) {
-    throw new SetupError('Wine is not installed. On Debian or Ubuntu, run: apt-get install wine wine64');
+  const { stdout } = spawnSync('wine', ['--version'], { encoding: 'utf8' });
+  if (Number(/^wine-(\d+)/.exec(stdout ?? '')?.[1] ?? 0) < WINE_VERSION_MIN) {
+    throw new SetupError(
+      `This needs Wine ${WINE_VERSION_MIN} or later. On Debian 13 or later, run: apt-get install wine wine64`,
+    );
   }
   const node = findNode();
   const env = prepareWine(node);
   if (args[0] !== 'npm' && args[0] !== 'npx') return runUnderWine(commandLine(node, args), env);
-  if (!fs.existsSync(join(env.WINEPREFIX, 'drive_c/windows/system32/bcryptprimitives.dll'))) {
-    throw new SetupError(
-      'This Wine has no bcryptprimitives.dll, which TypeScript and vitest need. Install Wine 9 or later.',
-    );
-  }
   const runInCheckout = (words: readonly string[]): Promise<number> =>
     runUnderWine(commandLine(node, words), env, windowsCheckout);
   await updateWindowsCheckout(root, windowsCheckout, (words) => runInCheckout(['npm', ...words]));
