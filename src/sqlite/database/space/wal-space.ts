@@ -4,6 +4,7 @@ import type { ChildExit } from '../../../platform/processes.ts';
 import { sleep } from '../../../platform/timer.ts';
 import type { StorageSpace } from '../../../storage/contract.ts';
 import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
+import { LEASE_MS } from '../protocol/protocol.ts';
 import type { WriterUsage } from './own-space.ts';
 
 export interface WalSpaceParts {
@@ -23,6 +24,11 @@ export interface SnapshotProgress {
 }
 
 const POLL_MS = 100;
+/**
+ * How long trials wait for a snapshot or a digest, counted from the first that waits. No command is appended
+ * meanwhile, not even a renewal of the write lock.
+ */
+const TRIALS_WAIT_MS = LEASE_MS / 4;
 
 /**
  * Shares the disk between the WAL, its checkpoint and the snapshot in progress, on the replica's thread.
@@ -42,6 +48,8 @@ export class WalSpace {
   #usage: WriterUsage | null = null;
   /** Whether a snapshot has made way for a write, and none has completed since. */
   #hasMadeWay = false;
+  /** The end of `TRIALS_WAIT_MS`, or null if no trial has waited since the WAL was last released. */
+  #trialsWaitUntil: number | null = null;
 
   constructor(parts: WalSpaceParts) {
     this.#parts = parts;
@@ -55,14 +63,19 @@ export class WalSpace {
     return this.#usage.freeBytes - this.#owedBytes < reserveBytes + this.#usage.headroomBytes / 3;
   }
 
-  /** Whether the WAL is full while this member's own snapshot or digest holds it. That shortage ends by itself. */
+  /**
+   * Whether the WAL is full while this member's own snapshot or digest holds it, and trials may still wait for
+   * that shortage to end.
+   */
   get isFullForNow(): boolean {
-    return this.#usage?.isWalHeld === true && this.isFull;
+    const isOverdue = this.#trialsWaitUntil !== null && this.#parts.clock.now() >= this.#trialsWaitUntil;
+    return this.#usage?.isWalHeld === true && this.isFull && !isOverdue;
   }
 
   /** @param usage - Null if the WAL is known to be short. */
   onMeasured(usage: WriterUsage | null): void {
     this.#usage = usage;
+    if (!usage?.isWalHeld) this.#trialsWaitUntil = null;
   }
 
   /** Resolves once the WAL may grow again, and rejects after `close`. */
@@ -82,6 +95,7 @@ export class WalSpace {
 
   /** Resolves once `isFullForNow` is false, or the database is closed. */
   untilReleased(): Promise<void> {
+    this.#trialsWaitUntil ??= this.#parts.clock.now() + TRIALS_WAIT_MS;
     return this.#pollWhile(() => this.isFullForNow).catch((error: unknown) => {
       if (!this.#closed.signal.aborted) throw error;
     });

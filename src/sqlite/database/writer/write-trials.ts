@@ -89,7 +89,7 @@ export class WriteTrials {
     }
   }
 
-  /** Such a write waits for the snapshot as an entry would, and then has another trial. */
+  /** Such a write waits briefly for the snapshot, and then has another trial. */
   #lacksSpaceOfSnapshot(obstacle: Pass['obstacle']): boolean {
     return obstacle !== 'late' && obstacle?.code === 'SQLITE_FULL' && this.#parts.wal.isFullForNow;
   }

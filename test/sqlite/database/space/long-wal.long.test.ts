@@ -1,6 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { valuesOf } from '../sql-cluster.ts';
-import { FULL, insertPages, KIB, MIB, onSharedDisks, PAGE, rewrite, SCHEMA } from './shared-disks.ts';
+import {
+  FULL,
+  insertPages,
+  KIB,
+  type Member,
+  MIB,
+  onSharedDisks,
+  PAGE,
+  rewrite,
+  SCHEMA,
+} from './shared-disks.ts';
 
 describe('behind a long reader', () => {
   /** Adds rows that only the WAL has, and then updates them until it would have taken 4 MiB. */
@@ -115,6 +125,60 @@ describe('behind a long reader', () => {
       expect(n1.events).toEqual([]);
     }),
   );
+});
+
+describe("once the leader's own snapshot has let the WAL fill the disk", () => {
+  /** Begins a snapshot that stalls, and rewrites rows until the next entry has to wait for it. */
+  async function fillWal(cluster, leader: Member) {
+    const db = cluster.client();
+    await db.execute(insertPages(1));
+    await cluster.sleep(500);
+    const finishSnapshot = leader.beginSnapshot();
+    for (let round = 0; round < 16; round += 1) {
+      await db.execute(rewrite(20));
+      await cluster.sleep(150);
+    }
+    return finishSnapshot;
+  }
+
+  async function load(cluster, leader: Member): Promise<void> {
+    await cluster.client().execute(insertPages(250));
+    await cluster.sleep(500);
+    await leader.node.snapshot();
+  }
+
+  it('a delete that lacks space waits for a short snapshot, also after an earlier one has stalled', () =>
+    onSharedDisks({ sizesMiB: [4.7] }, async (cluster, n1) => {
+      const db = cluster.client();
+      await load(cluster, n1);
+      const finishStalled = await fillWal(cluster, n1);
+      const refused = expect(db.execute(insertPages(2000))).rejects.toMatchObject(FULL);
+      await cluster.sleep(1000);
+      await Promise.all([finishStalled(), refused]);
+
+      const finishSnapshot = await fillWal(cluster, n1);
+      const takenBytes = n1.device.freeBytes - 300 * KIB;
+      n1.device.registerUsage(() => takenBytes);
+      await cluster.sleep(1100);
+      const deleted = db.execute('DELETE FROM bulk WHERE id <= 100');
+      const [{ rowsAffected }] = await Promise.all([deleted, cluster.sleep(250).then(finishSnapshot)]);
+      expect(rowsAffected).toBe(100);
+    }));
+
+  it('writes that never fit share one wait for a stalled snapshot, and the other writes go on', () =>
+    onSharedDisks({ sizesMiB: [4.7, 4.7, 4.7] }, async (cluster, n1, n2) => {
+      const db = cluster.client(n2.node);
+      const insert = () => db.execute('INSERT INTO runs VALUES (?)', [1]);
+      await load(cluster, n1);
+      await insert();
+      const finishSnapshot = await fillWal(cluster, n1);
+      // A wait for each of them would outlast their timeouts.
+      const oversized = Array.from({ length: 30 }, () => db.batch([insertPages(2000)]));
+      await Promise.all(oversized.map((write) => expect(write).rejects.toMatchObject(FULL)));
+      await insert();
+      await finishSnapshot();
+      expect(await cluster.runs()).toEqual([1, 1]);
+    }));
 });
 
 describe('during a slow snapshot', () => {
