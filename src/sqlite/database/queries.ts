@@ -95,7 +95,8 @@ export class Queries {
     const state = this.#state;
     const [stamp, { lastCommit }] = [state.lock.stampOf(step.ticket), state.lock];
     if (stamp === undefined || lastCommit === 'failed') return null;
-    const [grant, limits] = [{ stamp, lastCommit }, state.limitsFor(step.timeoutMs)];
+    const grant = { stamp, lastCommit };
+    const limits = { ...state.limitsFor(step.timeoutMs), rebuildMs: state.host?.requestTimeoutMs };
     state.servedTicket = step.ticket;
     state.stream.settleData();
     const answer = state.link.ask('step', step, grant, limits);

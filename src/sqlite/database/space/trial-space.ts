@@ -10,6 +10,8 @@ import { peaksOf } from './trial-demand.ts';
 
 export interface WriteLimits extends WorkLimits {
   readonly room?: SharedRoom | undefined;
+  /** How long the replay of a transaction's resent writes may take, if that is more than `timeMs`. */
+  readonly rebuildMs?: number | undefined;
 }
 
 export function withRoom(limits: WorkLimits, room: SharedRoom | null | undefined): WriteLimits {

@@ -52,9 +52,22 @@ export class ServedTransaction {
     this.#clock = clock;
   }
 
-  /** Continues the speculation, or builds it again if an entry, a trial, a snapshot or a digest has rolled it back. */
   step(step: Step, grant: Grant): StepAnswer {
-    const { ticket, turn, statement, following, position, writes } = step;
+    const resumed = this.resume(step, grant);
+    if (resumed === null || resumed === 'unknown') return resumed;
+    const [{ speculation, current }, { statement, following }] = [resumed, step];
+    if (statement === null) return this.#finish(speculation, current);
+    return following === undefined
+      ? this.#run(speculation, current, statement)
+      : this.#runSome(speculation, current, [statement, ...following]);
+  }
+
+  /**
+   * Continues the speculation, or builds it again if an entry, a trial, a snapshot or a digest has rolled it back. It
+   * does not run the step's statements. See `StepAnswer` for the other results.
+   */
+  resume(step: Step, grant: Grant): { speculation: Speculation; current: Served } | 'unknown' | null {
+    const { ticket, turn, position, writes } = step;
     // A transaction can be closed while its step is on its way, and that must not disturb a successor that has overtaken it.
     if (ticket === this.#ticket && turn[0] < this.#latestTurn) return null;
     if (writes !== null || position === 0) this.#begin(step, grant);
@@ -63,11 +76,7 @@ export class ServedTransaction {
     if (this.#ticket !== ticket || current?.turn[0] !== turn[0] || current.writes.length !== position)
       return 'unknown';
     const speculation = this.#speculation?.isOpen ? this.#speculation : this.#rebuild(current, grant);
-    if (speculation === null) return 'unknown';
-    if (statement === null) return this.#finish(speculation, current);
-    return following === undefined
-      ? this.#run(speculation, current, statement)
-      : this.#runSome(speculation, current, [statement, ...following]);
+    return speculation === null ? 'unknown' : { speculation, current };
   }
 
   #begin({ ticket, turn, writes }: Step, grant: Grant): void {

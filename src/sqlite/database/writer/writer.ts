@@ -15,7 +15,7 @@ import { labelOf, type StepList } from '../../migrations/steps/steps.ts';
 import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
 import { FORMATS } from '../../state/library-state.ts';
 import { keepsLock, statementsIn, type Work } from '../commands/commands.ts';
-import type { Failure } from '../protocol/protocol.ts';
+import type { Failure, WireStatement } from '../protocol/protocol.ts';
 import { refusal, refusalOfMissingFunction, refusalOfSize, sizeOf } from '../protocol/refusals.ts';
 import { failureOf } from '../protocol/run-statements.ts';
 import type { Step, StepAnswer } from '../protocol/steps.ts';
@@ -305,13 +305,16 @@ export class Writer {
   }
 
   step(step: Step, granted: Grant, limits: WriteLimits): StepAnswer {
-    const texts =
-      step.statement === null ? [] : [step.statement, ...(step.following ?? [])].map(([text]) => text);
-    return this.#platform.limited(limits, () =>
-      this.#trialSpace.within(limits.room, { kind: 'statement', texts }, () =>
-        this.#transaction.step(step, granted),
-      ),
-    );
+    if (step.writes !== null && step.position > 0) {
+      // The resent writes have each had the limits to themselves. If their replay used up those of the step's
+      // statement, that statement would get the blame.
+      const timeMs = Math.max(limits.timeMs, limits.rebuildMs ?? 0);
+      const written = step.writes.map(([statement]) => statement);
+      this.#speculating(written, { ...limits, timeMs }, () => this.#transaction.resume(step, granted));
+      return this.step({ ...step, writes: null }, granted, limits);
+    }
+    const statements = step.statement === null ? [] : [step.statement, ...(step.following ?? [])];
+    return this.#speculating(statements, limits, () => this.#transaction.step(step, granted));
   }
 
   acceptDirect(): Promise<string | null> {
@@ -386,6 +389,13 @@ export class Writer {
 
   #entry<T>(work: () => T): T {
     return this.#snapshots.size === 0 ? work() : this.#space.besideSnapshot(work);
+  }
+
+  #speculating<T>(statements: readonly WireStatement[], limits: WriteLimits, work: () => T): T {
+    const texts = statements.map(([text]) => text);
+    return this.#platform.limited(limits, () =>
+      this.#trialSpace.within(limits.room, { kind: 'statement', texts }, work),
+    );
   }
 
   readonly #weigh = (sql: string): number | null => {

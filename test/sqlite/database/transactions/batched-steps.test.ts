@@ -1,7 +1,9 @@
 import { SqlClient, type SqlTransaction } from 'kontiki/sqlite';
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { watchChildren } from '../../../../lab/world/simulated/service/sql-child.ts';
 import { NO_RESULT } from '../../../../src/sqlite/database/protocol/run-statements.ts';
 import { ServedTransaction } from '../../../../src/sqlite/database/writer/served-transaction.ts';
+import { SqlRunner } from '../../../../src/sqlite/rules/sql-runner.ts';
 import { Deployments, FIRST } from '../../migrations/deployments.ts';
 
 const INSERT = 'INSERT INTO runs VALUES (?)';
@@ -18,9 +20,26 @@ interface Scene {
   onStep(statements: readonly (readonly [string, unknown])[]): void;
 }
 
+/** Makes a statement that ends in a comment such as `-- 400 ms` take that much of its time limit. */
+function chargeMarkedStatements(cluster: Deployments): void {
+  const runs = vi.spyOn(SqlRunner.prototype, 'run');
+  onTestFinished(() => runs.mockRestore());
+  watchChildren(cluster.thread, (child) => {
+    const { limited } = child.parent;
+    child.parent.limited = (limits, work) => {
+      runs.mockClear();
+      const result = limited(limits, work);
+      const costs = runs.mock.calls.map(([sql]) => Number(/-- (\d+) ms$/.exec(sql)?.[1] ?? 0));
+      if (costs.reduce((sum, ms) => sum + ms, 0) > limits.timeMs) child.kill('timeMs');
+      return result;
+    };
+  });
+}
+
 const play = (script: (scene: Scene) => Promise<unknown>, diskBytes?: number) =>
   Deployments.play(async (cluster) => {
     for (const id of diskBytes === undefined ? [] : cluster.ids) cluster.limitDisk(id, diskBytes);
+    chargeMarkedStatements(cluster);
     await cluster.deploy([`${FIRST}; CREATE UNIQUE INDEX once ON runs (step)`]);
     const { leader, thread } = cluster;
     const scene = { cluster, offered: [], commits: [], onStep(_statements) {} };
@@ -135,6 +154,34 @@ it('the statement that exceeds the disk budget gets the error', () =>
     },
     9 * 1024 * 1024,
   ));
+
+describe('after writes that exceed the time limit only together', () => {
+  const runSlowWrites = async (tx: SqlTransaction, count: number): Promise<void> => {
+    for (const _ of upTo(count)) await tx.execute('DELETE FROM runs -- 800 ms');
+  };
+
+  it.each([
+    { code: 'SQLITE_INTERRUPT', sql: 'DELETE FROM runs -- 901 ms' },
+    { code: 'SQLITE_FULL', sql: 'INSERT INTO runs VALUES (zeroblob(6e6))' },
+  ])('the statement of a batch that causes $code gets the error', ({ code, sql }) =>
+    play(
+      async ({ tx }) => {
+        await runSlowWrites(tx, 12);
+        const batch = tx.batch([...inserts(1, 2), sql, ...inserts(3)]);
+        await expect(batch).rejects.toMatchObject({ code, statementIndex: 2 });
+      },
+      9 * 1024 * 1024,
+    ),
+  );
+
+  it("a replay that exceeds the member's request timeout is stopped, and ends its transaction", () =>
+    play(async ({ cluster, tx }) => {
+      await runSlowWrites(tx, 13);
+      cluster.disks.get(cluster.leader.id).files.writer.kill();
+      await expect(tx.batch(inserts(1, 2))).rejects.toMatchObject({ code: 'SQLITE_INTERRUPT' });
+      expect([tx.closed, await cluster.runs()]).toEqual([true, []]);
+    }));
+});
 
 it('the writer begins no further statement of a step after 20 ms', () => {
   let now = 0;
