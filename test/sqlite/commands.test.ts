@@ -323,7 +323,7 @@ it('names every invalid option', () => {
   );
 });
 
-it('a statement is prepared once, while the kept statements have at most two million characters', async () => {
+async function watchPreparations() {
   const prepared: string[] = [];
   const connect = interceptedConnect((sql, prepare) => {
     prepared.push(sql);
@@ -336,8 +336,23 @@ it('a statement is prepared once, while the kept statements have at most two mil
     return prepared.includes(sql);
   };
   const select = (length: number): string => `SELECT length('${'x'.repeat(length)}') AS n`;
+  return { isPreparedBy, select };
+}
+
+it('a statement is prepared once, while the kept statements have at most two million characters', async () => {
+  const { isPreparedBy, select } = await watchPreparations();
   const [short, long, another, tooLong] = [select(1), select(1_200_000), select(900_000), select(2_000_000)];
   expect([short, long, short, long].map(isPreparedBy)).toEqual([true, true, false, false]);
   expect([tooLong, tooLong, long].map(isPreparedBy)).toEqual([true, true, false]);
   expect([another, another, long].map(isPreparedBy)).toEqual([true, false, true]);
+});
+
+it('only the latest two long statements are kept, and they displace no short one', async () => {
+  const { isPreparedBy, select } = await watchPreparations();
+  const [short, first, second, third] = [9000, 10_001, 10_002, 10_003].map(select);
+  expect([short, first, second, first, second].map(isPreparedBy)).toEqual([true, true, true, false, false]);
+  expect([third, second, third, first].map(isPreparedBy)).toEqual([true, false, false, true]);
+  // Together they exceed two million characters.
+  for (let extra = 0; extra < 5; extra += 1) isPreparedBy(select(500_000 + extra));
+  expect(isPreparedBy(short)).toBe(false);
 });

@@ -59,6 +59,12 @@ export const refusedStatements = new WeakMap<
 const CACHED_STATEMENTS_MAX = 200;
 /** The total length of the cached statements. The memory of a compiled statement grows with its text. */
 const CACHED_LENGTH_MAX = 2_000_000;
+const SHORT_LENGTH_MAX = 10_000;
+/**
+ * A longer statement retains megabytes of tokens, bytecode and bound values, so only the latest are kept. Two suffice
+ * for the full and the last part of a divided bulk insert.
+ */
+const LONG_STATEMENTS_MAX = 2;
 
 /**
  * Returns a runner that applies the rules of queries.
@@ -101,6 +107,8 @@ export class SqlRunner {
   readonly #exact: ExactQueries | null;
   readonly #cache = new Map<string, Compiled>();
   #cachedLength = 0;
+  /** The cached statements above `SHORT_LENGTH_MAX`, oldest first. */
+  #long: string[] = [];
   #counts: ArrayStatement | null = null;
 
   constructor(connection: DriverConnection, role: RunnerRole) {
@@ -113,6 +121,7 @@ export class SqlRunner {
   clearCache(): void {
     this.#cache.clear();
     this.#cachedLength = 0;
+    this.#long = [];
   }
 
   /** Compiles the statement, and returns whether it has rows. */
@@ -249,12 +258,22 @@ export class SqlRunner {
     if (parsed === undefined || another !== undefined || this.#role.countsAsSeveral?.(parsed))
       throw new CommandRefused('prepare() takes exactly one SQL statement: use exec() for several');
     const compiled = this.#compile(parsed);
-    if (sql.length > CACHED_LENGTH_MAX) return compiled;
+    if (sql.length <= CACHED_LENGTH_MAX) this.#keep(sql, compiled);
+    return compiled;
+  }
+
+  #keep(sql: string, compiled: Compiled): void {
+    const isLong = sql.length > SHORT_LENGTH_MAX;
+    if (isLong && this.#long.length >= LONG_STATEMENTS_MAX) {
+      const oldest = this.#long.shift() as string;
+      this.#cache.delete(oldest);
+      this.#cachedLength -= oldest.length;
+    }
     if (this.#cache.size >= CACHED_STATEMENTS_MAX || this.#cachedLength + sql.length > CACHED_LENGTH_MAX)
       this.clearCache();
     this.#cache.set(sql, compiled);
     this.#cachedLength += sql.length;
-    return compiled;
+    if (isLong) this.#long.push(sql);
   }
 
   #compile(written: ParsedStatement): Compiled {
