@@ -8,6 +8,7 @@ import { REGISTRY } from '../storage/log-records.ts';
 import type { LocalEndpoint, Transport, TransportEvent, TransportIdentity } from '../transport/contract.ts';
 import { TransportFailed } from '../transport/errors.ts';
 import type { ElectionTimeouts, NewCallers } from '../transport/node-hooks.ts';
+import { ClosedGroups } from './closed-groups.ts';
 import { GroupAnnouncer } from './group-announcer.ts';
 import { GroupClients } from './group-clients.ts';
 import { HostNotices, isNotice } from './host-notices.ts';
@@ -31,14 +32,19 @@ export class SharedEndpoint {
   readonly #peers = new SharedPeers();
   readonly #quiescence: QuiescenceCoordinator;
   readonly #notices: NoticeSender;
+  readonly #closedGroups: ClosedGroups;
   #identity: TransportIdentity | null = null;
   #openedAt = 0;
   #acceptsGroups = true;
+  #isClosed = false;
 
   constructor(id: NodeId, transport: Transport, clock: Clock, owner?: HostOwner) {
     const sendNotice = (to: NodeId, body: Uint8Array): void =>
       this.#sendHeartbeat(to, { kind: 'HostWord', sequence: 0, body });
     this.hostNotices = new HostNotices(sendNotice);
+    this.#closedGroups = new ClosedGroups(this.hostNotices, clock, (peer, closed) =>
+      this.#groups.get(closed)?.peerLost?.(peer),
+    );
     this.announcer = new GroupAnnouncer(id, bindClockToAsyncContext(clock), {
       send: sendNotice,
       peersChanged: () => this.#updatePeers(),
@@ -95,6 +101,7 @@ export class SharedEndpoint {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#quiescence.stop();
     this.announcer.stop();
     this.#notices.stop();
@@ -176,7 +183,9 @@ export class SharedEndpoint {
         this.announcer.forget(group);
         this.#listener.stopServingClients?.(group);
         clients.close();
-        if (this.#peers.set(group, [])) this.#updatePeers();
+        const others = this.#peers.idsOf(group).filter((id) => id !== this.#identity?.id);
+        this.#closedGroups.add(group, others);
+        if (this.#peers.set(group, [])) this.#releasePeers();
       },
     };
   }
@@ -218,6 +227,17 @@ export class SharedEndpoint {
     const groups = 'peer' in event && event.peer !== null ? this.#peers.groupsOf(event.peer) : [];
     const isRoutine = event.kind === 'connected' || event.kind === 'disconnected';
     return groups.length > 0 || isRoutine ? groups : [...this.#groups.keys()];
+  }
+
+  /**
+   * Takes the peers that only a closed group listed out of the transport. A transport drops the messages that it has
+   * queued for such a peer, so the notice of the closing gets the rest of this turn to leave.
+   */
+  #releasePeers(): void {
+    this.#closedGroups.flush();
+    this.#clock.endOfTurn(() => {
+      if (!this.#isClosed) this.#updatePeers();
+    });
   }
 
   #updatePeers(): void {

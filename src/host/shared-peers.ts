@@ -54,6 +54,11 @@ export class SharedPeers {
     return [...(this.#peers.get(id)?.groups.keys() ?? [])];
   }
 
+  /** Returns the distinct ids that a group lists. */
+  idsOf(group: GroupId): NodeId[] {
+    return [...new Set(this.#lists.get(group)?.map(({ id }) => id))];
+  }
+
   /**
    * Returns the merged peer list of all groups. An entry that matches any incarnation of a peer comes before
    * entries for specific incarnations of the same id, because some groups may have a more recent address for
