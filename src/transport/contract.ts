@@ -187,6 +187,10 @@ export interface Peer {
 }
 
 export type TransportEvent =
+  /**
+   * Messages can now reach `peer`. On a `RaftHost`, this event wakes the groups that went idle without that peer. If a
+   * transport never emits it, a member that returns to an idle group learns of its leader only after an election timeout.
+   */
   | { readonly kind: 'connected'; readonly peer: NodeId }
   | { readonly kind: 'disconnected'; readonly peer: NodeId; readonly reason: string }
   /**

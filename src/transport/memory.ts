@@ -125,6 +125,7 @@ class MemoryTransport implements Transport {
     this.#fabric.endpoints.set(this.address, this);
     this.#local = local;
     this.#identity = local.identity;
+    for (const other of this.#fabric.endpoints.values()) this.#reportConnectionTo(other);
   }
 
   serveClients(group: GroupId, accept: AcceptClient): void {
@@ -196,6 +197,15 @@ class MemoryTransport implements Transport {
     if (this.#fabric.endpoints.get(this.address) !== this) return;
     this.#fabric.endpoints.delete(this.address);
     for (const other of this.#fabric.endpoints.values()) this.#reportLossTo(other);
+  }
+
+  /** Tells an endpoint that lists this one, and can reach it, that it has opened, as a successful redial would. */
+  #reportConnectionTo(other: MemoryTransport): void {
+    const peer = other.#identityAt(this.address)?.id;
+    if (other === this || peer === undefined || !other.#peers.listsAddress(peer, this.address)) return;
+    this.#fabric.later(() => {
+      if (!other.#closed && !this.#closed) other.#local?.observe({ kind: 'connected', peer });
+    });
   }
 
   /** Tells a peer that this endpoint has closed, as a closed socket would. The report follows the messages in flight. */

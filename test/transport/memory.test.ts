@@ -55,6 +55,8 @@ describe('the in-memory network transport', () => {
       endOfTurn: () => {},
     };
     const { a, received } = await openPair(memoryNetwork({ clock, latencyMs: 7 }));
+    // The first timer reports that b has connected.
+    timers.shift()?.callback();
     a.send(query('a', 'b'));
     await microtasks();
     expect(received.length).toBe(0);
@@ -89,4 +91,22 @@ describe('the in-memory network transport', () => {
     await microtasks();
     expect(received).toEqual([]);
   });
+});
+
+it('an endpoint that opens is reported as connected to those that list it and can reach it', async () => {
+  const network = memoryNetwork();
+  const events: unknown[] = [];
+  const open = async (id: string, addressOfNew: string): Promise<void> => {
+    const transport = network.transport(id);
+    transport.setPeers([{ id: 'new', incarnation: null, address: addressOfNew }]);
+    const identity = { id, incarnation: '00000000000000aa', boot: 1, clusterId: null };
+    await transport.open({ identity, receive: () => {}, observe: (event) => events.push([id, event]) });
+  };
+  await open('listing', 'new');
+  await open('mistaken', 'elsewhere');
+  await open('cut-off', 'new');
+  network.cut({ from: 'cut-off', to: 'new' });
+  await open('new', 'new');
+  await microtasks();
+  expect(events).toEqual([['listing', { kind: 'connected', peer: 'new' }]]);
 });
