@@ -121,7 +121,7 @@ export class CoordinationMachine
     const plugin: NodePlugin = {
       release: RELEASE,
       // Each result and answer is built for its call, and has its own copy of any bytes. A subclass may return anything.
-      sharesNoState: new.target === CoordinationMachine,
+      sharesNoState: new.target === CoordinationMachine && this,
       memory: () => (heap === null ? undefined : memoryOf(() => this.#state, historyBytes, heap)),
     };
     Object.assign(this[hooks], { [pluginHook]: plugin });

@@ -69,8 +69,11 @@ export interface NodePlugin<Running extends RunningPlugin = RunningPlugin> exten
   /** Called for each boot, before any of its services begins. */
   start?(boot: PluginBoot): Running;
 
-  /** Whether no result or answer is a part of the state, so that a local caller needs no copy. */
-  readonly sharesNoState?: boolean;
+  /**
+   * The state machine none of whose results or answers is a part of its state, so that a local caller needs no copy. A
+   * wrapper that takes over its hooks may return state of its own, and keeps the copy. `true` covers wrappers too.
+   */
+  readonly sharesNoState?: object | boolean;
   /** Whether the stage of any leader may have appended `logged` in the place of `command`. */
   isSubstitute?(logged: unknown, command: unknown): boolean;
   /** Returns null if an entry must be decoded as a whole. */

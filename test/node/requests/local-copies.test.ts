@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { copyPlain } from '../../../src/common/plain-copy.ts';
 import { CoordinationMachine } from '../../../src/coordination/index.ts';
-import { CommandRefused } from '../../../src/index.ts';
+import { CommandRefused, hooks } from '../../../src/index.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 function seats() {
@@ -88,6 +88,24 @@ it('a subclass of CoordinationMachine still has its answers copied', () => {
     }
   }
   const cluster = new VirtualCluster(() => new Extended());
+  return cluster.play(async () => {
+    await cluster.startAll();
+    (await cluster.leader.read(['status'])).prices.push(99);
+    expect(await cluster.leader.read(['status'])).toEqual({ prices: [1] });
+    await cluster.close();
+  });
+});
+
+it('a wrapper that takes the hooks of a CoordinationMachine still has its answers copied', () => {
+  const cluster = new VirtualCluster(() => {
+    const inner = new CoordinationMachine();
+    const state = { prices: [1] };
+    return {
+      [hooks]: inner[hooks],
+      apply: (command, meta) => inner.apply(command, meta),
+      query: () => state,
+    };
+  });
   return cluster.play(async () => {
     await cluster.startAll();
     (await cluster.leader.read(['status'])).prices.push(99);
