@@ -40,8 +40,10 @@ import { nextRound } from './waiting-reads.ts';
  * b. The request was sent after its reads began. It names the requester's latest read, and the response covers
  *    only that read and earlier ones. Read ids include the boot number, envelopes include the node id and
  *    incarnation, and none of these is reused, so a delayed or duplicated message cannot grant a later read.
- * c. The request counts for no other read, and for no lease, staleness bound or CheckQuorum. The leader cannot
- *    tell how old it is, and its sender may have elected another leader since.
+ * c. The request counts for no other read, no lease, no CheckQuorum, and no staleness bound of the leader or of
+ *    another member. The leader cannot tell how old it is, and its sender may have elected another leader since.
+ *    The read that it confirms does become the requester's own bound. That is safe, because the read's stamp
+ *    precedes the request.
  * d. The requester counts only as it would in an election: as a voter with this incarnation, in the configuration
  *    at the time of the grant, and separately in each half of a joint configuration.
  *
