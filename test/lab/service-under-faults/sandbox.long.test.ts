@@ -139,7 +139,7 @@ it('real effects are refused with their line before they happen, even if the err
 });
 
 it.each([
-  ['real asynchronous work (FSREQPROMISE)', () => readFile(import.meta.filename)],
+  ['real asynchronous work (FSREQCALLBACK)', () => readFile(import.meta.filename)],
   ['a real timer', () => savedSetTimeout(() => {})],
   [
     'a loop that waits for the clock',
