@@ -35,7 +35,7 @@ async function onRealSocket(
   if (serve === null) server.close();
   // Node.js exposes undici's `Agent` only as the class of its default dispatcher, which the first `fetch` creates.
   await fetch('data:,');
-  const Agent = Object(globalThis)[Symbol.for('undici.globalDispatcher.1')].constructor;
+  const Agent = Object(globalThis)[Symbol.for('undici.globalDispatcher.2')].constructor;
   const dispatcher = new Agent({ headersTimeout: 2000, bodyTimeout: 2000, connect: { timeout: 2000 } });
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();

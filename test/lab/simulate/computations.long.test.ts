@@ -89,7 +89,7 @@ it('a file that is awaited after a computation still fails the script, and so do
   const reading = simulate(single, async () =>
     saved.gzip(await saved.gzip('a').then(() => readFile(import.meta.filename))),
   );
-  await expect(reading).rejects.toThrow('real I/O (FSREQPROMISE)');
+  await expect(reading).rejects.toThrow('real I/O (FSREQCALLBACK)');
   let hasFailed = false;
   const looping = simulate({ ...single, timeMs: 1 }, async () => {
     while (!hasFailed) await promisify(randomInt)(9);
