@@ -1,5 +1,7 @@
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import fs from 'node:fs';
+import { dirname, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { type Layer, withSandbox } from '../../sandbox/sandbox.ts';
 import { captureImage, type DirectoryImage, isSameImage } from './directory-image.ts';
 
@@ -7,7 +9,8 @@ import { captureImage, type DirectoryImage, isSameImage } from './directory-imag
  * Finds the states in which a crash could leave a directory during one operation. The files are real and may be
  * written by native code, so no write can be intercepted in general. Instead the directory is copied whenever the
  * operation is seen between two steps: when one of its asynchronous calls completes, before each synchronous write
- * of `node:fs`, and when it calls `markCrashPoint`.
+ * of `node:fs`, and when it calls `markCrashPoint`. `writeFile` is one step for Node.js, but a crash can come
+ * between its truncation and its write, so that state is added.
  *
  * @returns The distinct images in order. The first was taken before the operation, and the last after it.
  */
@@ -18,12 +21,16 @@ export async function imagesDuring(
   const images = [captureImage(directory)];
   const failures: unknown[] = [];
   let isOver = false;
-  const capture = (): void => {
+  const add = (image: DirectoryImage): void => {
+    if (!isSameImage(image, images.at(-1) ?? image)) images.push(image);
+  };
+  const capture: Capture = (truncated) => {
     if (isOver) return;
     // An exception in an async hook would end the process.
     try {
       const image = captureImage(directory);
-      if (!isSameImage(image, images.at(-1) ?? image)) images.push(image);
+      add(image);
+      if (truncated !== undefined) add(withEmptyFile(image, relative(directory, truncated)));
     } catch (error) {
       failures.push(error);
     }
@@ -38,7 +45,7 @@ export async function imagesDuring(
     },
   }).enable();
   try {
-    await withSandbox([markSynchronousWrites], () => watched.run(capture, operation));
+    await withSandbox([markWrites], () => watched.run(capture, operation));
     capture();
   } finally {
     isOver = true;
@@ -53,7 +60,10 @@ export function markCrashPoint(): void {
   watched.getStore()?.();
 }
 
-const watched = new AsyncLocalStorage<() => void>();
+/** @param truncated - The path of a file that the operation is about to truncate. */
+type Capture = (truncated?: string) => void;
+
+const watched = new AsyncLocalStorage<Capture>();
 
 const WRITES = [
   'appendFileSync',
@@ -63,18 +73,43 @@ const WRITES = [
   'rmSync',
   'truncateSync',
   'unlinkSync',
-  'writeFileSync',
   'writeSync',
   'writevSync',
 ] as const;
 
-const markSynchronousWrites: Layer = (patches) => {
+const WHOLE_WRITES = [
+  [fs, 'writeFileSync'],
+  [fs, 'writeFile'],
+  [fs.promises, 'writeFile'],
+] as const;
+
+const markWrites: Layer = (patches) => {
+  const whileWatched = patches.for(() => watched.getStore());
   for (const name of WRITES) {
-    patches
-      .for(() => watched.getStore())
-      .substitute(fs, name, (capture, { real }) => {
-        capture();
-        return real();
-      });
+    whileWatched.substitute(fs, name, (capture, { real }) => {
+      capture();
+      return real();
+    });
+  }
+  for (const [owner, name] of WHOLE_WRITES) {
+    whileWatched.substitute(owner, name, (capture, { given: [file, , options], real }) => {
+      const isTruncating = ['w', 'w+'].includes(Object(options).flag ?? 'w');
+      capture(isTruncating ? pathOf(file) : undefined);
+      return real();
+    });
   }
 };
+
+/** Returns undefined for a file that is already open, which `writeFile` does not truncate. */
+function pathOf(file: unknown): string | undefined {
+  if (file instanceof URL) return fileURLToPath(file);
+  return typeof file === 'string' ? file : undefined;
+}
+
+/** Returns the image unchanged if it can have no such file, because the path is a folder or is in none of its folders. */
+function withEmptyFile(image: DirectoryImage, path: string): DirectoryImage {
+  const folder = dirname(path);
+  const hasFolder = folder === '.' || image.get(folder) === null;
+  const isFolder = path === '' || image.get(path) === null;
+  return hasFolder && !isFolder ? new Map(image).set(path, Buffer.alloc(0)) : image;
+}

@@ -46,6 +46,12 @@ class OverwritesInPlace extends FileCounters {
   }
 }
 
+class OverwritesSynchronously extends FileCounters {
+  override async save(): Promise<void> {
+    writeFileSync(join(this.directory, 'state'), JSON.stringify(this.content));
+  }
+}
+
 class WritesInApply extends FileCounters {
   override async apply(name: string): Promise<number> {
     const count = await super.apply(name);
@@ -149,6 +155,7 @@ describe('underFaults with a faulty persistent state machine', () => {
     [PositionLast, 'position-apart', /crash during the commit\(\) of apply.*would be applied twice/],
     [PositionFirstSynchronously, 'position-apart', /crash during the commit\(\) of apply.*would be skipped/],
     [OverwritesInPlace, 'position-apart', /crash during the commit.*open\(\) threw SyntaxError/],
+    [OverwritesSynchronously, 'position-apart', /crash during the commit.*open\(\) threw SyntaxError/],
     [RestoresUnverified, 'position-apart', /chunks ended with an error/],
     [WritesInApply, 'applied-twice', /crash between apply\(.*\) and its commit.*would be applied twice/],
     [SavesOnClose, 'applied-twice', /close\(\) between apply/],
