@@ -1,6 +1,6 @@
 // Objects from earlier test files can change the size of a worker's heap. Files with other options share no worker.
 // @vitest-environment-options { "measuresHeap": true }
-import { getHeapStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { expect, it } from 'vitest';
 import { collectGarbage } from '../../support/garbage.ts';
 import { Viewer, withBoard } from './board.ts';
@@ -34,8 +34,9 @@ it.each(['leader', 'follower', 'client'])(
         // The buffers of one collection are released by the next.
         collectGarbage();
         collectGarbage();
-        const { used_heap_size, external_memory } = getHeapStatistics();
-        return used_heap_size + external_memory;
+        // V8 keeps optimizing functions for a long time, and their code is no leak.
+        const data = getHeapSpaceStatistics().filter(({ space_name }) => !/code|trusted/.test(space_name));
+        return data.reduce((sum, space) => sum + space.space_used_size, getHeapStatistics().external_memory);
       };
       await desk.note.watch('equal').next();
       // The first rounds compile code and fill caches.

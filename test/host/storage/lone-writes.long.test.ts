@@ -8,7 +8,8 @@ const writer = fileURLToPath(new URL('lone-writer.mjs', import.meta.url));
 const WRITES = 150_000;
 
 async function run(...args: readonly unknown[]) {
-  const flags = ['--expose-gc', '--max-old-space-size=80'];
+  // The default young generation of a large machine nearly equals this heap, and V8 then runs major collections without pause.
+  const flags = ['--expose-gc', '--max-old-space-size=80', '--max-semi-space-size=16'];
   const { stdout } = await promisify(execFile)(process.execPath, [...flags, writer, ...args.map(String)]);
   return stdout
     .trim()

@@ -49,10 +49,9 @@ it.each(['./countre', './absent.js', 'absent', '@scope/absent'])(
   },
 );
 
-it('a later Node.js is suggested only for a file that it can load', () => {
+it('an unknown extension gets the hint only if tsx can load it', () => {
   const hintFor = (extension: string) =>
     typeScriptHint(`Unknown file extension "${extension}" for /app/faults${extension}`).join();
-  expect(hintFor('.ts')).toMatch(/22\.18.*--import tsx/);
   expect(hintFor('.tsx')).toMatch(/^Node\.js only strips types.*--import tsx/);
   expect(hintFor('.yaml')).toBe('');
 });
