@@ -9,7 +9,8 @@ const [dist, ...names] = process.argv.slice(2);
 const cases = await casesOf(dist);
 
 async function usedBytes() {
-  for (const _ of [1, 2, 3]) await sleep(10).then(gc);
+  // With any argument, even `undefined`, `gc` collects only the young generation.
+  for (const _ of [1, 2, 3]) await sleep(10).then(() => gc());
   const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !/code|trusted/.test(space_name));
   return spaces.reduce((sum, space) => sum + space.space_used_size, process.memoryUsage().arrayBuffers);
 }
