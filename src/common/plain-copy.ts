@@ -51,7 +51,7 @@ function shallowCopy(value: object): object {
   }
 }
 
-/** A small buffer from Node's pool would keep 8 KiB alive for as long as the caller keeps it. */
+/** A small buffer from Node's pool would keep the whole pool alive for as long as the caller keeps it. */
 function unpooledCopy(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);
