@@ -94,7 +94,7 @@ function compileAndLint() {
   runShell('npm init -y', folder);
   runShell(
     'npm install --ignore-scripts ../kontiki/kontiki-*.tgz @types/node@26 prom-client@15 @opentelemetry/api@1 ' +
-      'oldest@npm:typescript@5.0.4 newest@npm:typescript@7.1.2 publint@0.3.25 @arethetypeswrong/cli@0.18.5',
+      'oldest@npm:typescript@5.6.3 newest@npm:typescript@7.1.2 publint@0.3.25 @arethetypeswrong/cli@0.18.5',
     folder,
   );
   for (const compiler of ['oldest', 'newest']) {

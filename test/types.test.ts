@@ -112,11 +112,11 @@ it('an option set to undefined is treated as omitted', async () => {
   await node.close();
 });
 
-it('the type declarations use no generic typed arrays, which TypeScript 5.4 cannot read', async () => {
+it('the type declarations use no generic typed arrays, which TypeScript 5.6 cannot read', async () => {
   const dist = fileURLToPath(new URL('../dist/', import.meta.url));
   const files = (await readdir(dist, { recursive: true })).filter((name) => name.endsWith('.d.ts'));
   expect(files.length).toBeGreaterThan(300);
-  // Typed arrays have no type parameter in TypeScript 5.4, but newer compilers emit one for inferred types.
+  // Typed arrays have no type parameter in TypeScript 5.6, but newer compilers emit one for inferred types.
   const tooNew = /\b(?:\w+Array|Buffer)<Array(?:Buffer|BufferLike)>|\bArrayBufferLike>/;
   const found: string[] = [];
   for (const name of files) if (tooNew.test(await readFile(dist + name, 'utf8'))) found.push(name);

@@ -8,13 +8,7 @@ import { DefinedMachine } from './machine.ts';
 import type { MigrationMeta } from './migration-meta.ts';
 import { type Options, type Plan, planOf } from './plan.ts';
 import type { InputOf, OutputOf, Schema } from './standard-schema.ts';
-import type {
-  MigratingTables,
-  NoInference,
-  ReadonlyTables,
-  StreamDeclaration,
-  Tables,
-} from './tables/declarations.ts';
+import type { MigratingTables, ReadonlyTables, StreamDeclaration, Tables } from './tables/declarations.ts';
 import type { Frozen } from './watches/shared-value.ts';
 import type { Watch, WatchOptions } from './watches/watch.ts';
 
@@ -168,7 +162,7 @@ export function defineStateMachine<
   /** The handlers that `timers.set` schedules. They follow the rules of commands. */
   readonly timers?: Record<
     TimerName,
-    (db: Tables<Declared>, id: string, meta: HandlerMeta<NoInference<TimerName>, Streams>) => void
+    (db: Tables<Declared>, id: string, meta: HandlerMeta<NoInfer<TimerName>, Streams>) => void
   >;
   /** The streams of `emit`, from `stream`. */
   readonly events?: Streams;
@@ -177,14 +171,14 @@ export function defineStateMachine<
     number,
     {
       /** The commands that it adds. They are refused until it is active. */
-      readonly commands?: readonly NoInference<keyof Commands>[];
+      readonly commands?: readonly NoInfer<keyof Commands>[];
       /** The commands that it refuses. Their handlers stay until `minVersion` has reached it. */
-      readonly retired?: readonly NoInference<keyof Commands>[];
+      readonly retired?: readonly NoInfer<keyof Commands>[];
       /**
        * Converts the existing state when the version is activated. It may await only the rows of a table. Calls wait
        * meanwhile, so let it set a timer that changes a large table page by page.
        */
-      migrate?(db: MigratingTables<Declared>, meta: MigrationMeta<NoInference<TimerName>>): unknown;
+      migrate?(db: MigratingTables<Declared>, meta: MigrationMeta<NoInfer<TimerName>>): unknown;
     }
   >;
   /** The oldest version that this code can run or replay. Default: 1. */

@@ -6,7 +6,6 @@
 //
 // `group` is a hash of the cluster's id. Both it and `version` are null if the watch cannot report the active version.
 import { CommandRefused, KontikiError } from '../common/errors.ts';
-import type { NoInference } from '../definition/tables/declarations.ts';
 import { hashData } from '../definition/tables/row-writer.ts';
 import type { VersionedResult } from '../definition/watches/shared-value.ts';
 import { type EventStreamOptions, EventWriter, type StreamEvent } from './event-writer.ts';
@@ -62,7 +61,7 @@ const TEXT = { 'content-type': 'text/plain; charset=utf-8' };
  */
 export function liveEndpoint<Values extends LiveValues>(
   request: { readonly url: string; readonly method: string },
-  values: Values & NoInference<Checked<Values>>,
+  values: Values & NoInfer<Checked<Values>>,
   options?: EventStreamOptions,
 ): LiveResponse<Values> {
   if (typeof request?.url !== 'string' || typeof request.method !== 'string')
@@ -79,7 +78,7 @@ export function liveEndpoint<Values extends LiveValues>(
 /** Like `liveEndpoint`, for a response of `node:http`, `node:http2` or Express. It resolves when the stream has ended. */
 export function sendLiveEndpoint<Values extends LiveValues>(
   response: NodeResponse,
-  values: Values & NoInference<Checked<Values>>,
+  values: Values & NoInfer<Checked<Values>>,
   options?: EventStreamOptions,
 ): Promise<void> & Carrying<Values>;
 export async function sendLiveEndpoint(

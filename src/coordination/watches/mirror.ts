@@ -124,9 +124,6 @@ export class Mirrors {
 
 type Pair<Value> = readonly [key: string, value: Value];
 
-/** The same as `MapIterator`, which TypeScript 5.0 lacks. */
-type IteratorOf<Item> = ReturnType<ReadonlyMap<string, Item>['values']>;
-
 class MirroredKeys<Value> implements Mirror<Value> {
   revision = 0;
   error: unknown = null;
@@ -167,15 +164,15 @@ class MirroredKeys<Value> implements Mirror<Value> {
     return this.#pairs.get(sortKey(String(key))) !== undefined;
   }
 
-  entries(): IteratorOf<[string, Value]> {
+  entries(): MapIterator<[string, Value]> {
     return mapPairs(this.#pairs.clone(), ([key, value]) => [key, value]);
   }
 
-  keys(): IteratorOf<string> {
+  keys(): MapIterator<string> {
     return mapPairs(this.#pairs.clone(), ([key]) => key);
   }
 
-  values(): IteratorOf<Value> {
+  values(): MapIterator<Value> {
     return mapPairs(this.#pairs.clone(), ([, value]) => value);
   }
 
@@ -183,7 +180,7 @@ class MirroredKeys<Value> implements Mirror<Value> {
     for (const [key, value] of this) visit.call(self, value, key, this);
   }
 
-  [Symbol.iterator](): IteratorOf<[string, Value]> {
+  [Symbol.iterator](): MapIterator<[string, Value]> {
     return this.entries();
   }
 

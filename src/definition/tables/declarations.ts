@@ -245,9 +245,6 @@ export function table(key: unknown, indexes?: object): object {
   return { kind: 'table', key, indexes: indexes ?? {} };
 }
 
-/** Like `NoInfer`, which TypeScript has only since 5.4. */
-export type NoInference<Type> = [Type][Type extends unknown ? 0 : never];
-
 /** This symbol is registered, because a program can load both the CommonJS and the ES module of the library. */
 const UNIQUE = Symbol.for('kontiki.unique');
 
@@ -263,7 +260,7 @@ const UNIQUE = Symbol.for('kontiki.unique');
  */
 export function unique<Row, IndexKey extends Key, Returned = never>(
   index: ((row: Row) => IndexKey | null | undefined) | IndexAdvice<Returned> | InferReturned<Row, Returned>,
-): (row: Row) => NoInference<IndexKey> | null | undefined;
+): (row: Row) => NoInfer<IndexKey> | null | undefined;
 export function unique(index: unknown): (row: unknown) => unknown {
   if (typeof index !== 'function')
     throw new InvalidOptions(['unique: expected the function of an index, as in unique((row) => row.email)']);
