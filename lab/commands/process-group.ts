@@ -7,9 +7,11 @@ import { printableLines } from './printable-lines.ts';
 
 /**
  * The script of a group's first process. It runs the command, reports its exit code, and then stays until it is killed.
- * While it lives, the system cannot give the group's id to other processes, so a signal never reaches a stranger.
+ * While it lives, the system cannot give the group's id to other processes, so a signal never reaches a stranger. It first
+ * waits for a line, which follows its registration with the guardian, so that a killed runner cannot leave a command behind.
  */
-const ANCHOR = `exec 2>&1
+const ANCHOR = `read line || exit
+exec 2>&1
 trap : TERM
 /bin/sh -c "$1" </dev/null 3>&-
 code=$?
@@ -53,6 +55,8 @@ export class ProcessGroup {
     });
     this.#anchor = anchor;
     if (anchor.pid !== undefined) sandbox.guardian.watchGroup(anchor.pid);
+    // A write fails only if the anchor has gone, which `exited` reports.
+    anchor.stdin?.on('error', () => {}).write('\n');
     anchor.on('error', (error) => sandbox.fail(error));
     anchor.stdout?.setEncoding('utf8').on('data', (text: string) => {
       this.#tail = (this.#tail + text).slice(-TAIL_CHARACTERS);
