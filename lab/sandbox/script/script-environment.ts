@@ -87,7 +87,9 @@ export class ScriptEnvironment {
     else if (type === 'RANDOMBYTESREQUEST' && this.#listeners.isAnswered())
       adoptCryptoJob(this.#listeners.computer, resource);
     else if (type === REAL_COMPRESSION || IO.test(type)) {
-      this.latest = { what: `real I/O (${type})`, site: captureStack() };
+      // What the script starts after real work has woken it is not the cause.
+      if (this.latest === null || this.#listeners.isAnswered())
+        this.latest = { what: `real I/O (${type})`, site: captureStack() };
       this.#ioIds.add(asyncId);
       this.#ioHook.enable();
     }
