@@ -8,8 +8,8 @@ const writer = fileURLToPath(new URL('lone-writer.mjs', import.meta.url));
 const WRITES = 150_000;
 
 async function run(...args: readonly unknown[]) {
-  // The default young generation of a large machine nearly equals this heap, and V8 then runs major collections without pause.
-  const flags = ['--expose-gc', '--max-old-space-size=80', '--max-semi-space-size=16'];
+  // V8 runs major collections without pause once the old generation has no room left for the young one.
+  const flags = ['--expose-gc', '--max-old-space-size=80', '--max-semi-space-size=2'];
   const { stdout } = await promisify(execFile)(process.execPath, [...flags, writer, ...args.map(String)]);
   return stdout
     .trim()
