@@ -41,7 +41,7 @@ describe('hosts that lead different groups and close together', () => {
   });
 });
 
-/** Opens the groups on the endpoints `a` and `b`. `lost` records the losses that the groups of `b` are told of. */
+/** Opens the groups on the endpoints `a` and `b`. `lost` records the losses that are reported to the groups of `b`. */
 async function endpointsWith(groups: readonly string[]) {
   const network = memoryNetwork();
   const due: (() => void)[] = [];

@@ -87,7 +87,7 @@ export class ScriptEnvironment {
     else if (type === 'RANDOMBYTESREQUEST' && this.#listeners.isAnswered())
       adoptCryptoJob(this.#listeners.computer, resource);
     else if (type === REAL_COMPRESSION || IO.test(type)) {
-      // What the script starts after real work has woken it is not the cause.
+      // I/O that starts after real work has woken the script is a consequence, and must not be reported as the cause.
       if (this.latest === null || this.#listeners.isAnswered())
         this.latest = { what: `real I/O (${type})`, site: captureStack() };
       this.#ioIds.add(asyncId);
