@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { exec, execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,6 +19,7 @@ const releases = {
   '0.9.0': 'ecda25dc1026c0e168150a740c0aaa24ef7b7a1f',
   '0.10.0': 'bdf1678a2b779637743c4d0b25400668a63ec201',
   '0.11.0': 'c564d5a5704bae1875c116a184d8b8fcc80d8b79',
+  '0.12.0': '4abfdae39a20a1089e9042b9a283076ade7b5221',
 } as const;
 
 export type ReleaseName = keyof typeof releases;
@@ -32,12 +33,16 @@ export const noHistory =
   'not run: releases are built from the history of this repository, which this copy does not have ' +
   '(`git fetch --unshallow` gets it)';
 
-/** Git and the linter ignore this folder, and the builds in it find their dependencies in `node_modules`. */
+/** Git and the linter ignore this folder. */
 const cache = join(root, 'node_modules', '.cache', 'kontiki');
+/** Inside `node_modules`, the compiler could not name a dependency's types in the declarations. */
+const staging = join(root, '.kontiki');
+const INSTALL = 'npm ci --ignore-scripts --include=dev --prefer-offline --no-audit --no-fund';
 const run = promisify(execFile);
 
 /**
- * Builds a release with the current compiler and bundler, unless an earlier call has done so.
+ * Builds a release, unless an earlier call has done so. It gets the packages of its own lock file, because a comparison
+ * in which both sides share a library cannot show that the library's upgrade changes stored bytes.
  *
  * @returns The folder of the release, or null if the repository does not have its commit.
  */
@@ -45,8 +50,8 @@ export async function builtRelease(name: ReleaseName): Promise<string | null> {
   const commit = releases[name];
   const folder = join(cache, commit);
   if (existsSync(folder)) return folder;
-  await mkdir(cache, { recursive: true });
-  const building = await mkdtemp(`${folder}.`);
+  for (const parent of [cache, staging]) await mkdir(parent, { recursive: true });
+  const building = await mkdtemp(join(staging, 'release-'));
   const git = (...words: string[]): Promise<unknown> =>
     run('git', words, { cwd: root, env: { ...process.env, GIT_INDEX_FILE: join(building, 'index') } });
   try {
@@ -57,7 +62,9 @@ export async function builtRelease(name: ReleaseName): Promise<string | null> {
     if (!isThere) return null;
     await git('read-tree', commit);
     await git('checkout-index', '--all', `--prefix=${building}/`);
-    const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+    // On Windows, npm is a batch file, which needs a shell.
+    await promisify(exec)(INSTALL, { cwd: building });
+    const compiler = join(building, 'node_modules', 'typescript', 'bin', 'tsc');
     const settings = ['--noCheck', '--sourceMap', 'false'];
     await run(process.execPath, [compiler, '-p', join(building, 'tsconfig.build.json'), ...settings]);
     // A program that imports `kontiki` loads bundles, which the compiler does not write. The oldest releases have none.

@@ -159,7 +159,7 @@ const table: OptionTable<AnyOptions> = {
   ),
   seed: expecting('an integer', Number.isSafeInteger),
   replay: expecting(
-    "the string from a failure's message, such as '42:7:0@0.12.0'",
+    "the string from a failure's message, such as '42:7:0@0.13.0'",
     (text) => isText(text) && parseReplay(text) !== null,
   ),
   html: expecting('a path or false', (path) => path === false || isText(path)),

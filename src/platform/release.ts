@@ -1,5 +1,5 @@
 /** The release of this build. A test compares it with `package.json`, which a bundled application does not have. */
-export const RELEASE = '0.12.0';
+export const RELEASE = '0.13.0';
 
 /** The oldest release whose members can share a cluster with this one. */
-export const PREVIOUS_RELEASE = '0.11.0';
+export const PREVIOUS_RELEASE = '0.12.0';
