@@ -5,26 +5,17 @@ import { expect, it } from 'vitest';
 
 const file = fileURLToPath(new URL('golden.json', import.meta.url));
 
-function run(snapshots: string[] = [], env = {}) {
+function run(snapshots: string[] = []) {
   const program = fileURLToPath(new URL('golden-program.mjs', import.meta.url));
-  const options = { encoding: 'utf8', env: { ...process.env, ...env } } as const;
+  const options = { encoding: 'utf8' } as const;
   return JSON.parse(execFileSync(process.execPath, [program, ...snapshots], options));
 }
 
-it.each([
-  ['with', 'false'],
-  ['without', 'true'],
-])(
-  "format 1 keeps its calls, refusals, snapshots and digests, %s msgpackr's native addon",
-  (_, isDisabled) => {
-    if (process.env.MAKE_GOLDEN && !existsSync(file))
-      writeFileSync(file, `${JSON.stringify(run(), null, 2)}\n`);
-    const golden = JSON.parse(readFileSync(file, 'utf8'));
-    const states = golden.filter(({ snapshot }) => snapshot !== undefined);
-    const found = run(
-      states.map(({ snapshot }) => snapshot),
-      { MSGPACKR_NATIVE_ACCELERATION_DISABLED: isDisabled },
-    );
-    expect(found).toEqual([...golden, ...states.map(({ digest }) => ({ restored: digest }))]);
-  },
-);
+it('format 1 keeps its calls, refusals, snapshots and digests', () => {
+  if (process.env.MAKE_GOLDEN && !existsSync(file))
+    writeFileSync(file, `${JSON.stringify(run(), null, 2)}\n`);
+  const golden = JSON.parse(readFileSync(file, 'utf8'));
+  const states = golden.filter(({ snapshot }) => snapshot !== undefined);
+  const found = run(states.map(({ snapshot }) => snapshot));
+  expect(found).toEqual([...golden, ...states.map(({ digest }) => ({ restored: digest }))]);
+});

@@ -104,7 +104,7 @@ it('rows, keys, timers, events and records keep no part of their commands alive'
   };
   const before = await heapBytes();
   for (let count = 0; count < 200; count += 1) {
-    // Like msgpackr's native addon, this makes each string a slice of one long one.
+    // As a user's codec can, this makes each string a slice of one long one.
     const text = String(count).padEnd(200_000, 'x');
     const call = [1, 'keep', { id: text.slice(0, 40) }, text.slice(0, 50), 0, 60_000];
     replica.timed.apply(replica.machine, call, { index: 10 + count, term: 1 });

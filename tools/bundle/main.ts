@@ -60,7 +60,7 @@ async function memberScript(): Promise<string> {
 /** Bundles a module and its dependencies into CommonJS text, in which `spawnProcess` finds `modules`. */
 async function scriptOf(input: string, modules: Record<string, string>): Promise<string> {
   const define = { 'import.meta.url': 'process.execPath', EMBEDDED_MODULES: JSON.stringify(modules) };
-  const external = [/^node:/, 'level', 'msgpackr-extract'];
+  const external = [/^node:/, 'level'];
   const bundle = await rolldown({
     input,
     platform: 'node',

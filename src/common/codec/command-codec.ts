@@ -1,9 +1,7 @@
 import { types } from 'node:util';
-import { Packr } from 'msgpackr';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { Allocate } from '../../transport/wire/byte-writer.ts';
-import { hasCircularReference } from './circular-reference.ts';
 import { hiddenInCall, hiddenInValue } from './hidden-data.ts';
 import { logMemory } from './log-memory.ts';
 import { warnOfLostMethods } from './lost-methods.ts';
@@ -76,21 +74,6 @@ export function defaultResultCodec<Result>(): ResultCodec<Result> {
   const packer = new ValuePacker(undefined, appliedRegExpRefusal);
   return { ...codecWith<Result>(packer), lostClass: () => packer.lostClass };
 }
-
-/**
- * Encodes a value that the default codec refuses. Like Kontiki's first release, it lets msgpackr substitute
- * plain data where it can, so information may be lost.
- *
- * @throws if the value is circular, or cannot be encoded or decoded even with loss.
- */
-export function packLossy(value: unknown): Uint8Array {
-  if (hasCircularReference(value)) throw new RangeError('the value contains a circular reference');
-  const bytes = Uint8Array.prototype.slice.call(lossyPackr.pack(value));
-  lossyPackr.unpack(bytes);
-  return bytes;
-}
-
-const lossyPackr = new Packr({ useRecords: false, moreTypes: true, copyBuffers: true });
 
 function codecWith<Value>(packer: ValuePacker, isUntrusted = false): CommandCodec<Value> {
   return {

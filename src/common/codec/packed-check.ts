@@ -1,9 +1,9 @@
+import { PREFIX_EXTENSIONS, SELF_CONTAINED_EXTENSIONS } from './extensions.ts';
 import { DEPTH_MAX } from './value-packer.ts';
 
 /**
- * Validates untrusted bytes before the default codec decodes them, because msgpackr builds whatever the bytes
- * describe, including generated functions. Accepts exactly one complete value of the types that `ValuePacker`
- * writes, in any of their MessagePack encodings.
+ * Says what is wrong with bytes that the default codec cannot decode. Accepts exactly one complete value of the types that
+ * `ValuePacker` writes, in any of their MessagePack encodings.
  *
  * @throws RangeError for any other input.
  */
@@ -112,13 +112,3 @@ export class PackedReader {
 export function isArrayTag(tag: number): boolean {
   return (tag >= 0x90 && tag < 0xa0) || tag === 0xdc || tag === 0xdd;
 }
-
-/**
- * The MessagePack extension types that msgpackr writes as a marker before an ordinary value, to say that the
- * value is to be decoded as a Set, RegExp or Error.
- */
-export const PREFIX_EXTENSIONS: readonly number[] = [0x73, 0x78, 0x65];
-/**
- * The MessagePack extension types that contain their own data: undefined, big integer, typed array and Date.
- */
-export const SELF_CONTAINED_EXTENSIONS: readonly number[] = [0x00, 0x42, 0x74, 0xff];

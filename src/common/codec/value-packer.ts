@@ -1,17 +1,27 @@
 import { Buffer } from 'node:buffer';
 import { types } from 'node:util';
 import { formatValue } from '../../raft/option-validation.ts';
-import { type Allocate, ByteWriter, type SizeTags } from '../../transport/wire/byte-writer.ts';
+import { type Allocate, ByteWriter } from '../../transport/wire/byte-writer.ts';
 import { ValueRefused } from '../errors.ts';
 import { hasCircularReference } from './circular-reference.ts';
+import {
+  BINARY_TYPES,
+  bytesOf,
+  EXTENSION_TAGS,
+  Extension,
+  writeBigint,
+  writeBinary,
+  writeBuffer,
+  writeDate,
+  writeMarker,
+} from './extensions.ts';
 import type { HiddenDataRule } from './hidden-data.ts';
 import { instanceKind, isBuiltIn, isThenable, kindWithoutJson, nameOf } from './instance-kind.ts';
 import { type RegExpRule, regExpRefusal } from './regexp-refusal.ts';
 
 /**
- * Encodes a value as MessagePack with msgpackr's extensions, or refuses it. It accepts only values whose data
- * every Kontiki release decodes unchanged, on every supported Node version, with or without msgpackr's native
- * addon. Every replica must decode what one replica encoded, and an undecodable entry would stop them all,
+ * Encodes a value as MessagePack, or refuses it. It accepts only values whose data every Kontiki release decodes
+ * unchanged. Every replica must decode what one replica encoded, and an undecodable entry would stop them all,
  * again after every restart.
  *
  * It does not preserve prototypes, private and non-enumerable fields, the shared identity of an object that is
@@ -80,10 +90,10 @@ export class ValuePacker {
         this.#writer.uint8(value ? 0xc3 : 0xc2);
         break;
       case 'undefined':
-        this.#typePrefix(0);
+        writeMarker(this.#writer, Extension.undefined);
         break;
       case 'bigint':
-        this.#bigint(value);
+        writeBigint(this.#writer, value);
         break;
       case 'object':
         if (value === null) this.#writer.uint8(0xc0);
@@ -113,19 +123,6 @@ export class ValuePacker {
     else this.#writer.number(value);
   }
 
-  #bigint(value: bigint): void {
-    const isSigned = BigInt.asIntN(64, value) === value;
-    if (isSigned || BigInt.asUintN(64, value) === value) {
-      this.#writer.uint8(isSigned ? 0xd3 : 0xcf);
-      wordBytes.writeBigUInt64BE(BigInt.asUintN(64, value));
-      this.#writer.bytes(wordBytes);
-      return;
-    }
-    let words = Math.ceil((value < 0 ? -value : value).toString(16).length / 16);
-    if (BigInt.asIntN(64 * words, value) !== value) words += 1;
-    this.#extension(0x42, twosComplement(value, words));
-  }
-
   #object(value: object, depth: number): void {
     if (depth === CYCLE_CHECK_DEPTH && hasCircularReference(value))
       this.#refuse(depth, 'contains a circular reference', 'Remove the cycle');
@@ -137,11 +134,9 @@ export class ValuePacker {
     const prototype: object | null = Object.getPrototypeOf(value);
     if (prototype === Object.prototype || prototype === null) this.#properties(value, depth);
     else if (prototype === Array.prototype && Array.isArray(value)) this.#array(value, depth);
-    else if (prototype === Buffer.prototype) {
-      this.#writer.sized(BYTES, (value as Buffer).length);
-      this.#writer.bytes(value as Buffer);
-    } else if (prototype === Uint8Array.prototype && ArrayBuffer.isView(value))
-      this.#binary(value as Uint8Array, 1);
+    else if (prototype === Buffer.prototype) writeBuffer(this.#writer, value as Buffer);
+    else if (prototype === Uint8Array.prototype && ArrayBuffer.isView(value))
+      writeBinary(this.#writer, value as Uint8Array, 1);
     else this.#instance(value, depth, prototype);
   }
 
@@ -188,7 +183,7 @@ export class ValuePacker {
     const binary = BINARY_TYPES.get(type);
     if (binary === undefined && !isBuiltIn(prototype, type)) this.#loseClass(prototype);
     if (Array.isArray(value)) this.#array(value, depth);
-    else if (binary !== undefined && isBinary(value, type)) this.#binary(bytesOf(value), binary);
+    else if (binary !== undefined && isBinary(value, type)) writeBinary(this.#writer, bytesOf(value), binary);
     else {
       let kind = instanceKind(value, type);
       // A library's class can have the name of a built-in one, as `Map` has in Immutable.js.
@@ -198,7 +193,7 @@ export class ValuePacker {
         kind = kindWithoutJson(value);
       }
       if (kind === 'fields') this.#fields(value, depth, prototype);
-      else if (kind === 'date') this.#date(value as Date);
+      else if (kind === 'date') writeDate(this.#writer, value as Date);
       else if (kind === 'set') this.#array(this.#beginSet(value as Set<unknown>, depth), depth);
       else if (kind === 'regexp') this.#regExp(value as RegExp, depth);
       else if (kind === 'error') this.#array(this.#beginError(value as Error), depth);
@@ -242,7 +237,7 @@ export class ValuePacker {
 
   /** Writes the prefix of an error, and returns the array that must follow it. */
   #beginError({ name, message, cause }: Error): unknown[] {
-    this.#typePrefix(0x65);
+    writeMarker(this.#writer, Extension.error);
     return [name, message, cause];
   }
 
@@ -256,7 +251,7 @@ export class ValuePacker {
         'Split strings at character boundaries',
       );
     }
-    this.#typePrefix(0x73);
+    writeMarker(this.#writer, Extension.set);
     return members;
   }
 
@@ -264,48 +259,8 @@ export class ValuePacker {
     const { source, flags } = value;
     const refusal = this.#regExpRule(value);
     if (refusal !== null) this.#refuse(depth, `is a regular expression ${refusal.problem}`, refusal.advice);
-    this.#typePrefix(0x78);
+    writeMarker(this.#writer, Extension.regExp);
     this.#array([source, flags], depth);
-  }
-
-  #binary(bytes: Uint8Array, type: number): void {
-    this.#writer.sized(EXTENSION, 1 + bytes.length);
-    this.#writer.tagged8(0x74, type);
-    this.#writer.bytes(bytes);
-  }
-
-  /** Writes a MessagePack timestamp: seconds since 1970 plus nanoseconds, in 4, 8 or 12 bytes. */
-  #date(date: Date): void {
-    const seconds = Math.floor(date.getTime() / 1000);
-    const nanoseconds = (date.getTime() - 1000 * seconds) * 1_000_000;
-    let bytes: Buffer;
-    if (Number.isNaN(seconds)) bytes = Buffer.of(0xff);
-    else if (seconds < 0 || seconds > 0xffffffff) {
-      bytes = Buffer.alloc(12);
-      bytes.writeUInt32BE(nanoseconds);
-      bytes.writeBigInt64BE(BigInt(seconds), 4);
-    } else if (nanoseconds === 0) {
-      bytes = Buffer.alloc(4);
-      bytes.writeUInt32BE(seconds);
-    } else {
-      bytes = Buffer.alloc(8);
-      bytes.writeUInt32BE(4 * nanoseconds);
-      bytes.writeUInt32BE(seconds, 4);
-    }
-    this.#extension(0xff, bytes);
-  }
-
-  /** Writes a MessagePack extension that serves as a prefix, giving the type of the value that follows it. */
-  #typePrefix(type: number): void {
-    this.#writer.tagged16(0xd4, type << 8);
-  }
-
-  #extension(type: number, bytes: Uint8Array): void {
-    const fixed = FIXED_LENGTHS.indexOf(bytes.length);
-    if (fixed >= 0) this.#writer.uint8(0xd4 + fixed);
-    else this.#writer.sized(EXTENSION, bytes.length);
-    this.#writer.uint8(type);
-    this.#writer.bytes(bytes);
   }
 
   #refuseInstance(value: object, depth: number, type: string): never {
@@ -350,7 +305,7 @@ export function isRefusalOfText(error: unknown): boolean {
 
 /**
  * A fast path for decoding a top-level `Uint8Array`, which many commands are. Returns null for any other
- * value. msgpackr returns the same result, but copies the bytes twice.
+ * value.
  */
 export function unpackedBytes(packed: Uint8Array): Uint8Array | null {
   const headerLength = EXTENSION_HEADER_LENGTHS.get(packed[0] ?? 0);
@@ -367,7 +322,7 @@ export function unpackedBytes(packed: Uint8Array): Uint8Array | null {
  * exactly one plain `Uint8Array`.
  */
 function lengthOfBytes(packed: Uint8Array, headerLength: number): number | null {
-  if (packed[headerLength] !== 0x74 || packed[headerLength + 1] !== 1) return null;
+  if (packed[headerLength] !== Extension.binary || packed[headerLength + 1] !== 1) return null;
   let length = 0;
   for (let at = 1; at < headerLength; at += 1) length = length * 256 + (packed[at] ?? 0);
   return packed.length === headerLength + 1 + length ? length - 1 : null;
@@ -399,20 +354,6 @@ function isBinary(value: object, type: string): value is ArrayBufferView | Array
   );
 }
 
-function bytesOf(value: ArrayBufferView | ArrayBuffer): Uint8Array {
-  return ArrayBuffer.isView(value)
-    ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
-    : new Uint8Array(value);
-}
-
-/** Every integer in an SQL result is a bigint, so those of one word are encoded without an allocation. */
-const wordBytes = Buffer.alloc(8);
-
-function twosComplement(value: bigint, words: number): Buffer {
-  const digits = BigInt.asUintN(64 * words, value).toString(16);
-  return Buffer.from(digits.padStart(16 * words, '0'), 'hex');
-}
-
 /** Formats a key path in JavaScript syntax, such as `.items[3].at`. */
 export function formatPath(keys: readonly (string | number)[]): string {
   const steps = keys.slice(0, KEYS_SHOWN).map((key) => {
@@ -425,36 +366,17 @@ export function formatPath(keys: readonly (string | number)[]): string {
 /** The nesting limit. Encoding and decoding both use at least one stack frame per level. */
 export const DEPTH_MAX = 1000;
 const CYCLE_CHECK_DEPTH = 16;
-const BYTES: SizeTags = { in8: 0xc4, in16: 0xc5, in32: 0xc6 };
-const EXTENSION: SizeTags = { in8: 0xc7, in16: 0xc8, in32: 0xc9 };
 /**
  * Maps the first byte (tag) of a MessagePack extension to the number of header bytes before its type byte.
  */
 const EXTENSION_HEADER_LENGTHS: ReadonlyMap<number, number> = new Map([
-  [EXTENSION.in8, 2],
-  [EXTENSION.in16, 3],
-  [EXTENSION.in32, 5],
-]);
-/** The payload lengths that have a MessagePack fixext tag, in tag order from 0xd4. */
-const FIXED_LENGTHS = [1, 2, 4, 8, 16];
-const BINARY_TYPES: ReadonlyMap<string, number> = new Map([
-  ['Int8Array', 0],
-  ['Uint8Array', 1],
-  ['Uint8ClampedArray', 2],
-  ['Int16Array', 3],
-  ['Uint16Array', 4],
-  ['Int32Array', 5],
-  ['Uint32Array', 6],
-  ['Float32Array', 7],
-  ['Float64Array', 8],
-  ['BigInt64Array', 9],
-  ['BigUint64Array', 10],
-  ['ArrayBuffer', 16],
-  ['DataView', 17],
+  [EXTENSION_TAGS.in8, 2],
+  [EXTENSION_TAGS.in16, 3],
+  [EXTENSION_TAGS.in32, 5],
 ]);
 const KEYS_SHOWN = 10;
 
-/** Without its native addon, msgpackr drops a leading byte order mark when it decodes a string of more than 64 bytes. */
+/** Up to 0.12.0, a member that lacked the native addon of msgpackr dropped the mark from a string of more than 64 bytes. */
 export function losesMark(text: string): boolean {
   return text.startsWith('\uFEFF') && Buffer.byteLength(text) > 64;
 }

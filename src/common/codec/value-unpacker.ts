@@ -1,34 +1,39 @@
 import { Buffer } from 'node:buffer';
-import { pack, Unpackr } from 'msgpackr';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { prepareForKey } from '../../platform/index-keys.ts';
-import { checkPacked, isArrayTag, PREFIX_EXTENSIONS, SELF_CONTAINED_EXTENSIONS } from './packed-check.ts';
+import {
+  Extension,
+  PREFIX_EXTENSIONS,
+  readExtension,
+  readPrefixed,
+  SELF_CONTAINED_EXTENSIONS,
+} from './extensions.ts';
+import { checkPacked, isArrayTag } from './packed-check.ts';
 import { fieldName, NAME_LENGTH_MAX, shortText } from './short-texts.ts';
 import { DEPTH_MAX, losesMark } from './value-packer.ts';
 
 /**
- * Decodes MessagePack to the value that msgpackr returns, or throws msgpackr's error.
+ * Decodes what any release has encoded, to the value that it first decoded to. Each string gets its own memory, so a state
+ * machine that keeps the id of each command does not keep the commands. Objects stay within their weight (index-keys.ts).
  *
- * msgpackr cuts the strings of a value out of blocks of up to 6,000 characters, and V8 keeps a whole block
- * alive for any one of them. A state machine that keeps the id of each command would thereby keep the
- * commands. This decoder gives each string its own memory, and keeps objects within their weight (index-keys.ts). It reads what
- * `ValuePacker` writes, and leaves other input, which only old entries have, to msgpackr.
+ * Entries of the first release and lossy results can have *unusual* parts, which `ValuePacker` never writes: a key that is no
+ * string or is `__proto__`, a long string with a byte order mark, an error whose message is no string, or deeper nesting.
  *
- * @param isUntrusted - If true, other input is refused with a RangeError.
+ * @param isUntrusted - If true, unusual parts are refused.
+ * @throws RangeError if the bytes are malformed or refused, or what a constructor throws, as for an invalid pattern.
  */
 export function unpackValue(bytes: Uint8Array, isUntrusted: boolean): unknown {
   try {
-    return unpacker.unpack(bytes);
+    return unpacker.unpack(bytes, isUntrusted);
   } catch (error) {
-    if (!isUntrusted) return unpackr.unpack(bufferOf(bytes));
     checkPacked(bytes);
-    throw error === UNUSUAL
+    throw error === REFUSED
       ? new RangeError('the encoded value is not one that the default codec writes')
       : error;
   }
 }
 
-/** Accepts nothing that `checkPacked` refuses. */
+/** Of untrusted bytes, it accepts none that `checkPacked` refuses. */
 class ValueUnpacker {
   #bytes = scratch;
   #view = scratchView;
@@ -36,9 +41,10 @@ class ValueUnpacker {
   #end = 0;
   /** How many more array items the input can hold. Nested headers could otherwise each claim all of it. */
   #itemsLeft = 0;
+  #isUntrusted = false;
 
-  /** @throws if the input is unusual or malformed. */
-  unpack(bytes: Uint8Array): unknown {
+  unpack(bytes: Uint8Array, isUntrusted: boolean): unknown {
+    this.#isUntrusted = isUntrusted;
     // Making a Buffer and a DataView takes longer than copying a small value.
     if (bytes.length <= scratch.length) scratch.set(bytes);
     else {
@@ -49,7 +55,7 @@ class ValueUnpacker {
     this.#end = this.#itemsLeft = bytes.length;
     try {
       const value = this.#value(0);
-      if (this.#at !== this.#end) throw UNUSUAL;
+      if (this.#at !== this.#end) throw REFUSED;
       return value;
     } finally {
       this.#bytes = scratch;
@@ -58,7 +64,7 @@ class ValueUnpacker {
   }
 
   #value(depth: number): unknown {
-    if (depth > DEPTH_MAX) throw UNUSUAL;
+    if (depth > DEPTH_MAX) this.#noteUnusual();
     const tag = this.#uint8();
     if (tag < 0x80) return tag;
     if (tag >= 0xe0) return tag - 0x100;
@@ -72,7 +78,6 @@ class ValueUnpacker {
   }
 
   #other(tag: number, depth: number): unknown {
-    const start = this.#at - 1;
     switch (tag) {
       case 0xc0:
         return null;
@@ -86,7 +91,7 @@ class ValueUnpacker {
       case 0xc7:
       case 0xc8:
       case 0xc9:
-        return this.#extension(start, this.#size(tag - 0xc7), depth);
+        return this.#extension(tag, this.#size(tag - 0xc7), depth);
       case 0xca:
         return this.#view.getFloat32(this.#skip(4));
       case 0xcb:
@@ -106,14 +111,14 @@ class ValueUnpacker {
       case 0xd3:
         return this.#view.getBigInt64(this.#skip(8));
       default:
-        if (tag < 0xd4) throw UNUSUAL;
-        return this.#extension(start, 1 << (tag - 0xd4), depth);
+        if (tag < 0xd4) throw REFUSED;
+        return this.#extension(tag, 1 << (tag - 0xd4), depth);
     }
   }
 
   #array(length: number, depth: number): unknown[] {
     this.#itemsLeft -= length;
-    if (this.#itemsLeft < 0) throw UNUSUAL;
+    if (this.#itemsLeft < 0) throw REFUSED;
     const items = new Array<unknown>(length);
     for (let at = 0; at < length; at += 1) items[at] = this.#value(depth + 1);
     return items;
@@ -123,8 +128,8 @@ class ValueUnpacker {
     const object: Record<string, unknown> = {};
     let takesAnyKey = false;
     for (let left = size; left > 0; left -= 1) {
-      const key = this.#key(depth + 1);
-      if (typeof key !== 'string' || key === '__proto__') throw UNUSUAL;
+      const given = this.#key(depth + 1);
+      const key = typeof given === 'string' && given !== '__proto__' ? given : this.#unusualKey(given);
       if (!takesAnyKey) takesAnyKey = prepareForKey(object, key);
       object[key] = this.#value(depth + 1);
     }
@@ -137,30 +142,37 @@ class ValueUnpacker {
     return isShortString ? fieldName(this.#bytes, this.#skip(1 + length) + 1, length) : this.#value(depth);
   }
 
+  #unusualKey(key: unknown): string {
+    this.#noteUnusual();
+    if (typeof key === 'object' && key !== null) throw REFUSED;
+    return key === '__proto__' ? '__proto_' : String(key);
+  }
+
+  #noteUnusual(): void {
+    if (this.#isUntrusted) throw REFUSED;
+  }
+
   #text(length: number): string {
     const start = this.#skip(length);
     const short = shortText(this.#bytes, start, length);
     if (short !== null) return short;
     const text = this.#bytes.toString(undefined, start, this.#at);
-    if (this.#bytes[start] === 0xef && losesMark(text)) throw UNUSUAL;
+    if (this.#bytes[start] === 0xef && losesMark(text)) this.#noteUnusual();
     return text;
   }
 
-  /** Lets msgpackr build a date, a typed array or a bigint from the bytes of that part alone. */
-  #extension(start: number, length: number, depth: number): unknown {
+  #extension(tag: number, length: number, depth: number): unknown {
     const type = this.#uint8();
-    this.#skip(length);
-    const isMarker = this.#bytes[start] === 0xd4;
-    if (isMarker && type === UNDEFINED) return undefined;
-    if (SELF_CONTAINED_EXTENSIONS.includes(type))
-      return unpackr.unpack(this.#bytes, { start, end: this.#at });
+    const start = this.#skip(length);
+    const isMarker = tag === 0xd4;
+    if (isMarker && type === Extension.undefined) return undefined;
+    if (SELF_CONTAINED_EXTENSIONS.includes(type)) return readExtension(type, this.#bytes, start, this.#at);
     if (!isMarker || !PREFIX_EXTENSIONS.includes(type) || !isArrayTag(this.#bytes[this.#at] ?? 0))
-      throw UNUSUAL;
+      throw REFUSED;
     const parts = this.#value(depth) as unknown[];
-    if (type === SET) return new Set(parts);
-    const [first, second, cause] = parts;
-    if (typeof first !== 'string' || typeof second !== 'string') throw UNUSUAL;
-    return type === ERROR ? errorOf(first, second, cause) : new RegExp(first, second);
+    const hasTexts = typeof parts[0] === 'string' && typeof parts[1] === 'string';
+    if (type !== Extension.set && !hasTexts) this.#noteUnusual();
+    return readPrefixed(type, parts);
   }
 
   /** Reads an unsigned integer of `2 ** order` bytes. */
@@ -176,29 +188,14 @@ class ValueUnpacker {
   /** Moves past `length` bytes, and returns their offset. */
   #skip(length: number): number {
     const start = this.#at;
-    if (length > this.#end - start) throw UNUSUAL;
+    if (length > this.#end - start) throw REFUSED;
     this.#at = start + length;
     return start;
   }
 }
 
-/** msgpackr chooses the class of an error, and gets no cause, because it would decode that in its own way. */
-function errorOf(name: string, message: string, cause: unknown): Error {
-  const error: Error = unpackr.unpack(
-    Buffer.concat([Buffer.of(0xd4, ERROR, 0), pack([name, message, null])]),
-  );
-  if (Object.hasOwn(error, 'cause')) error.cause = cause;
-  return error;
-}
-
-const UNDEFINED = 0x00;
-const ERROR = 0x65;
-const SET = 0x73;
-const UNUSUAL = Symbol('unusual input');
+const REFUSED = Symbol('refused input');
 
 const scratch: Buffer = Buffer.alloc(4096);
 const scratchView: DataView = new DataView(scratch.buffer, scratch.byteOffset, scratch.length);
 const unpacker = new ValueUnpacker();
-// Bytes are copied. Otherwise a decoded value would alias those in the log or in a session's results, and a
-// caller that modified the value would corrupt them.
-const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });

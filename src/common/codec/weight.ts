@@ -1,5 +1,6 @@
 // A value's *weight* is an upper bound, in bytes, of the memory that it takes once it is decoded. It is a sum of fixed weights, and
 // models nothing of V8. test/common/codec/weight.long.test.ts compares it with the real heap.
+import { Extension } from './extensions.ts';
 import { PackedReader } from './packed-check.ts';
 
 export const Weight = {
@@ -69,7 +70,6 @@ export function weightWithoutParts(value: unknown): number {
 
 const DATA_DEPTH_MAX = 100;
 const AGGREGATE = Buffer.from('\xaeAggregateError', 'latin1');
-const Extension = { undefined: 0x00, error: 0x65, set: 0x73, typedArray: 0x74 } as const;
 
 /** The prototype may be that of another realm. */
 function isPlain(value: object): boolean {
@@ -121,8 +121,8 @@ class Scale extends PackedReader {
     if (start > this.bytes.length) throw new RangeError('the encoded value is truncated');
     this.#isSet = type === Extension.set;
     if (type === Extension.undefined) this.weight += Weight.scalar;
-    else if (type === Extension.typedArray) this.weight += Weight.bytes + length;
-    // msgpackr builds a large bigint by joining its halves.
+    else if (type === Extension.binary) this.weight += Weight.bytes + length;
+    // A large bigint is built from its hexadecimal digits.
     else this.weight += (type === Extension.error ? Weight.error : Weight.object) + 4 * length;
     super.extension(type, length, depth);
     // The constructor of that class makes a list of the characters of the message.

@@ -1,10 +1,6 @@
-import {
-  type CommandCodec,
-  defaultResultCodec,
-  packLossy,
-  userCodec,
-} from '../../common/codec/command-codec.ts';
+import { type CommandCodec, defaultResultCodec, userCodec } from '../../common/codec/command-codec.ts';
 import { logMemory } from '../../common/codec/log-memory.ts';
+import { packLossy } from '../../common/codec/lossy-packer.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../../common/requests/request.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';

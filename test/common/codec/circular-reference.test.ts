@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { hasCircularReference } from '../../../src/common/codec/circular-reference.ts';
-import { msgpackCodec, packLossy } from '../../../src/common/codec/command-codec.ts';
+import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
+import { packLossy } from '../../../src/common/codec/lossy-packer.ts';
 
 it.each([
   ['an object', (back: unknown) => ({ back })],
