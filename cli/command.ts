@@ -44,8 +44,7 @@ export type ArgumentsOf<Definition extends CommandDefinition, P = Definition['pa
 } & { readonly [S in keyof P as [S, P[S]] extends AlwaysSet ? NameOf<S> : never]: ValueOf<S, P[S]> };
 
 type AlwaysSet =
-  | [`<${string}>` | `[${string}...]`, unknown]
-  | [unknown, { default: string } | { required: true }];
+  [`<${string}>` | `[${string}...]`, unknown] | [unknown, { default: string } | { required: true }];
 
 type NameOf<Syntax> = Syntax extends `--no-${infer Rest}`
   ? CamelCase<NameOf<Rest>>

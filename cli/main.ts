@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Runs the command line in the form that a user's module gets from `kontiki`, so that the two share their classes.
+// Runs the command line from the bundle, whose classes a user's module also gets from `kontiki`.
 
 import { programUrl } from '../src/platform/system/node-bundle.ts';
 

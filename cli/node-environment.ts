@@ -102,7 +102,7 @@ function readAtMost(path: string, bytesMax: number): Uint8Array {
     const chunks: Uint8Array[] = [];
     const { size } = fstatSync(handle);
     // A pipe or a device has no size, so the bytes are also counted as they arrive.
-    for (let total = 0; Math.max(size, total) <= bytesMax; ) {
+    for (let total = 0; Math.max(size, total) <= bytesMax;) {
       const chunk = Buffer.allocUnsafe(64 * 1024);
       const length = readSync(handle, chunk);
       if (length === 0) return Buffer.concat(chunks);

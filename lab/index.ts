@@ -6,7 +6,7 @@
  */
 
 /** The copy of fast-check that `underFaults` uses. Build the arbitraries for its options with this export. */
-export { default as fc } from 'fast-check';
+export * as fc from 'fast-check';
 export {
   type Certification,
   type CertificationFailure,

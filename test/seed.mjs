@@ -1,6 +1,6 @@
 // Sets the seed of every randomized test that names none, so that a commit gets the same verdict in every run.
 // Vitest loads this file before each test file, and .ci/first-hour.mjs imports it.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const text = process.env.KONTIKI_SEED?.trim() || '1';
 export const SEED = Number(text);

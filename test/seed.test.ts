@@ -7,7 +7,7 @@ const seed = Number(process.env.KONTIKI_SEED || 1);
 const stateMachine = () => ({ apply: () => null, query: () => null });
 
 it('fast-check, underFaults and simulate use the seed of the run', async () => {
-  expect(fc.check(fc.property(fc.nat(), () => true))).toMatchObject({ seed });
+  expect(await fc.sample(fc.nat())).toEqual(await fc.sample(fc.nat(), { seed }));
   expect(await underFaults({ stateMachine, commands: fc.nat(), runs: 0 })).toMatchObject({
     seed,
   });

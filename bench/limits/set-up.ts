@@ -112,5 +112,5 @@ export async function until(isDone: () => boolean | Promise<boolean>): Promise<v
 
 /** Stands for user code that takes this long. */
 export function spin(ms: number): void {
-  for (const end = performance.now() + ms; performance.now() < end; );
+  for (const end = performance.now() + ms; performance.now() < end;);
 }

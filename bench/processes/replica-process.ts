@@ -11,9 +11,7 @@ export type ParentRequest = OpenRequest | ({ readonly kind: 'measure' } & Load) 
 
 /** A reply to the parent process. */
 export type Reply =
-  | { readonly kind: 'role'; readonly isLeader: boolean }
-  | Measured
-  | { readonly kind: 'closed' };
+  { readonly kind: 'role'; readonly isLeader: boolean } | Measured | { readonly kind: 'closed' };
 
 let node: RaftNode<Uint8Array, number, null, number> | null = null;
 

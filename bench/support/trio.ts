@@ -72,7 +72,7 @@ export class Trio {
 
   /** Executes the effects of all cores until none of them produces any more. */
   pump(): void {
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       for (const core of this.cores.values()) {
         for (const effect of core.takeEffects()) {

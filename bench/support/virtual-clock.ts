@@ -40,7 +40,7 @@ export class VirtualClock implements Clock {
   }
 
   async advance(ms: number): Promise<void> {
-    for (const end = this.#now + ms; this.#now < end; ) {
+    for (const end = this.#now + ms; this.#now < end;) {
       this.#now += STEP_MS;
       for (const timer of this.#timers.get(this.#now) ?? []) timer.callback?.();
       this.#timers.delete(this.#now);

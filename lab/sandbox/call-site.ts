@@ -2,7 +2,7 @@ import { basename, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { packageFolder } from '../../src/tooling/package.ts';
 
-export const OWN_FOLDERS = ['src', 'lab', 'dist/src', 'dist/lab', 'dist/cjs'].map(
+export const OWN_FOLDERS = ['src', 'lab', 'dist/src', 'dist/lab', 'dist/bundle'].map(
   (name) => join(packageFolder, name) + sep,
 );
 /** An ORM or a web framework can put many frames between the application and Kontiki. */

@@ -470,14 +470,7 @@ export type DiskOperation = 'read' | 'write' | 'sync';
  * files that list the blocks of each segment.
  */
 export type RotTarget =
-  | 'blocks'
-  | 'hard-state'
-  | 'hard-state-copy'
-  | 'identity'
-  | 'indexes'
-  | 'mark'
-  | 'floor'
-  | 'snapshots';
+  'blocks' | 'hard-state' | 'hard-state-copy' | 'identity' | 'indexes' | 'mark' | 'floor' | 'snapshots';
 
 /** The extent of a `rot` fault: a number of positions, every byte, or one file that is lost as a whole. */
 export type RotPlaces = number | 'all' | 'missing-file' | 'unreadable-file';

@@ -1,4 +1,4 @@
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { Step } from '../under-faults/cluster/clients.ts';
 import { generateFaults } from '../under-faults/cluster/generate-faults.ts';

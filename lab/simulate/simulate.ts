@@ -89,7 +89,7 @@ async function runSeeds(options: AnyOptions, script: Script, context: TestContex
   const report = { seed, clusters: 0, commands: 0, faults: 0 };
   const untested = new Omissions(options);
   const load = new LoadGaps(options);
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const beganAt = realNow();
     const run = await runSeed(options, script, (seed + report.clusters) % SEEDS, load, context);
     if (run.failure !== null)

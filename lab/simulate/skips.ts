@@ -76,7 +76,7 @@ export class Skips {
     const stopsFor = (delay: Wait): number => stopsByLength.get(lengthClassOf(delay)) ?? 0;
     let deadlinesPassed = 0;
     let isStalled = false;
-    for (let stopMs = this.#nowMs; stopMs < endMs && thread.isRunning; ) {
+    for (let stopMs = this.#nowMs; stopMs < endMs && thread.isRunning;) {
       await this.#awaitCalm(endMs);
       const { timer, atMs } = deadlines.next;
       const [delay] = thread.waits

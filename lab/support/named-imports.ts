@@ -1,7 +1,3 @@
-// A named import of a built-in module keeps its real function while a test runner's fake timers or mocks replace the
-// module's property. The bundle is CommonJS, which would see the replacement, so the wrapper of `kontiki/lab` imports
-// this file as an ES module first, and the bundle uses what it has stored.
-
 import * as crypto from 'node:crypto';
 import * as fs from 'node:fs';
 import * as fsPromises from 'node:fs/promises';
@@ -10,10 +6,5 @@ import * as process from 'node:process';
 import * as timers from 'node:timers';
 import * as timersPromises from 'node:timers/promises';
 
-const own = { crypto, fs, fsPromises, os, process, timers, timersPromises };
-// This file cannot use `sharedByCopies`, whose module would announce that the separate modules have been loaded.
-const KEY = Symbol.for('kontiki.namedImports');
-if (!(KEY in globalThis)) Reflect.defineProperty(globalThis, KEY, { value: own });
-
-/** The namespaces of the built-in modules that the lab must reach past a test's fakes. */
-export const namedImports: typeof own = { ...own, ...Reflect.get(globalThis, KEY) };
+/** The namespaces of the built-in modules whose named imports must keep their functions while a test has fakes in place. */
+export const namedImports = { crypto, fs, fsPromises, os, process, timers, timersPromises };

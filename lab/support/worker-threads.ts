@@ -5,9 +5,7 @@ import { parentPort, Worker } from 'node:worker_threads';
 type Handler = (request: any, onProgress: (progress: any) => void) => Promise<any>;
 
 type ThreadMessage<Result> =
-  | { readonly progress: unknown }
-  | { readonly result: Result }
-  | { readonly error: unknown };
+  { readonly progress: unknown } | { readonly result: Result } | { readonly error: unknown };
 
 export interface WorkerThreadsOptions {
   /**

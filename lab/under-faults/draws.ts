@@ -1,9 +1,10 @@
 // Each case leaves out a random subset of the kinds of command, as in swarm testing. Otherwise commands that undo each other,
 // such as additions and deletions, would keep every state small.
-import fc from 'fast-check';
+import type * as fc from 'fast-check';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { DeferredCall } from './calls/drawn-call.ts';
 import type { Subject } from './instance/subject.ts';
+import { sourcesOf } from './sample.ts';
 import { drawPauses, type Pause } from './timers/pauses.ts';
 
 /** The state machine under test, and the arbitraries for its calls. */
@@ -42,10 +43,7 @@ export class Draws {
     const random = SimulatedRandom.fromSeed(seed).stream(name);
     this.random = random;
     this.#arbitraries = arbitraries;
-    this.#source = fc.sample(new SourceOfChance(), {
-      seed: random.integer(0, 2 ** 31),
-      numRuns: 1,
-    })[0] as fc.Random;
+    this.#source = sourcesOf(random.integer(0, 2 ** 31)).next().value;
     this.#biasFactor = options.isUnbiased ? undefined : BIAS_FACTORS[random.integer(0, BIAS_FACTORS.length)];
     this.#hasAllKinds = options.hasAllKinds ?? random.chance(ALL_KINDS_PER_MILLE);
     this.#pauses = drawPauses(random.stream('pauses'), options.hasAllKinds === true);
@@ -89,19 +87,4 @@ function kindOf(command: unknown): string {
   if (typeof command !== 'object' || command === null || ArrayBuffer.isView(command)) return '';
   const tag = Object.values(command).find((value) => typeof value === 'string');
   return `${tag} ${Array.isArray(command) ? '' : Object.keys(command)}`;
-}
-
-/** Yields fast-check's generator itself. With it, a value can be drawn together with the context that shrinks it. */
-class SourceOfChance extends fc.Arbitrary<fc.Random> {
-  generate(random: fc.Random): fc.Value<fc.Random> {
-    return new fc.Value(random, undefined);
-  }
-
-  canShrinkWithoutContext(_value: unknown): _value is fc.Random {
-    return false;
-  }
-
-  shrink(): fc.Stream<fc.Value<fc.Random>> {
-    return fc.Stream.nil();
-  }
 }

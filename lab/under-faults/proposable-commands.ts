@@ -1,4 +1,4 @@
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
 import type { CommandCodec } from '../../src/common/codec/command-codec.ts';
 import { isRefusalOfText } from '../../src/common/codec/value-packer.ts';
 import { DeferredCall } from './calls/drawn-call.ts';

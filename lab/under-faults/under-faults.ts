@@ -1,5 +1,5 @@
 import { emitWarning } from 'node:process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { observeSources } from '../sandbox/state-machine/observe-sources.ts';

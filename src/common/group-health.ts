@@ -10,12 +10,7 @@ import { isQuorum } from '../raft/membership/quorum.ts';
 
 /** A problem that a replica reports about itself. */
 export type ReplicaProblem =
-  | 'stopped'
-  | 'reopening'
-  | 'disk-nearly-full'
-  | 'log-damaged'
-  | 'isolated'
-  | 'not-ready';
+  'stopped' | 'reopening' | 'disk-nearly-full' | 'log-damaged' | 'isolated' | 'not-ready';
 
 /**
  * The reason why a group cannot rely on a member. `absent` means that no replica answers for it. `no-data` means

@@ -1,11 +1,5 @@
-// A process can hold several copies of Kontiki: the bundle and the separate modules, a loader's own, or two installed
+// A process can hold several copies of Kontiki: the installed one, one in an application's bundle, a loader's own, or two
 // versions. A state machine may then come from one copy, and the node that runs it from another.
-
-/** The build defines it in the bundle only. */
-declare const IS_BUNDLE: true | undefined;
-
-// A service's worker reads this list, to run its replicas in the form that the application's module has imported.
-sharedByCopies<string[]>('loadedForms', []).push(typeof IS_BUNDLE === 'undefined' ? 'separate' : 'bundle');
 
 /** Returns the value that the first copy has stored under this name. Its shape is a promise to other releases. */
 export function sharedByCopies<Value>(name: string, initial: Value): Value {

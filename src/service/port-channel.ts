@@ -85,7 +85,7 @@ export class PortChannel extends ChannelEnd {
 
   #deliverBatch(batch: ArrayBuffer): void {
     const lengths = new DataView(batch);
-    for (let at = 0; at < batch.byteLength && !this.isClosed; ) {
+    for (let at = 0; at < batch.byteLength && !this.isClosed;) {
       const length = lengths.getUint32(at, true);
       this.deliver(new Uint8Array(batch, at + LENGTH_BYTES, length));
       at += LENGTH_BYTES + length;

@@ -86,8 +86,7 @@ export function encodeBackupTrailer(digest: Digest): Buffer {
 }
 
 export type BackupPrefix =
-  | { readonly kind: 'not-a-backup' }
-  | { readonly kind: 'found'; readonly headerBytes: number };
+  { readonly kind: 'not-a-backup' } | { readonly kind: 'found'; readonly headerBytes: number };
 
 /**
  * Checks the magic and reads the header length from a file's first bytes. The checksum is not verified yet.

@@ -151,7 +151,7 @@ export async function openRegistry(storage: StorageInstance): Promise<OpenedRegi
   if (snapshot !== null) {
     records.apply(parseRecords(await snapshots.read(snapshot, { offset: 0, length: snapshot.size })));
   }
-  for (let from = first; from <= lastIndex; ) {
+  for (let from = first; from <= lastIndex;) {
     const entries = await log.read({ from, to: lastIndex, bytesMax: sizes.sequentialReadBytes });
     for (const entry of entries) if (entry.kind === 'command') records.apply(parseRecords(entry.payload));
     from += entries.length;

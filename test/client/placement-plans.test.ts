@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stopPhases } from '../../src/client/hosts/drain.ts';
 import { layoutOf } from '../../src/client/hosts/layout.ts';
@@ -43,7 +43,7 @@ describe('planRebalance', () => {
     expect(leaders).toEqual([]);
   });
 
-  it('evens out any layout, and never puts two replicas of a group on one host', () => {
+  it('evens out any layout, and never puts two replicas of a group on one host', async () => {
     const property = fc.property(anyGroups(30), (groups) => {
       const plan = planRebalance(layout('abcdef', groups), never);
       const counts = countsAfter('abcdef', groups.join(''), plan);
@@ -56,7 +56,7 @@ describe('planRebalance', () => {
           );
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it.each<[string, Sketch, string[]]>([
@@ -105,7 +105,7 @@ describe('planLeaderBalance', () => {
     expect(textOf(plan)).toEqual(['transfer g1 a b', 'transfer g2 b c']);
   });
 
-  it('is as even as the best of all assignments', () => {
+  it('is as even as the best of all assignments', async () => {
     const squares = (counts: number[]) => counts.reduce((sum, count) => sum + count * count, 0);
     const property = fc.property(anyGroups(6), (groups) => {
       const all = groups.reduce(
@@ -116,7 +116,7 @@ describe('planLeaderBalance', () => {
       const plan = planLeaderBalance(layout('abcde', groups));
       expect(squares(countsAfter('abcde', groups.map(([leader]) => leader).join(''), plan))).toBe(best);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });
 

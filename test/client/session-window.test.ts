@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { SessionWindow } from '../../src/client/session-window.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
 
-it('a session window reports the lowest sequence number that is still unanswered, in whatever order commands finish', () => {
-  fc.assert(
+it('a session window reports the lowest sequence number that is still unanswered, in whatever order commands finish', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),
       fc.array(fc.option(fc.nat(), { freq: 2 }), { size: 'medium' }),

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeItems, encodeItems, msgpackCodec, ValueRefused } from '../../src/index.ts';
 
@@ -49,7 +49,7 @@ describe('encodeItems and decodeItems', () => {
     expect(bytesOf(decoded).equals(readFileSync(path))).toBe(true);
   });
 
-  it('return any generated value exactly, however the bytes are divided', () => {
+  it('return any generated value exactly, however the bytes are divided', async () => {
     const text = fc.string({ unit: fc.integer({ min: 0, max: 0xffff }).map(String.fromCharCode) });
     const kinds = {
       withBigInt: true,
@@ -62,8 +62,8 @@ describe('encodeItems and decodeItems', () => {
     const values = fc.array(
       fc.oneof(text, fc.anything({ ...kinds, key: fc.oneof(text, fc.constant('__proto__')) })),
     );
-    return fc.assert(
-      fc.asyncProperty(values, fc.integer({ min: 1, max: 50 }), async (items, size) => {
+    await fc.assert(
+      fc.property(values, fc.integer({ min: 1, max: 50 }), async (items, size) => {
         const bytes = bytesOf(items);
         const pieces = Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) =>
           bytes.subarray(at * size, (at + 1) * size),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { KEY_STREAM } from '../../src/coordination/protocol.ts';
 import { countBelow, sortedMap } from '../../src/coordination/sorted-map.ts';
@@ -23,9 +23,9 @@ function finish(m: Machine, measure: () => number): number[] {
   return measured;
 }
 
-it('countBelow agrees with a plain count, also in a clone after deletions', () => {
+it('countBelow agrees with a plain count, also in a clone after deletions', async () => {
   const keys = fc.array(fc.nat(5000), { minLength: 2000, maxLength: 3000 });
-  fc.assert(
+  await fc.assert(
     fc.property(keys, keys, (added, deleted) => {
       const original = sortedMap<string>();
       for (const key of added.map(name)) original.set(key, key);

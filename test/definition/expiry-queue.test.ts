@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ExpiryQueue } from '../../src/definition/tables/expiry-queue.ts';
 
@@ -16,7 +16,7 @@ function drain(queue: ExpiryQueue): Entry[] {
   return entries;
 }
 
-it('a queue and each of its clones give their own entries by time and then by key, in any order of changes', () => {
+it('a queue and each of its clones give their own entries by time and then by key, in any order of changes', async () => {
   const step = fc.record({
     on: fc.nat(),
     clones: fc.nat(9).map((number) => number === 0),
@@ -39,7 +39,7 @@ it('a queue and each of its clones give their own entries by time and then by ke
     for (const { queue, model } of pairs)
       expect(drain(queue)).toEqual([...model].map(([key, time]) => [time, key] as const).sort(byExpiry));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 5 }), fc.array(step, { maxLength: 200, size: 'max' }), property),
   );
 });

@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CommandRefused, cell, decodeItems, defineStateMachine, encodeItems, table, unique } from 'kontiki';
 import { expect, it } from 'vitest';
 import { asData, copyData } from '../../src/definition/data.ts';
@@ -100,7 +100,7 @@ function expectModel({ db }: LoneReplica, { rows, count }, ranges): void {
 
 it('tables, indexes, undo and snapshots behave as a plain model does', async () => {
   const commands = fc.array(command, { maxLength: 40, size: 'max' });
-  const property = fc.asyncProperty(commands, fc.nat(), fc.array(range), async (all, cut, ranges) => {
+  const property = fc.property(commands, fc.nat(), fc.array(range), async (all, cut, ranges) => {
     const replica = await LoneReplica.start(store);
     let model = { rows: [], count: 0 };
     let early = { model, chunks: replica.machine.snapshot(), digest: replica.digest };
@@ -148,7 +148,7 @@ function smallTable() {
 
 const manySteps = fc.array(step, { maxLength: 80, size: 'max' });
 
-it('in both directions, each page continues after the last row of the previous one, whatever is written between them', () => {
+it('in both directions, each page continues after the last row of the previous one, whatever is written between them', async () => {
   const later = fc.array(fc.array(step, { maxLength: 3 }));
   const wide = fc.oneof(
     range,
@@ -183,11 +183,11 @@ it('in both directions, each page continues after the last row of the previous o
       }
     },
   );
-  fc.assert(property, { numRuns: runs(100) });
+  await fc.assert(property, { numRuns: runs(100) });
   expect(continued).toBeGreaterThan(0);
 });
 
-it('a unique index refuses exactly the rows that gain a key of another, and counts the earlier duplicates', () => {
+it('a unique index refuses exactly the rows that gain a key of another, and counts the earlier duplicates', async () => {
   const isSame = (a, b) => a !== undefined && b !== undefined && compareKeys(a, b) === 0;
   let refused = 0;
   const property = fc.property(manySteps, fc.array(command), (earlier, commands) => {
@@ -219,7 +219,7 @@ it('a unique index refuses exactly the rows that gain a key of another, and coun
       expect(database.store('rows').content.indexes[0].duplicates).toBe(repeated.length);
     }
   });
-  fc.assert(property, { numRuns: runs(60) });
+  await fc.assert(property, { numRuns: runs(60) });
   expect(refused).toBeGreaterThan(0);
 });
 
@@ -285,7 +285,7 @@ const data = fc.letrec((tie) => ({
 })).value;
 
 it('a row has the bytes of an item of encodeItems, and comes back exactly', async () => {
-  const property = fc.asyncProperty(data, async (given) => {
+  const property = fc.property(data, async (given) => {
     fc.pre(!/__proto__|\uFEFF/.test(fc.stringify(given).replaceAll('__proto__:null', '')));
     const value = copyData(given, 'value');
     const row = encodeRow(value);

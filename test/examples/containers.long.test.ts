@@ -96,7 +96,7 @@ describe.each<Example>(['counters', 'kv'])('the %s server', (example) => {
   // The first process of a container would ignore the signal that kills this one if it has no handler.
   it.runIf(hasSignals)('handles a SIGTERM that arrives while the node is opening', async () => {
     const openForever = `
-      import { RaftNode } from '${pathToFileURL(join(root, 'dist/cjs/index.cjs'))}';
+      import { RaftNode } from '${pathToFileURL(join(root, 'dist/bundle/index.js'))}';
       RaftNode.open = () => new Promise(() => {
         setInterval(() => {}, 1000);
         process.kill(process.pid, 'SIGTERM');

@@ -143,7 +143,7 @@ class Servers {
   }
 
   async whenBooked(more: number): Promise<void> {
-    for (const wanted = this.booked.size + more; this.booked.size < wanted; ) await sleep(20);
+    for (const wanted = this.booked.size + more; this.booked.size < wanted;) await sleep(20);
   }
 
   async #send(server: number, method: string, path: string, key?: string, body?: object) {

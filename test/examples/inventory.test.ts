@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { underFaults } from 'kontiki/lab';
 import { test } from 'vitest';
 import { Inventory } from '../../examples/inventory/inventory.ts';

@@ -20,7 +20,7 @@ export class KvWriter {
 
   async run(): Promise<void> {
     let lastAt = performance.now();
-    for (let turn = 0; !this.#stopping; ) {
+    for (let turn = 0; !this.#stopping;) {
       const { members } = this.#cluster;
       const { http } = members[turn % members.length] ?? { http: '' };
       this.attempted += 1;

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Closed, hooks, OutcomeUnknown, type TimedMeta } from 'kontiki';
 import { underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { toYaml } from '../../lab/fuzz/candidate.ts';
 import { parseScenario } from '../../lab/parser/parse.ts';
@@ -6,9 +6,9 @@ import { soakDocument } from '../../lab/soak/soak-document.ts';
 import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 import { onPlatform } from '../windows.ts';
 
-it('every soak scenario loses one server at a time, and ends with a power loss on all servers and then on one', () => {
+it('every soak scenario loses one server at a time, and ends with a power loss on all servers and then on one', async () => {
   let mostLosses = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 20, max: 300 }), (seed, seconds) => {
       const text = toYaml(soakDocument(SimulatedRandom.fromSeed(seed), seconds));
       const { timeline, durationMs } = parseScenario({ text, file: 'soak.yaml' });

@@ -1,6 +1,6 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Level } from 'level';
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { CommandRefused, hooks, InvalidOptions, type Persistence, StateDamaged } from '../../src/index.ts';
@@ -96,7 +96,7 @@ describe('commands', () => {
       commits: fc.boolean(),
     });
     const order = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
-    for (const { writes, ranges, commits } of fc.sample(command, { numRuns: 200 })) {
+    for (const { writes, ranges, commits } of await fc.sample(command, { numRuns: 200 })) {
       await apply(async (db) => {
         for (const [name, value] of writes) {
           expect(await db.get(name)).toBe(model.get(name));

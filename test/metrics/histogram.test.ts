@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bucketBounds, Histogram, type HistogramValue, sumOf } from '../../src/metrics/histogram.ts';
 
@@ -35,8 +35,8 @@ function naive(all: readonly Observed[]): HistogramValue {
 }
 
 describe('a histogram', () => {
-  it('matches a naive reference implementation', () => {
-    fc.assert(
+  it('matches a naive reference implementation', async () => {
+    await fc.assert(
       fc.property(observations, (all) => {
         const { sum, ...rest } = observing(all);
         const expected = naive(all);
@@ -73,8 +73,8 @@ describe('a histogram', () => {
     expect(JSON.parse(JSON.stringify(histogram.value()))).toEqual(histogram.value());
   });
 
-  it('can be merged with another, giving the histogram of all their observations', () => {
-    fc.assert(
+  it('can be merged with another, giving the histogram of all their observations', async () => {
+    await fc.assert(
       fc.property(observations, observations, (one, other) => {
         const { sum, ...rest } = sumOf(observing(one), observing(other));
         const combined = observing([...one, ...other]);

@@ -24,7 +24,7 @@ function optionsOf(kontiki: Library, network = kontiki.memoryNetwork()) {
 }
 
 it("a client's heavy watch is refused as too large if the definition comes from the bundle", async () => {
-  const definition = definitionOf(createRequire(import.meta.url)('../../dist/cjs/index.cjs'));
+  const definition = definitionOf(createRequire(import.meta.url)('../../dist/bundle/index.js'));
   const network = current.memoryNetwork();
   const options = { ...optionsOf(current, network), serveClients: true, requestWeightMax: 2 ** 20 };
   const node = closedLater(await current.RaftNode.open({ ...options, stateMachine: definition.create() }));

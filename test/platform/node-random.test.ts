@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeRandom } from '../../src/platform/system/node-random.ts';
 
@@ -6,8 +6,8 @@ const random = nodeRandom();
 const safe = fc.maxSafeInteger();
 
 describe('nodeRandom', () => {
-  it('returns integers within the bounds, even for very wide or negative ranges', () => {
-    fc.assert(
+  it('returns integers within the bounds, even for very wide or negative ranges', async () => {
+    await fc.assert(
       fc.property(safe, safe, (a, b) => {
         fc.pre(a !== b);
         const from = Math.min(a, b);

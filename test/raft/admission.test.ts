@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { DropReason } from '../../src/raft/event.ts';
 import type { Envelope, Message } from '../../src/raft/message.ts';
@@ -158,7 +158,7 @@ describe('message validation', () => {
     expect(n1.state.boots).toEqual([]);
   });
 
-  test('random messages never make the core throw anything but an InvariantViolation', () => {
+  test('random messages never make the core throw anything but an InvariantViolation', async () => {
     const number = fc.oneof(fc.integer({ min: -1, max: 6 }), fc.constantFrom(0.5, Number.NaN, 2 ** 53));
     const message = fc.record({
       kind: fc.constantFrom(
@@ -255,11 +255,11 @@ describe('message validation', () => {
         acted += n1.state.hardState.term > 2 ? 1 : 0;
       },
     );
-    fc.assert(neverThrows, { numRuns: 250 });
+    await fc.assert(neverThrows, { numRuns: 250 });
     // Run again with a fixed seed, and check that the messages really reach the core's handlers.
     acted = 0;
     received = 0;
-    fc.assert(neverThrows, { numRuns: 800, seed: 3 });
+    await fc.assert(neverThrows, { numRuns: 800, seed: 3 });
     expect(acted).toBeGreaterThan(50);
     expect(received).toBeGreaterThan(5);
   });

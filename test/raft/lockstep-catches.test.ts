@@ -114,7 +114,7 @@ class Sabotage {
   }
 
   run(ms: number, passes: (envelope: Envelope) => boolean = () => true): void {
-    for (const end = this.cluster.now + ms; this.cluster.now < end; ) {
+    for (const end = this.cluster.now + ms; this.cluster.now < end;) {
       this.cluster.run(20, passes);
       this.lockstep.settle(passes);
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runs } from '../runs.ts';
 import { LockstepChaos, nothingSeen, type Profile, type Weights } from './models/lockstep-chaos.ts';
@@ -67,8 +67,8 @@ describe("the Raft core, checked step by step against a reference model of the d
     ['membership changes', 6, []],
     ['wiped disks', 6, [24]],
     ['all faults, without pre-vote or CheckQuorum', 12, []],
-  ])('breaks no rule in random runs with %s', (name, count, regressionSeeds) => {
-    fc.assert(
+  ])('breaks no rule in random runs with %s', async (name, count, regressionSeeds) => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const { seen } = new LockstepChaos(seed, profiles[name]).run(6000);
         for (const counter of Object.keys(seen) as (keyof typeof seen)[]) sum[counter] += seen[counter];

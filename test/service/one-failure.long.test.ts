@@ -4,7 +4,7 @@ import * as kontiki from '../../src/index.ts';
 import { start } from '../../src/service/index.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
-const otherCopy = createRequire(import.meta.url)('../../dist/cjs/index.cjs');
+const otherCopy = createRequire(import.meta.url)('../../dist/bundle/index.js');
 
 async function standalone(options = {}) {
   const logger = { info() {}, warn: vi.fn(), error: vi.fn() };

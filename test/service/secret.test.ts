@@ -248,12 +248,13 @@ it.each(['dialled', 'accepted', undefined])(
 it('only a secret loads asn1js', () => {
   const program = `
     const load = require('node:module').createRequire(${JSON.stringify(join(DIST, '../package.json'))});
-    const isLoaded = () => Object.keys(load.cache).some((path) => path.includes('asn1js'));
+    let isLoaded = false;
+    require('node:module').registerHooks({ load: (url, context, next) => (isLoaded ||= url.includes('asn1js'), next(url, context)) });
     (async () => {
       load('kontiki/client');
       for (const options of [{ insecure: true }, { secret: '${SECRET}' }]) {
         await (await load('kontiki/service').start({ temporary: true, thread: 'main', ...options })).close();
-        console.log('loaded:', isLoaded());
+        console.log('loaded:', isLoaded);
       }
     })();`;
   const output = execFileSync(process.execPath, ['--eval', program], { encoding: 'utf8', env: {} });

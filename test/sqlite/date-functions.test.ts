@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import { prepare } from '../../src/sqlite/base/driver.ts';
@@ -18,7 +18,7 @@ const modifiers = fc.constantFrom(['unixepoch'], ['UnixEpoch'], ['unixepoch', '+
 
 it.each(['date', 'time', 'datetime', 'julianday'])(
   "a command's %s() of a Unix time equals SQLite's",
-  (name) => {
+  async (name) => {
     const db = connectSqlite(':memory:');
     onTestFinished(() => void db.close());
     const replaced = dateFunction(db, name, () => null);
@@ -26,6 +26,6 @@ it.each(['date', 'time', 'datetime', 'julianday'])(
       const builtIn = prepare(db, `SELECT ${name}(?${', ?'.repeat(rest.length)}) AS value`);
       expect(replaced(time, ...rest)).toBe(builtIn.get(time, ...rest)?.value);
     });
-    fc.assert(property, { numRuns: 1000 });
+    await fc.assert(property, { numRuns: 1000 });
   },
 );

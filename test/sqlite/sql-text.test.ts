@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { piecesOf, statementsOf, type Token } from '../../src/sqlite/rules/sql-text.ts';
 
@@ -38,7 +38,7 @@ const texts = fc.string({
   size: 'max',
 });
 
-it('splits every text into the pieces and tokens of the earlier releases', () => {
+it('splits every text into the pieces and tokens of the earlier releases', async () => {
   const property = fc.property(texts, (text) => {
     const matches = [...text.matchAll(PIECE)];
     expect([...piecesOf(text)]).toEqual(
@@ -52,7 +52,7 @@ it('splits every text into the pieces and tokens of the earlier releases', () =>
       matches.filter(([source]) => source !== ';').flatMap(tokensOf),
     );
   });
-  fc.assert(property, { numRuns: 3000 });
+  await fc.assert(property, { numRuns: 3000 });
 });
 
 it('numbers the parameters of each statement, and writes them as question marks', () => {

@@ -22,7 +22,7 @@ export function runRecordingLoads(args: readonly string[], cwd: string, dist: st
 
 /** Returns the separate modules whose code a file of `dist` contains. The bundle marks each with a comment. */
 export function modulesIn(dist: string, file: string): string[] {
-  if (!file.startsWith('cjs/')) return [file];
+  if (!file.startsWith('bundle/')) return [file];
   const marks = readFileSync(join(dist, file), 'utf8').matchAll(/^\/\/ ((?:src|lab|cli)\/\S+)\.ts$/gm);
   return [...marks].map(([, path]) => `${path}.js`);
 }

@@ -25,7 +25,7 @@ export function packedPackage(cwd: string, folders: readonly string[]): string {
 /** Creates a project in `parent` that has the packed package installed, and returns its folder. It needs no network. */
 export function projectWithPackage(parent: string): string {
   const [staging, project] = [join(parent, 'staging'), join(realpathSync(parent), 'project')];
-  const built = ['src', 'lab', 'cli', 'cjs', 'wrappers', 'selectors'].map((name) => `dist/${name}`);
+  const built = ['src', 'lab', 'cli', 'bundle'].map((name) => `dist/${name}`);
   mkdirSync(staging);
   mkdirSync(join(project, 'node_modules'), { recursive: true });
   writeFileSync(join(project, 'package.json'), '{}');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   durationPattern,
@@ -52,8 +52,8 @@ describe('a duration', () => {
     expect(parseDuration(text)).toEqual({ ok: false, expected });
   });
 
-  it('survives a round trip through formatting and parsing', () => {
-    fc.assert(
+  it('survives a round trip through formatting and parsing', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 86_400_000 }), (ms) => {
         expect(parseDuration(formatDuration(ms))).toEqual({ ok: true, value: ms });
         expect(parseOffset(formatDuration(-ms))).toEqual({ ok: true, value: ms === 0 ? 0 : -ms });
@@ -61,8 +61,8 @@ describe('a duration', () => {
     );
   });
 
-  it('is parsed without throwing, whatever the input', () => {
-    fc.assert(
+  it('is parsed without throwing, whatever the input', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.stringMatching(/^[-+0-9.ms]*$/)), (text) => {
         const read = parseDuration(text);
         if (read.ok) expect(Number.isSafeInteger(read.value) && read.value >= 0).toBe(true);

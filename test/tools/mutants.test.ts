@@ -72,7 +72,7 @@ describe('generated mutants', () => {
     const built = (root: string): string => join(root, 'dist/src/raft/log/log.js');
     mkdirSync(join(built(repository), '..'), { recursive: true });
     writeFileSync(built(repository), threeCode);
-    const exports = { 'node-addons': './bundle.cjs', default: './dist/src/raft/log/log.js' };
+    const exports = { '.': { types: './dist/src/raft/log/log.d.ts', default: './dist/bundle/log.js' } };
     writeFileSync(join(repository, 'package.json'), JSON.stringify({ name: 'kontiki', exports }));
     const { folder } = new Workspace(repository, [second]);
     expect(createRequire(join(folder, 'test.js')).resolve('kontiki')).toBe(realpathSync(built(folder)));

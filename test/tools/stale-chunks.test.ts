@@ -7,14 +7,14 @@ import { temporaryFolder } from '../support/folders.ts';
 
 it("a build deletes the chunks of an earlier one, and no file outside the bundle's folder", async () => {
   const dir = temporaryFolder();
-  const source = join(dir, 'source.cjs');
+  const source = join(dir, 'source.js');
   writeFileSync(source, 'console.log(1);');
   for (const name of ['earlier', 'later'])
     await build({
-      input: { [`cjs/shared/${name}`]: source },
+      input: { [`bundle/shared/${name}`]: source },
       plugins: [staleChunks],
-      output: { dir, format: 'cjs', entryFileNames: '[name].cjs' },
+      output: { dir, entryFileNames: '[name].js' },
     });
-  expect(readdirSync(join(dir, 'cjs/shared'))).toEqual(['later.cjs']);
-  expect(readdirSync(dir)).toContain('source.cjs');
+  expect(readdirSync(join(dir, 'bundle/shared'))).toEqual(['later.js']);
+  expect(readdirSync(dir)).toContain('source.js');
 });

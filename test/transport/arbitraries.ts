@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Entry } from '../../src/raft/log/entry.ts';
 import type { Configuration, Metadata } from '../../src/raft/membership/configuration.ts';
 import type {

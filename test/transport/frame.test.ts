@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MalformedFrame } from '../../src/transport/errors.ts';
 import { encodeFrame, FrameReader, frameHeadBytes, sealFrame } from '../../src/transport/frame.ts';
@@ -27,10 +27,10 @@ const bytesOf = (...frames: Uint8Array[]): Uint8Array =>
 const pattern = (length: number): Uint8Array => Uint8Array.from({ length }, (_, i) => (i * 7) % 256);
 
 describe('the frames that delimit messages on a TCP stream', () => {
-  it('are read back intact however the stream is chunked', () => {
+  it('are read back intact however the stream is chunked', async () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
     const cuts = fc.array(fc.nat(2000), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, cuts, fc.boolean(), (sent, at, asBuffer) => {
         const stream = bytesOf(...sent.map(encodeFrame));
         const boundaries = [

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import type { TransportIdentity } from '../../src/transport/contract.ts';
@@ -135,8 +135,8 @@ describe('bytes that are not a valid handshake', () => {
   const urgent = encodeHello({ sender: identity('a', one), receiver: 'b', lane: 'urgent' });
   const welcome = encodeWelcome(identity('b', one));
 
-  it('are refused as malformed when they are random', () => {
-    fc.assert(
+  it('are refused as malformed when they are random', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (body) => {
         expect(() => decodeHello(body)).toThrow(MalformedFrame);
         expect(() => judgeAnswer(body, 'b', identity('a', one))).toThrow(MalformedFrame);

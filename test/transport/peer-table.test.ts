@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Peer } from '../../src/transport/contract.ts';
 import { PeerTable } from '../../src/transport/peer-table.ts';
@@ -19,9 +19,9 @@ function naiveFind(peers: readonly Peer[], id: string, incarnation: string | nul
 }
 
 describe("the transport's table of peers and their addresses (PeerTable)", () => {
-  it('find() picks the peer by id and incarnation as `Transport.send` documents, for any peer list', () => {
+  it('find() picks the peer by id and incarnation as `Transport.send` documents, for any peer list', async () => {
     const table = new PeerTable();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(peer, { maxLength: 6 }), (peers) => {
         table.set(peers);
         for (const id of ['a', 'b', 'c']) {

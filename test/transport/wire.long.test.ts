@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Unpackr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import type { AppendEntries, Envelope } from '../../src/raft/message.ts';
@@ -24,8 +24,8 @@ const append = (rest: Partial<AppendEntries> = {}): AppendEntries => ({
 
 describe('a Raft message with its sender and receiver (envelope)', () => {
   for (const [kind, message] of Object.entries(messages)) {
-    it(`with a ${kind} survives an encode and decode unchanged`, () => {
-      fc.assert(
+    it(`with a ${kind} survives an encode and decode unchanged`, async () => {
+      await fc.assert(
         fc.property(envelopeWith(message), (sent) => {
           expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
         }),
@@ -139,9 +139,9 @@ describe('encoding a message as a list of buffers (encodeInPieces)', () => {
 });
 
 describe('decoding corrupted bytes as a message (envelope)', () => {
-  it('either fails or yields an envelope that encodes to those same bytes', () => {
+  it('either fails or yields an envelope that encodes to those same bytes', async () => {
     const mutation = fc.record({ at: fc.nat(), to: fc.integer({ min: 0, max: 255 }), cut: fc.nat(3) });
-    fc.assert(
+    await fc.assert(
       fc.property(anyEnvelope, fc.array(mutation, { minLength: 1, maxLength: 3 }), (sent, mutations) => {
         let bytes = Uint8Array.from(encodeEnvelope(sent));
         for (const { at, to, cut } of mutations) {
@@ -186,8 +186,8 @@ describe('decoding corrupted bytes as a message (envelope)', () => {
     }
   });
 
-  it('always fails with MalformedFrame for random bytes', () => {
-    fc.assert(
+  it('always fails with MalformedFrame for random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expect(reasonOf(() => decodeEnvelope(bytes))).not.toBe('accepted');
       }),

@@ -1,12 +1,9 @@
-// The bundle that Node.js and Jest load in place of the separate modules. See
+// The bundle that users load in place of the separate modules. See
 // docs/internals/decisions/0034-node-loads-a-bundle.md.
 import { existsSync, readdirSync } from 'node:fs';
-import { relative } from 'node:path';
+import { posix, relative } from 'node:path';
 import type { BuildOptions, Plugin } from 'rolldown';
-import { entryFiles } from './entry-files.ts';
-import { entryPoints, specifierOf } from './entry-points.ts';
-import { INLINED_PACKAGE, inlinedLicence } from './inlined-package.ts';
-import { sharedFastCheck } from './shared-fast-check.ts';
+import { separateModuleOf, targetsOf } from './entry-points.ts';
 import { staleChunks } from './stale-chunks.ts';
 
 /** The modules that are started by their path, through `src/platform/system/node-bundle.ts`. */
@@ -23,34 +20,29 @@ const PROGRAMS = [
     .map((feature) => `lab/features/${feature}/in-replica.js`)
     .filter((file) => existsSync(sourceOf(file))),
 ];
-const PACKAGES = new RegExp(`^(?!${INLINED_PACKAGE}$)(node:|@|[\\w-]+(/|$))`);
+/** `kontiki/browser` is not among them, because a page must be able to load it as one module. */
+const ENTRY_POINTS = targetsOf().filter((target) => target.default !== separateModuleOf(target));
+const PACKAGES = /^(node:|@|[\w-]+(\/|$))/;
 
 /** One build has all entry points and programs, so that they share their chunks, and so their classes. */
 export const packageBundle: BuildOptions = {
   input: Object.fromEntries([
-    ...entryPoints.map(({ bundle, separate }) => [bundle.replace(/\.cjs$/, ''), sourceOf(separate)]),
-    ...PROGRAMS.map((file) => [`cjs/${file.replace(/\.js$/, '')}`, sourceOf(file)]),
+    ...ENTRY_POINTS.map((target) => [
+      inDist(target.default).replace(/\.js$/, ''),
+      sourceOf(inDist(separateModuleOf(target))),
+    ]),
+    ...PROGRAMS.map((file) => [`bundle/${file.replace(/\.js$/, '')}`, sourceOf(file)]),
   ]),
   platform: 'node',
   external: PACKAGES,
-  transform: { target: 'es2025', define: { IS_BUNDLE: 'true' } },
+  transform: { target: 'es2025' },
   checks: { bundlerTimings: false },
-  plugins: [
-    separateUrls(),
-    requiredPackages(),
-    separateMemberScript(),
-    sharedFastCheck,
-    inlinedLicence,
-    entryFiles,
-    staleChunks,
-  ],
+  plugins: [separateUrls(), separateMemberScript(), staleChunks],
   output: {
     dir: 'dist',
-    format: 'cjs',
-    entryFileNames: '[name].cjs',
-    chunkFileNames: 'cjs/shared/[name].cjs',
-    // The sources are ES modules, which are always strict.
-    strict: true,
+    format: 'esm',
+    entryFileNames: '[name].js',
+    chunkFileNames: 'bundle/shared/[name].js',
     // A stack trace leads to the source through the names, and through the comment that marks each module. The default
     // minification removes that comment together with an unused first statement.
     keepNames: true,
@@ -58,6 +50,15 @@ export const packageBundle: BuildOptions = {
     comments: false,
   },
 };
+
+function inDist(path: string): string {
+  return posix.relative('dist', path);
+}
+
+/** Returns the specifier with which one file of `dist` imports another. */
+function specifierOf(file: string, importer: string): string {
+  return posix.relative(posix.dirname(importer), file).replace(/^(?!\.)/, './');
+}
 
 function sourceOf(built: string): string {
   return `./${built.replace(/\.js$/, '.ts')}`;
@@ -77,32 +78,18 @@ function separateUrls(): Plugin {
     renderChunk: {
       filter: { code: 'SEPARATE_URL(' },
       handler: (code, { fileName }) =>
-        code.replace(/SEPARATE_URL\("(.+?)"\)/g, (_, built: string) => {
-          const path = `require("node:path").join(__dirname, "${specifierOf(built, fileName)}")`;
-          return `require("node:url").pathToFileURL(${path}).href`;
-        }),
+        // A bundler would take `new URL(literal, import.meta.url)` for an asset.
+        code.replace(
+          /SEPARATE_URL\("(.+?)"\)/g,
+          (_, built: string) => `URL.parse("${specifierOf(built, fileName)}", import.meta.url).href`,
+        ),
     },
   };
 }
 
 /**
- * A plugin that loads a package on demand with `require`, because Jest refuses `import()` unless it runs with an
- * experimental flag. The import of a computed URL, such as that of a user's module, stays as it is.
- */
-function requiredPackages(): Plugin {
-  const imported = /\bimport\(("[\w@][\w/-]*")\)/g;
-  return {
-    name: 'required-packages',
-    renderChunk: {
-      filter: { code: imported },
-      handler: (code) => code.replace(imported, 'Promise.resolve().then(() => require($1))'),
-    },
-  };
-}
-
-/**
- * A plugin that takes the worker's script from the separate modules. The bundle needs it only inside an application's
- * bundle. `bun build --target=node` makes such a one, because it resolves packages exactly as Node.js does.
+ * A plugin that takes the worker's script from the separate modules. The bundle needs it only inside an
+ * application's bundle.
  */
 function separateMemberScript(): Plugin {
   const file = 'src/service/embedded.js';

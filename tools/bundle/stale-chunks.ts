@@ -9,9 +9,9 @@ import type { Plugin } from 'rolldown';
 export const staleChunks: Plugin = {
   name: 'stale-chunks',
   writeBundle({ dir = '' }, bundle) {
-    const folder = join(dir, 'cjs');
+    const folder = join(dir, 'bundle');
     for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' }))
-      if (file.endsWith('.cjs') && !(`cjs/${file.replaceAll('\\', '/')}` in bundle))
+      if (file.endsWith('.js') && !(`bundle/${file.replaceAll('\\', '/')}` in bundle))
         rmSync(join(folder, file), { force: true });
   },
 };

@@ -2,6 +2,7 @@
 // others stay in `dist`, because an incremental build would not write them again, and are only kept out of the package.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
+import { targetsOf } from './entry-points.ts';
 
 /** npm ignores an `.npmignore` at the root of a package that has `files`, but obeys one in a folder. */
 const FOLDERS = ['dist/src', 'dist/lab'];
@@ -18,11 +19,7 @@ export function ignoreUnreachableDeclarations(): void {
 }
 
 function reachableDeclarations(): Set<string> {
-  const manifest: { exports: Record<string, { types?: string } | string> } = JSON.parse(
-    readFileSync('package.json', 'utf8'),
-  );
-  const entries = Object.values(manifest.exports).flatMap((target) => Object(target).types ?? []);
-  const files = new Set<string>(entries.map((file) => posix.normalize(file)));
+  const files = new Set<string>(targetsOf().map(({ types }) => posix.normalize(types)));
   // The loop also visits the files that it adds.
   for (const file of files)
     for (const [, source] of readFileSync(file, 'utf8').matchAll(RELATIVE_IMPORT)) {

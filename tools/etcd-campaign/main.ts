@@ -68,7 +68,7 @@ async function compare(
   let count = 0;
   let changes = 0;
   let revision = 1;
-  for (let next = operations.next(); !next.done; ) {
+  for (let next = operations.next(); !next.done;) {
     const operation = next.value;
     const [actual, expected] = await Promise.all([outcomeOf(kontiki, operation), outcomeOf(etcd, operation)]);
     count += 1;

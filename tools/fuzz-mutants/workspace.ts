@@ -1,6 +1,7 @@
 import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { scratchFolder } from '../../cli/scratch-folder.ts';
+import { type Manifest, separateModuleOf, targetsOf } from '../bundle/entry-points.ts';
 import type { GeneratedMutant } from './generate.ts';
 import { withSwitches } from './switches.ts';
 
@@ -20,7 +21,7 @@ export class Workspace {
         if (name === 'node_modules' || name === '.git') symlinkSync(from, to, 'junction');
         else if (name !== '.kontiki') cpSync(from, to, { recursive: true });
       }
-      withoutBundle(join(this.folder, 'package.json'));
+      withoutBundle(this.folder);
       for (const path of new Set(mutants.map((mutant) => mutant.path))) {
         const file = join(this.folder, 'dist', path.replace(/\.ts$/, '.js'));
         const own = mutants.filter((mutant) => mutant.path === path);
@@ -37,8 +38,11 @@ export class Workspace {
   }
 }
 
-/** Makes `kontiki` resolve to the separate modules in the programs that tests start, because the bundle has no mutants. */
-function withoutBundle(manifest: string): void {
-  const reviver = (key: string, value: unknown): unknown => (key === 'node-addons' ? undefined : value);
-  writeFileSync(manifest, JSON.stringify(JSON.parse(readFileSync(manifest, 'utf8'), reviver)));
+/** Makes the programs that tests start load the separate modules, because the bundle has no mutants. */
+function withoutBundle(folder: string): void {
+  const file = join(folder, 'package.json');
+  const manifest: Manifest = JSON.parse(readFileSync(file, 'utf8'));
+  for (const target of targetsOf(manifest)) target.default = separateModuleOf(target);
+  writeFileSync(file, JSON.stringify(manifest));
+  rmSync(join(folder, 'dist/bundle'), { recursive: true, force: true });
 }

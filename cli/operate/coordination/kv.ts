@@ -136,7 +136,7 @@ async function deleteInPages(
   let total = 0;
   try {
     // The position only moves forward, so a writer that puts deleted keys back cannot keep the command running.
-    for (let from = prefix; ; ) {
+    for (let from = prefix; ;) {
       const page = await kv.range({ from, ...(end === null ? {} : { to: end }), limit: PAGE_KEYS, signal });
       const last = page.entries.at(-1);
       if (last === undefined) return { revision: page.revision, deleted: total };

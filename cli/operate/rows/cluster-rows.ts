@@ -107,7 +107,7 @@ async function addAll(answer: AsyncIterable<unknown>, sink: RowSink): Promise<vo
 }
 
 async function addChunk(chunk: Uint8Array, sink: RowSink): Promise<void> {
-  for (const items = new ItemReader(bufferOf(chunk)); !items.isAtEnd; ) {
+  for (const items = new ItemReader(bufferOf(chunk)); !items.isAtEnd;) {
     const pause = sink.add(items.read() as string, items.read());
     if (pause !== undefined) await pause;
   }

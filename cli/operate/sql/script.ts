@@ -88,7 +88,7 @@ export function batchesOf(script: string, steps: Step[]): Step[][] {
 
 /** Yields the statements and dot commands before `.quit`. A dot command ends with its line, and not at a semicolon. */
 function* partsOf(script: string): Generator<ParsedStatement> {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const [next] = statementsOf(script.slice(at));
     if (next === undefined) return;
     const start = at + next.start;

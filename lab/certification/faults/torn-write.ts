@@ -41,7 +41,7 @@ export function outcomesOf(bytes: Uint8Array, change: FileChange): Uint8Array[] 
 
 function sectorsOf(offset: number, data: Uint8Array): { offset: number; data: Uint8Array }[] {
   const sectors: { offset: number; data: Uint8Array }[] = [];
-  for (let from = 0; from < data.length; ) {
+  for (let from = 0; from < data.length;) {
     const to = Math.min(data.length, from + SECTOR_BYTES - ((offset + from) % SECTOR_BYTES));
     sectors.push({ offset: offset + from, data: data.subarray(from, to) });
     from = to;

@@ -34,14 +34,7 @@ import type { OpenResult, RecoveredGroup, RecoveredSnapshot, RecoveredState } fr
  * - `put aside`: it refused to open, and then moved its data to quarantine when asked to.
  */
 export type Verdict =
-  | 'clean'
-  | 'refused'
-  | 'put aside'
-  | 'failed'
-  | 'holes'
-  | 'lost tail'
-  | 'snapshot lost'
-  | 'made anew';
+  'clean' | 'refused' | 'put aside' | 'failed' | 'holes' | 'lost tail' | 'snapshot lost' | 'made anew';
 
 /**
  * Checks the recovery from a crash: the storage must open without damage, hold exactly the expected state,

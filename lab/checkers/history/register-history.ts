@@ -289,7 +289,7 @@ function lastUses(
     if (needs !== NONE) lastUse.set(needs, position);
   });
   const swaps = possible.filter(({ needs }) => needs !== NONE);
-  for (let changed = true; changed; ) {
+  for (let changed = true; changed;) {
     changed = false;
     for (const { needs, sets } of swaps) {
       const passedOn = lastUse.get(sets) ?? -1;

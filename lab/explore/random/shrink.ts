@@ -12,7 +12,7 @@ export function* shrink(
   checker: string,
 ): Generator<readonly string[]> {
   let steps = failing;
-  for (let size = steps.length >> 1; size >= 1; ) {
+  for (let size = steps.length >> 1; size >= 1;) {
     const lengthBefore = steps.length;
     for (let at = steps.length - size; at >= 0; at = Math.min(at, steps.length) - size) {
       steps = failingPart(scope, steps.toSpliced(at, size), checker) ?? steps;

@@ -47,7 +47,7 @@ export async function backup(caller: Caller): Promise<void> {
   if ('error' in begun) return;
   const { node, before, stream } = begun.value;
   const chunks: Uint8Array[] = [];
-  for (let { step } = begun.value; step.done !== true; ) {
+  for (let { step } = begun.value; step.done !== true;) {
     chunks.push(step.value);
     await caller.sleep(caller.pick([0, 0, 0, 300]));
     const isAbandoned = caller.chance(100);

@@ -69,7 +69,7 @@ export async function whyUnreadable(
   const options = { platform, scratch, group, signal: undefined };
   return withCopy(directory, found.identity, options, async ({ held, log, lost }) => {
     const to = held.log.lastIndex;
-    for (let from = held.log.snapshot.index + 1; from <= to; )
+    for (let from = held.log.snapshot.index + 1; from <= to;)
       from += (await log.read({ from, to, bytesMax: 1 << 20 })).length;
     return lost;
   }).catch((error: unknown) => (error instanceof RecoveryRefused ? null : messageOf(error)));

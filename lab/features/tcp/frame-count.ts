@@ -12,7 +12,7 @@ export class FrameCount {
   /** Returns how many messages end in this chunk. The handshake and empty keep-alive frames do not count. */
   messagesIn(chunk: Uint8Array): number {
     let messages = 0;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#bodyBytesLeft === 0) {
         this.#head[this.#headBytes] = chunk[at] ?? 0;
         at += 1;

@@ -35,7 +35,7 @@ export function generateTenants(random: SimulatedRandom): ScenarioDocument {
 
 function generateFaults(random: SimulatedRandom, fromMs: number): StepDocument[] {
   const steps: StepDocument[] = [];
-  for (let at = fromMs; at < DURATION_MS - 500; ) {
+  for (let at = fromMs; at < DURATION_MS - 500;) {
     const forMs = Math.min(pick(random, PERIODS_MS), DURATION_MS - at);
     const on = pick(random, ['n1', 'n2', 'n3']);
     const fault = pick<Settings>(random, [

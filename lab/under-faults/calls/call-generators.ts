@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CommandRefused, InvalidOptions } from '../../../src/common/errors.ts';
 import { callOf } from '../../../src/definition/call-sender.ts';
 import { type CallFormat, FORMAT, ORIGINAL_FORMAT } from '../../../src/definition/envelope.ts';

@@ -1,6 +1,6 @@
 // Remembers what fast-check has drawn for each call of a definition, for the fingerprint of a replay string. The call itself
 // does not show that: its schema may have added a random default, or its input may be a function of the tables.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const inputsOfCalls = new WeakMap<object, unknown>();
 /** The context in which fast-check has generated each function. */
@@ -35,7 +35,7 @@ export class NotedInputs extends fc.Arbitrary<unknown> {
     return this.#inputs.canShrinkWithoutContext(value);
   }
 
-  shrink(value: unknown, context: unknown): fc.Stream<fc.Value<unknown>> {
+  shrink(value: unknown, context: unknown): IteratorObject<fc.Value<unknown>> {
     return this.#inputs.shrink(value, context).map(noted);
   }
 }

@@ -3,9 +3,7 @@ import type { OnDate } from '../instance/handler-date.ts';
 
 /** A command, by the number of its call, or a timer or an activation. */
 export type HandlerStep =
-  | { readonly operation: number }
-  | { readonly timer: string }
-  | { readonly activation: number };
+  { readonly operation: number } | { readonly timer: string } | { readonly activation: number };
 
 /** Records the dates at which the handlers of one cluster have run, for the invariant and for the steps of a failure. */
 export class HandlerDates {

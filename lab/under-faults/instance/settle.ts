@@ -1,8 +1,7 @@
+// A test runner's fake timers replace the module's properties, and leave its namespace alone.
+import * as timers from 'node:timers';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
-import { namedImports } from '../../support/named-imports.ts';
 import { fail, failWaiting } from '../fault.ts';
-
-const { timers } = namedImports;
 
 export const PENDING: unique symbol = Symbol('pending');
 

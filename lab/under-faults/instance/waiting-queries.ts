@@ -1,14 +1,15 @@
-import fc from 'fast-check';
+import { nextTick } from 'node:process';
+import type * as fc from 'fast-check';
 import { takesQueryContext } from '../../../src/node/reads/query-context.ts';
-import { namedImports } from '../../support/named-imports.ts';
 import { FaultFound } from '../fault.ts';
+import { sample } from '../sample.ts';
 import { Instance } from './instance.ts';
 import { PENDING, settledWithoutIo } from './settle.ts';
 import type { Subject } from './subject.ts';
 
 const COMMANDS = 200;
 /** The seed is fixed, so that a replay comes to the same conclusion. */
-const SAMPLE = { numRuns: COMMANDS, seed: 1 };
+const SEED = 1;
 
 /**
  * Finds out whether the pending queries of a state machine in memory wait for later commands, which is allowed, or
@@ -24,7 +25,7 @@ export async function doQueriesWaitForCommands(
   pending: unknown,
 ): Promise<boolean> {
   const instance = new Instance(subject, 1);
-  const queries = arbitraries.queries === null ? [] : fc.sample(arbitraries.queries, SAMPLE);
+  const queries = arbitraries.queries === null ? [] : sample(arbitraries.queries, COMMANDS, SEED);
   const abort = new AbortController();
   let answered = 0;
   const count = (): void => {
@@ -32,14 +33,14 @@ export async function doQueriesWaitForCommands(
   };
   try {
     await instance.ready;
-    for (const [at, command] of fc.sample(arbitraries.commands, SAMPLE).entries()) {
+    for (const [at, command] of sample(arbitraries.commands, COMMANDS, SEED).entries()) {
       const before = subject.stateOf(instance.machine);
       const query = at % 2 === 0 ? pending : queries[at];
       const answer = Promise.resolve(instance.queries.start(query, abort)).then(count);
       if ((await settledWithoutIo(answer)) === PENDING) subject.ignoreChangedFields(before, instance.machine);
       const answeredBefore = answered;
       await instance.attempt(subject.codec.encode(command));
-      await new Promise((resolve) => namedImports.process.nextTick(resolve));
+      await new Promise((resolve) => nextTick(resolve));
       if (answered > answeredBefore) return true;
     }
   } catch (error) {

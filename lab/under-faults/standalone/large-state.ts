@@ -1,10 +1,11 @@
-import fc from 'fast-check';
+import type * as fc from 'fast-check';
 import { SKIPPED } from '../calls/drawn-call.ts';
 import { type Arbitraries, Draws } from '../draws.ts';
 import { describeDivergence, type Fault, FaultFound, fail } from '../fault.ts';
 import { Instance } from '../instance/instance.ts';
 import { createModelCheck, describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
+import { sample } from '../sample.ts';
 import { FirstRun } from './first-run.ts';
 import { relatedQueries } from './related-queries.ts';
 import { lateSnapshotAdvice } from './snapshot-checks.ts';
@@ -51,7 +52,7 @@ export class LargeStateRun {
     const { subject, queries } = arbitraries;
     this.#subject = subject;
     this.#source = draw(arbitraries, seed);
-    this.#queries = queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed });
+    this.#queries = queries === null ? [] : sample(queries, QUERIES, seed);
     this.#queryArbitrary = queries;
     this.#run = new FirstRun(subject, { findsCulprit: false });
     this.#original = this.#run.instance;
@@ -210,7 +211,7 @@ export function largeTrial(arbitraries: Arbitraries, seed: number, count: number
     commands: Array.from({ length: Math.ceil(count * (1 + TAIL_SHARE)) }, () => source.next().value[0]),
     pauses: [],
     snapshotAfter: count,
-    queries: queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed }),
+    queries: queries === null ? [] : sample(queries, QUERIES, seed),
   };
 }
 

@@ -1,4 +1,4 @@
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
 
 /** The number of commands, spread over the sequence, from which queries are derived. */
 const SAMPLES = 20;

@@ -1,6 +1,6 @@
 // Shrinking removes commands before it simplifies any value, because each later attempt is then cheaper. The order of the
 // attempts depends only on which of them have failed, so one bit for each attempt records the result for a replay.
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
 import type { Budget } from '../budget.ts';
 import type { Arbitraries } from '../draws.ts';
 import type { Fault } from '../fault.ts';
@@ -67,7 +67,7 @@ class Shrinker {
 
   /** One change can make another possible, so the passes repeat. The commands of a cluster are only removed. */
   *attempts(): Attempts {
-    for (let before: Trial | null = null; before !== this.smallest; ) {
+    for (let before: Trial | null = null; before !== this.smallest;) {
       before = this.smallest;
       yield* this.#removeCommands();
       if (before.committed !== undefined) continue;

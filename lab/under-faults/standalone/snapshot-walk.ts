@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
-import fc from 'fast-check';
 import type { Arbitraries } from '../draws.ts';
 import { FaultFound } from '../fault.ts';
 import { closureVariables, privateFields } from '../instance/hidden-state.ts';
 import { Instance } from '../instance/instance.ts';
 import { findQueryDifference, haveDifferentDigests } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
+import { sample } from '../sample.ts';
 import { longTrial } from './draw-trials.ts';
 import { encode, stepsOf, type Trial, type TrialStep } from './trial.ts';
 
@@ -94,13 +94,12 @@ export class SnapshotWalk {
 
   #trial(snapshotAfter: number): Trial {
     const { queries } = this.#search;
-    const sample = { numRuns: QUERIES_PER_COMMAND, seed: this.#seed + this.#count };
     return {
       seed: this.#seed,
       commands: this.#drawn.commands.slice(0, this.#count),
       pauses: this.#drawn.pauses.slice(0, this.#count),
       snapshotAfter,
-      queries: queries === null ? [] : fc.sample(queries, sample),
+      queries: queries === null ? [] : sample(queries, QUERIES_PER_COMMAND, this.#seed + this.#count),
     };
   }
 }

@@ -1,6 +1,6 @@
-import fc from 'fast-check';
 import type { Arbitraries } from '../draws.ts';
 import { type Fault, FaultFound } from '../fault.ts';
+import { sample } from '../sample.ts';
 import { draw, GROWTH_BYTES_MAX, QUERIES, STRETCH } from '../standalone/large-state.ts';
 import type { Trial } from '../standalone/trial.ts';
 import { StandaloneLog } from './standalone-log.ts';
@@ -36,7 +36,7 @@ export class LargeTablesRun {
       seed: this.#seed,
       version: subject.versions.after,
       checksEveryEntry: false,
-      queries: queries === null ? [] : fc.sample(queries, { numRuns: QUERIES, seed: this.#seed }),
+      queries: queries === null ? [] : sample(queries, QUERIES, this.#seed),
     });
     const grow = async (): Promise<void> => {
       const bytesMax = subject.bytesHandled + GROWTH_BYTES_MAX;

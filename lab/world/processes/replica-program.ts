@@ -208,5 +208,4 @@ async function serveRunner(): Promise<void> {
   process.once('disconnect', () => process.exit(1));
 }
 
-// The bundle is CommonJS, which has no top-level await.
-void serveRunner();
+await serveRunner();

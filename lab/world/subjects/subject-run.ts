@@ -109,7 +109,7 @@ export class SubjectRun {
   /** Resolves with false if the condition does not hold in time. */
   async until(condition: () => boolean, withinMs: number): Promise<boolean> {
     const { nowMs, schedule } = this.#options;
-    for (const deadlineMs = nowMs() + withinMs; !this.isViolated; ) {
+    for (const deadlineMs = nowMs() + withinMs; !this.isViolated;) {
       if (condition()) return true;
       if (nowMs() >= deadlineMs) break;
       await new Promise<void>((resolve) => schedule(PROBE_INTERVAL_MS, 'the lab waits', resolve));

@@ -78,7 +78,7 @@ export async function findTargets(
   const answers = new Map<string, Identity | KontikiError | null>();
   const identities = new Map<DialledReplica, Identity>();
   let targets: Target[] = [];
-  for (let next = endpoints; next.length > 0 && scope.failure === null; ) {
+  for (let next = endpoints; next.length > 0 && scope.failure === null;) {
     const round = new CallScope(clock, { timeoutMs: scope.replicaTimeoutMs });
     const stopWatching = scope.onEnd(() => round.end());
     let outstanding = next.length;

@@ -50,7 +50,7 @@ export class HostCaller {
     const errors = new Map<string, { readonly host: DialledReplica; readonly error: KontikiError }>();
     const asked = new Set<string>();
     let listed: DialledReplica[] = [];
-    for (let next = distinct([...endpoints, ...this.#answered]); next.length > 0; ) {
+    for (let next = distinct([...endpoints, ...this.#answered]); next.length > 0;) {
       const asking = next.map(async (host) => {
         asked.add(keyOf(host));
         try {

@@ -44,7 +44,7 @@ export function planLeaderBalance(layout: Layout): Plan {
     assignments.push(assignment);
     graph.add(assignment);
   }
-  for (const sources = new Set(layout.up.keys()); sources.size > 0; ) {
+  for (const sources = new Set(layout.up.keys()); sources.size > 0;) {
     const busiest = [...sources].reduce((a, b) => (graph.load(b) > graph.load(a) ? b : a));
     if (!graph.relieve(busiest)) sources.delete(busiest);
   }

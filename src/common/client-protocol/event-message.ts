@@ -71,7 +71,7 @@ export function readEventMessage(reader: HeaderReader, count: number, message: U
   }
   if (at !== message.length) throw new MalformedFrame('the lengths of the events do not match the message');
   const shipments: AddressedShipment[] = [];
-  for (let row = 0; row < references.length; ) {
+  for (let row = 0; row < references.length;) {
     const end = row + 3 + valueAt(references, row + 2);
     const events: EncodedEvent[] = [];
     for (let next = row + 3; next < end; next += 1) events.push(valueAt(all, valueAt(references, next)));

@@ -146,7 +146,7 @@ async function readItems(
   onItem: OnItem,
 ): Promise<void> {
   const count = parseHeader(await reader.take(HEADER_BYTES), codec !== undefined);
-  for (let read = 0; read < count; ) {
+  for (let read = 0; read < count;) {
     const frame = await takeFrame(reader);
     if (frame === null)
       throw new RangeError(`the snapshot is cut short: it has only ${read} of its ${count} items`);

@@ -63,12 +63,7 @@ export type SessionOutcome =
  * - `beyond-window`, `malformed`: a correct client never causes these.
  */
 export type SessionRefusal =
-  | 'session-gone'
-  | 'acknowledged'
-  | 'result-dropped'
-  | 'other-command'
-  | 'beyond-window'
-  | 'malformed';
+  'session-gone' | 'acknowledged' | 'result-dropped' | 'other-command' | 'beyond-window' | 'malformed';
 
 /**
  * Returns the error for an entry that the session table or the state machine refused, or null if neither did.

@@ -141,7 +141,7 @@ export class JobRunner {
   async #repeat(step: (release: () => void) => Promise<void>): Promise<void> {
     const { connection, ttlMs, pacer } = this.#context;
     const { signal } = this.#stopped;
-    for (let refusal = ''; !signal.aborted; ) {
+    for (let refusal = ''; !signal.aborted;) {
       try {
         await pacer.run(signal, step);
         refusal = '';

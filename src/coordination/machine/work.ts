@@ -7,7 +7,7 @@ export type Steps<Result = void> = Generator<number, Result>;
 
 /** Runs a small job at once, and the rest of a larger one in slices. Queries and commands wait for a call's promise. */
 export function runSteps<Result>(clock: SliceClock, steps: Steps<Result>): Result | Promise<Result> {
-  for (let work = 0; work < sizes.coordinationWorkAtOnce; ) {
+  for (let work = 0; work < sizes.coordinationWorkAtOnce;) {
     const step = steps.next();
     if (step.done === true) return step.value;
     work += step.value;

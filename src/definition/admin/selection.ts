@@ -46,7 +46,7 @@ export function rowKeyIn(entry: string): string {
 /** Reverses `sortKey`. */
 export function partsOf(key: string): KeyParts {
   const parts: (string | number)[] = [];
-  for (let at = 0; at < key.length; ) {
+  for (let at = 0; at < key.length;) {
     const end = endOfPart(key, at);
     parts.push(key[at] === '\x01' ? numberIn(key.slice(at + 1, end)) : stringIn(key.slice(at + 1, end - 1)));
     at = end;

@@ -12,8 +12,7 @@ import { CELL, type Keys, type Shared, Store } from './store.ts';
 import { parkedLoop, TrialLoops, type Waits } from './trial-loops.ts';
 
 export type Declaration =
-  | TableDeclaration<never, unknown, Record<string, unknown>>
-  | CellDeclaration<unknown>;
+  TableDeclaration<never, unknown, Record<string, unknown>> | CellDeclaration<unknown>;
 
 type Migrate = (tables: object) => unknown;
 

@@ -45,7 +45,7 @@ export function* writesIn(
   encoded: Uint8Array,
 ): Generator<{ readonly table: string; readonly key: string; readonly row: Encoded }> {
   let table = '';
-  for (const texts = new TextReader(bufferOf(encoded)); !texts.isAtEnd; ) {
+  for (const texts = new TextReader(bufferOf(encoded)); !texts.isAtEnd;) {
     table = texts.next() || table;
     yield { table, key: texts.next(), row: texts.next() };
   }

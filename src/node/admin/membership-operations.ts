@@ -43,7 +43,7 @@ export async function changeMembership(target: AdminTarget, call: AdminCall): Pr
     return changeWithProgress(target, call, change, id);
   };
   if (before === undefined) return submit(expected);
-  for (let now = await settledConfiguration(target, call); ; ) {
+  for (let now = await settledConfiguration(target, call); ;) {
     if (hasTakenEffect(change, before, now)) {
       // The member may have left only because its wiped server was readmitted. The operator must not take that
       // server for removed, and a retry must not remove it either.

@@ -132,7 +132,7 @@ export class Evidence implements Run {
 
   #positionAfter(index: Index): number {
     let low = 0;
-    for (let high = this.#refused.length; low < high; ) {
+    for (let high = this.#refused.length; low < high;) {
       const middle = (low + high) >> 1;
       if ((this.#refused[middle] ?? 0) <= index) low = middle + 1;
       else high = middle;

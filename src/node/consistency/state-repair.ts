@@ -159,7 +159,7 @@ export class StateRepair {
   }
 
   async *#chunksFrom(transfer: Transfer, first: StateChunk): AsyncGenerator<Uint8Array> {
-    for (let chunk = first; ; ) {
+    for (let chunk = first; ;) {
       yield chunk.data;
       const offset = chunk.offset + chunk.data.length;
       if (offset >= first.snapshot.size || chunk.data.length === 0) return;

@@ -58,10 +58,7 @@ interface PendingChange {
  * - `note`: an automatic update of a member's own details, such as its address, must first commit.
  */
 type Precondition =
-  | { readonly newcomers: readonly NodeId[] }
-  | { readonly unreported: string }
-  | 'own-term'
-  | 'note';
+  { readonly newcomers: readonly NodeId[] } | { readonly unreported: string } | 'own-term' | 'note';
 
 const TIMEOUT_MS = 60_000;
 const NOT_SERVING = 'this replica is not the leader; its storage is being reopened';

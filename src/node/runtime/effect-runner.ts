@@ -341,7 +341,7 @@ export class EffectRunner implements BootService {
   async #applyFromStorage(from: number, to: number): Promise<void> {
     const { applyBytesMax: bytesMax } = this.#boot.core.state.options;
     this.#pace.onBatchPending();
-    for (let next = from; next <= to; ) {
+    for (let next = from; next <= to;) {
       let entries: Entry[];
       try {
         entries = await this.#boot.log.read({ from: next, to, bytesMax });

@@ -23,8 +23,7 @@ import {
  * executing the command, call `keep` with its result.
  */
 export type SessionVerdict =
-  | SettledOutcome
-  | { readonly kind: 'execute'; readonly command: Uint8Array; keep(answer: KeptAnswer): void };
+  SettledOutcome | { readonly kind: 'execute'; readonly command: Uint8Array; keep(answer: KeptAnswer): void };
 
 type SettledOutcome = Exclude<SessionOutcome, { readonly kind: 'executed' }>;
 

@@ -42,7 +42,7 @@ export async function* streamBackup(
     const head = encodeBackupHead({ ...meta, clusterId, group: parts.settings.group });
     digest.update(head);
     yield head;
-    for (let offset = 0; offset < meta.size; ) {
+    for (let offset = 0; offset < meta.size;) {
       const chunk = await read(parts.replica, snapshots, meta, offset);
       digest.update(chunk);
       offset += chunk.length;

@@ -87,7 +87,7 @@ export async function readPrefix(
     left -= length;
     return taken;
   };
-  for (let previous = 0; left > 0; ) {
+  for (let previous = 0; left > 0;) {
     const tableHead = await take(TABLE_HEAD_BYTES);
     const number = tableHead.readUInt8(0);
     const end = left - readIntegerLE(tableHead, 1);
@@ -118,7 +118,7 @@ function* checkRows(encoded: Buffer): Steps {
 }
 
 function* rowsIn(encoded: Buffer): Generator<Row> {
-  for (let at = 0; at < encoded.length; ) {
+  for (let at = 0; at < encoded.length;) {
     const keyAt = at + ROW_HEAD_BYTES;
     const bytesAt = keyAt + encoded.readUInt16LE(at);
     at = endOfRow(encoded, at);

@@ -82,7 +82,7 @@ async function readThrough(path: string): Promise<number | null> {
   if (file === null) return null;
   try {
     const chunk = Buffer.allocUnsafeSlow(READ_CHUNK_BYTES);
-    for (let length = 0; ; ) {
+    for (let length = 0; ;) {
       const { bytesRead } = await file.read(chunk, 0, READ_CHUNK_BYTES, length);
       if (bytesRead === 0) return length;
       length += bytesRead;

@@ -15,7 +15,7 @@ import type { Port, ServicePlatform } from '../platform.ts';
 import { PortChannel } from '../port-channel.ts';
 import { serveMember } from '../serve-member.ts';
 import type { MemberSettings } from '../settings.ts';
-import { installedEntries, MODULE_FAILED, WORKER_SCRIPT } from '../worker-script.ts';
+import { installedEntry, MODULE_FAILED, WORKER_SCRIPT } from '../worker-script.ts';
 import type { AnyClientSettings, Role } from './role.ts';
 
 export interface MemberOwner {
@@ -67,11 +67,11 @@ export class MemberThread implements Role {
       if (this.#isClosed) throw new Closed();
       serveMember(port as MessagePort, settings, module);
     } else {
-      const entries = installedEntries(settings);
-      const script = entries === null ? (await import('../embedded.ts')).memberScript : null;
+      const entry = installedEntry();
+      const script = entry === null ? (await import('../embedded.ts')).memberScript : null;
       if (this.#isClosed) throw new Closed();
       this.#startWorker(
-        { port, settings, entries, script, loaders: loadersFor(settings.module) },
+        { port, settings, entry, script, loaders: loadersFor(settings.module) },
         options.resourceLimits,
       );
     }

@@ -9,8 +9,7 @@ export type SqlRow = Record<string, SqlValue>;
  * prefix. A whole number is bound as an INTEGER, and a boolean as 0 or 1.
  */
 export type SqlParameters =
-  | readonly (SqlValue | boolean)[]
-  | readonly [Readonly<Record<string, SqlValue | boolean>>];
+  readonly (SqlValue | boolean)[] | readonly [Readonly<Record<string, SqlValue | boolean>>];
 
 export interface RunResult {
   /** The number of rows that the statement inserted, updated or deleted. */

@@ -19,7 +19,7 @@ export async function cutWalTail(wal: DiskFile): Promise<void> {
   const isCommit = (frame: Buffer): boolean =>
     frame.readUInt32BE(4) !== 0 && frame.subarray(8, 16).equals(header.subarray(16, 24));
   let end = size - ((size - WAL_HEADER_BYTES) % frameBytes);
-  for (let isFound = false; !isFound && end > WAL_HEADER_BYTES; ) {
+  for (let isFound = false; !isFound && end > WAL_HEADER_BYTES;) {
     const start = Math.max(WAL_HEADER_BYTES, end - FRAMES_PER_READ * frameBytes);
     const frames = bufferOf(await wal.read(start, end - start));
     while (end > start && !isCommit(frames.subarray(end - frameBytes - start))) end -= frameBytes;

@@ -29,7 +29,7 @@ export function* statementsOf(
   text: string,
   placeholder: Placeholder = plainMark,
 ): Generator<ParsedStatement> {
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const statement = statementAt(text, at, placeholder);
     if (statement.tokens.length > 0) yield statement;
     at = statement.start + statement.text.length + 1;
@@ -106,7 +106,7 @@ const EXCERPT_LENGTH_MAX = 200;
 
 /** Yields the tokens, and the spaces and comments between them. */
 export function* piecesOf(text: string): Generator<{ source: string; at: number; isSpace: boolean }> {
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const end = endOfPiece(text, at);
     yield { source: text.slice(at, end), at, isSpace: kindOfPiece(text, at, end) === 'space' };
     at = end;

@@ -187,7 +187,7 @@ export async function* bytesOf(
   range: { readonly from: number; readonly to: number; readonly signal: AbortSignal | undefined },
 ): AsyncGenerator<Uint8Array> {
   const { from, to, signal } = range;
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     signal?.throwIfAborted();
     const bytes = await file.read(offset, Math.min(sizes.sequentialReadBytes, to - offset));
     // An empty read means that the backup file has shrunk since its size was checked. Just stop: the caller

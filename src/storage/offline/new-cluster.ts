@@ -191,7 +191,7 @@ export function initialStateOf(
   const { signal, term, omitted = [] } = options;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     if (snapshot === null) return;
-    for (let offset = 0; offset < snapshot.size; ) {
+    for (let offset = 0; offset < snapshot.size;) {
       signal?.throwIfAborted();
       const chunk = await snapshots.read(snapshot, { offset, length: sizes.sequentialReadBytes });
       offset += chunk.length;
@@ -200,7 +200,7 @@ export function initialStateOf(
   }
   async function* entries(bootstrap: ClusterBootstrap): AsyncGenerator<readonly Entry[]> {
     const to = held.log.lastIndex;
-    for (let from = held.log.snapshot.index + 1; from <= to; ) {
+    for (let from = held.log.snapshot.index + 1; from <= to;) {
       signal?.throwIfAborted();
       const piece = await log.read({ from, to, bytesMax: sizes.sequentialReadBytes });
       from += piece.length;

@@ -23,7 +23,7 @@ export async function omittedCommands({ held, log }: OpenedCopy, omit: readonly 
     keys.add(key);
   }
   const indexes: Index[] = [];
-  for (let from = first; from <= to; ) {
+  for (let from = first; from <= to;) {
     const piece = await log.read({ from, to, bytesMax: sizes.sequentialReadBytes });
     from += piece.length;
     for (const entry of piece) if (keys.has(keyOf(entry))) indexes.push(entry.index);

@@ -99,7 +99,7 @@ export class ScoresPage {
       const { body } = await fetch(`/values?${new URLSearchParams(wanted.map((value) => ['v', value]))}`);
       const reader = body.pipeThrough(new TextDecoderStream()).getReader();
       const events = [];
-      for (let text = ''; Object.keys(events).length < wanted.length; ) {
+      for (let text = ''; Object.keys(events).length < wanted.length;) {
         text += (await reader.read()).value;
         for (const [, at, status, data] of text.matchAll(/event: \[(\d+),(\d+).*\n.*\ndata: (.*)\n/g))
           events[at] = [Number(status), JSON.parse(data)];

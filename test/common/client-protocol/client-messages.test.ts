@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   type ClientAnswer,
@@ -89,8 +89,8 @@ const answers: fc.Arbitrary<ClientAnswer> = fc.oneof(
   }),
 );
 
-it('a client request survives encoding and decoding', () => {
-  fc.assert(
+it('a client request survives encoding and decoding', async () => {
+  await fc.assert(
     fc.property(count, count, requests, (id, timeoutMs, request) => {
       const head = { id, timeoutMs, ...('query' in request && { appliedIndexMin: id }) };
       expect(decodeClientRequest(new Uint8Array(encodeClientRequest(head, request)))).toEqual({
@@ -101,15 +101,15 @@ it('a client request survives encoding and decoding', () => {
   );
 });
 
-it('an answer to a client survives encoding and decoding', () => {
-  fc.assert(
+it('an answer to a client survives encoding and decoding', async () => {
+  await fc.assert(
     fc.property(answers, (answer) => {
       expect(decodeClientAnswer(new Uint8Array(encodeClientAnswer(answer)))).toEqual(answer);
     }),
   );
 });
 
-it('decoding corrupt or random bytes throws no error other than MalformedFrame', () => {
+it('decoding corrupt or random bytes throws no error other than MalformedFrame', async () => {
   const genuine = fc.oneof(
     fc.tuple(count, requests).map(([id, request]) => encodeClientRequest({ id, timeoutMs: 1 }, request)),
     answers.map(encodeClientAnswer),
@@ -128,7 +128,7 @@ it('decoding corrupt or random bytes throws no error other than MalformedFrame',
       expect(error).toBeInstanceOf(MalformedFrame);
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(damaged, bytes), (message) => {
       parses(decodeClientRequest, message);
       parses(decodeClientAnswer, message);

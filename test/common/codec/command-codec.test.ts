@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { isDeepStrictEqual } from 'node:util';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it, vi } from 'vitest';
 import { logCodec, msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
@@ -56,9 +56,9 @@ function nested(levels: number, wrap: (value: unknown) => unknown): unknown {
 }
 
 describe('the default codec for commands', () => {
-  it('round-trips every value that it accepts, and the codec of 0.1.0-1 decodes the same value', () => {
+  it('round-trips every value that it accepts, and the codec of 0.1.0-1 decodes the same value', async () => {
     let taken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(anything, (value) => {
         const bytes = encoded(value);
         if (bytes === null) return;
@@ -72,9 +72,9 @@ describe('the default codec for commands', () => {
     expect(taken).toBeGreaterThan(500);
   });
 
-  it('produces the same bytes as 0.1.0-1, so that replicas of both releases cache identical results', () => {
+  it('produces the same bytes as 0.1.0-1, so that replicas of both releases cache identical results', async () => {
     let compared = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(anything, (value) => {
         const bytes = encoded(value);
         // 0.1.0-1 encoded -0 as 0.
@@ -166,7 +166,7 @@ class Bytes extends Uint8Array {}
 const cycle: { self?: unknown } = {};
 cycle.self = cycle;
 
-describe('the default codec for commands', () => {
+describe('a command that the default codec refuses', () => {
   it.each([
     ['a Map', { at: [new Map([[new Date(0), 1]])] }, '.at[0]', /is a Map.*an array of its entries/],
     ['a promise', { user: Promise.resolve(1) }, '.user', /is a promise.*Await it/],

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
@@ -7,7 +7,7 @@ import { ValueRefused } from '../../../src/common/errors.ts';
 
 const codec = msgpackCodec();
 
-it('the validator of encoded values (checkPacked) accepts everything that the default codec encodes', () => {
+it('the validator of encoded values (checkPacked) accepts everything that the default codec encodes', async () => {
   const kinds = [
     undefined,
     null,
@@ -29,7 +29,7 @@ it('the validator of encoded values (checkPacked) accepts everything that the de
   ];
   expect(() => checkPacked(codec.encode(kinds))).not.toThrow();
   let checked = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.anything({ withDate: true, withTypedArray: true, withBigInt: true }), (value) => {
       let packed: Uint8Array;
       try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr, Unpackr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
@@ -107,13 +107,13 @@ const encoded = fc.tuple(value, fc.constantFrom(...encoders)).map(([given, encod
   }
 });
 
-it('decodes what msgpackr decodes, in every encoding that a release has written', () => {
-  fc.assert(fc.property(encoded, expectSameAsMsgpackr), { numRuns: 500 });
+it('decodes what msgpackr decodes, in every encoding that a release has written', async () => {
+  await fc.assert(fc.property(encoded, expectSameAsMsgpackr), { numRuns: 500 });
 });
 
-it('refuses damaged bytes, or gives the same value as msgpackr', () => {
+it('refuses damaged bytes, or gives the same value as msgpackr', async () => {
   const change = fc.tuple(fc.nat(60), fc.integer({ min: 0x70, max: 0xff }));
-  fc.assert(
+  await fc.assert(
     fc.property(encoded, fc.array(change, { maxLength: 2 }), fc.nat(3), (bytes, changes, cut) => {
       const damaged = bytes.slice(0, bytes.length - (cut === 3 ? 1 : 0));
       for (const [at, byte] of changes) damaged[at % damaged.length] = byte;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { WEIGHT_PER_BYTE_MAX, weightOfData, weightOfEncoded } from '../../../src/common/codec/weight.ts';
@@ -8,13 +8,13 @@ import { drawShape, ordinary } from './shapes.mjs';
 const { encode, decode } = msgpackCodec();
 const weightOf = (value: unknown) => weightOfEncoded(encode(value));
 
-it('no bytes weigh more than their bound, however malformed', () => {
+it('no bytes weigh more than their bound, however malformed', async () => {
   const byte = fc.oneof(
     fc.integer({ min: 0, max: 3 }),
     fc.integer({ min: 0x80, max: 0xff }),
     fc.constantFrom(0x65, 0x73, 0x74, 0x78, 0xd4, 0x80, 0x81),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(byte, { maxLength: 12 }), (values) => {
       expect(weightOfEncoded(Uint8Array.from(values))).toBeLessThanOrEqual(
         WEIGHT_PER_BYTE_MAX * values.length,

@@ -2,9 +2,9 @@ import { expect, it } from 'vitest';
 import { fc } from '../../../lab/index.ts';
 import { WorkSet } from '../../../src/common/collections/work-set.ts';
 
-it('a work set behaves like a list without duplicates', () => {
+it('a work set behaves like a list without duplicates', async () => {
   const step = fc.tuple(fc.constantFrom('add', 'add', 'delete', 'take'), fc.nat(30));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
       const set = new WorkSet();
       let list = [];

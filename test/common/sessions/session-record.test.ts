@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   encodeSessionRecord,
@@ -36,8 +36,8 @@ const plain = (record: object): object =>
   'command' in record ? { ...record, command: [...(record.command as Uint8Array)] } : record;
 
 describe('the payload of a client-session log entry (session record)', () => {
-  it('survives encoding and parsing with any valid field values', () => {
-    fc.assert(
+  it('survives encoding and parsing with any valid field values', async () => {
+    await fc.assert(
       fc.property(records, (record) => {
         expect(plain(parseSessionRecord(encodeSessionRecord(record, record.stampMs)))).toEqual(plain(record));
       }),
@@ -51,8 +51,8 @@ describe('the payload of a client-session log entry (session record)', () => {
     expect([...bytes.subarray(-3)]).toEqual([1, 2, 3]);
   });
 
-  it('is reported as malformed, without throwing, if it is truncated or has extra bytes', () => {
-    fc.assert(
+  it('is reported as malformed, without throwing, if it is truncated or has extra bytes', async () => {
+    await fc.assert(
       fc.property(records, fc.nat(), (record, length) => {
         const bytes = encodeSessionRecord(record, record.stampMs);
         const head = record.kind === 'command' ? bytes.length - record.command.length : bytes.length;

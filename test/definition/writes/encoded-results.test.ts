@@ -1,5 +1,5 @@
 import { tracingChannel } from 'node:diagnostics_channel';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineStateMachine, hooks, stream, table } from 'kontiki';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
@@ -18,7 +18,7 @@ const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 afterEach(() => void vi.restoreAllMocks());
 
 describe('splitting an entry', () => {
-  it('gives its rows, its changes, and the bytes that decoding and encoding its result would give', () => {
+  it('gives its rows, its changes, and the bytes that decoding and encoding its result would give', async () => {
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(
         { maxDepth: 3 },
@@ -56,7 +56,7 @@ describe('splitting an entry', () => {
       expect((split.command as unknown[]).slice(4)).toEqual(rest);
     };
     const changes = fc.subarray([['timer'], ['timer', 5], ['stream', { at: new Date(5) }, []]]);
-    fc.assert(fc.property(value, fc.constantFrom(0, 255, 256), changes, property), { numRuns: 150 });
+    await fc.assert(fc.property(value, fc.constantFrom(0, 255, 256), changes, property), { numRuns: 150 });
     expect(splits).toBeGreaterThan(75);
   });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { IncomingHeartbeat, OutgoingHeartbeats } from '../../../src/host/host-heartbeat.ts';
 import type { IdleState } from '../../../src/raft/quiescence.ts';
@@ -10,7 +10,7 @@ function parsedWhole(body: Uint8Array) {
   return lists.map((list) => new Map(list.map(([group, term, index]) => [group, { term, index }])));
 }
 
-it('a receiver ends up with the lists of the sender, whichever heartbeats are lost and whichever release reads or writes them', () => {
+it('a receiver ends up with the lists of the sender, whichever heartbeats are lost and whichever release reads or writes them', async () => {
   const step = fc.record({
     field: fc.constantFrom('led' as const, 'followed' as const),
     // The names `Aa` and `BB` have the same hash, and so share a line.
@@ -18,7 +18,7 @@ it('a receiver ends up with the lists of the sender, whichever heartbeats are lo
     index: fc.option(fc.integer({ min: 1, max: 2 }), { freq: 3 }),
     arrives: fc.constantFrom('never', 'in lines', 'plain'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const outgoing = new OutgoingHeartbeats();
       const incoming = new IncomingHeartbeat();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LogTerms } from '../../../lab/checkers/log-terms.ts';
 
@@ -18,8 +18,8 @@ const change = fc.oneof(
   fc.record({ append: fc.integer({ min: 1, max: 4 }) }),
 );
 
-test('the record of entry terms that checkers keep (LogTerms) behaves like an array of terms under any sequence of appends and truncations', () => {
-  fc.assert(
+test('the record of entry terms that checkers keep (LogTerms) behaves like an array of terms under any sequence of appends and truncations', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
       const log = new LogTerms();
       const naive: number[] = [];
@@ -41,8 +41,8 @@ test('the record of entry terms that checkers keep (LogTerms) behaves like an ar
   );
 });
 
-test('LogTerms.firstDifference returns the first index at which two logs have different terms', () => {
-  fc.assert(
+test('LogTerms.firstDifference returns the first index at which two logs have different terms', async () => {
+  await fc.assert(
     fc.property(terms, terms, fc.integer({ min: 0, max: 14 }), (a, b, through) => {
       let expected: number | null = null;
       for (let index = 1; index <= through && expected === null; index += 1) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { legalPart, randomChange } from '../../../lab/faults/legal-change.ts';
 import { namedIn } from '../../../lab/faults/membership.ts';
@@ -56,8 +56,8 @@ const anyChange: fc.Arbitrary<ResolvedChange> = fc.record({
 });
 
 describe('a membership change in a scenario', () => {
-  it('is reduced to steps that the Raft core accepts, and has the same result as the unreduced change whenever the core accepts that too', () => {
-    fc.assert(
+  it('is reduced to steps that the Raft core accepts, and has the same result as the unreduced change whenever the core accepts that too', async () => {
+    await fc.assert(
       fc.property(anyChange, (requested) => {
         const legal = legalPart(requested, membership);
         if (legal !== null) expect(planOf(legal).accepted).toBe(true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Action } from '../../../lab/playground/action.ts';
 
 const id = fc.integer({ min: 1, max: 7 }).map((number) => `n${number}`);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { asScenario } from '../../../lab/playground/as-scenario.ts';
@@ -104,31 +104,26 @@ it('in the export of drawn actions, the same replicas go down and the same links
     /^(crash|restart|cut|mend|cut-off|reconnect|hand-over)$/.test(kind),
   );
   await fc.assert(
-    fc.asyncProperty(
-      fc.nat(1000),
-      fc.constantFrom(3, 5, 7),
-      timed(faults),
-      async (seed, replicas, actions) => {
-        const run = new Run({ seed, replicas });
-        const states = [''];
-        for (const [what, waitMs] of actions) {
-          run.advanceTo(run.moment.atMs + waitMs);
-          run.act(what);
-          states.push(stateOf(run));
-        }
-        const { text, faults, violation } = await exported(run);
-        expect(violation, text).toBeNull();
-        fc.pre(!text.includes('# Left out'));
-        expect(statesOfScenario(faults), text).toEqual(withoutRepeats([...states, '']));
-      },
-    ),
+    fc.property(fc.nat(1000), fc.constantFrom(3, 5, 7), timed(faults), async (seed, replicas, actions) => {
+      const run = new Run({ seed, replicas });
+      const states = [''];
+      for (const [what, waitMs] of actions) {
+        run.advanceTo(run.moment.atMs + waitMs);
+        run.act(what);
+        states.push(stateOf(run));
+      }
+      const { text, faults, violation } = await exported(run);
+      expect(violation, text).toBeNull();
+      fc.pre(!text.includes('# Left out'));
+      expect(statesOfScenario(faults), text).toEqual(withoutRepeats([...states, '']));
+    }),
     { numRuns: runs(15) },
   );
 });
 
 it('the export of drawn actions with membership changes violates nothing', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.nat(1000), fc.constantFrom(3, 5), timed(action), async (seed, replicas, actions) => {
+    fc.property(fc.nat(1000), fc.constantFrom(3, 5), timed(action), async (seed, replicas, actions) => {
       const run = started(replicas, seed);
       for (const [what, waitMs] of actions) {
         run.advanceTo(run.moment.atMs + waitMs);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { asScenario } from '../../../lab/playground/as-scenario.ts';
@@ -95,9 +95,9 @@ it.each([
   expect(decodeLink(link)).toBeNull();
 });
 
-it('any sequence of playground actions can be explained, encoded as a URL, rewound and exported as a scenario', () => {
+it('any sequence of playground actions can be explained, encoded as a URL, rewound and exported as a scenario', async () => {
   const timedActions = fc.array(fc.tuple(action, fc.integer({ min: 0, max: 900 })), { maxLength: 25 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 1_000 }),
       fc.integer({ min: 3, max: 7 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
@@ -470,7 +470,7 @@ describe('parsing arbitrary input', () => {
     }
   };
 
-  it('any text either parses or throws a ScenarioError with valid positions', () => {
+  it('any text either parses or throws a ScenarioError with valid positions', async () => {
     const piece = fc.constantFrom(
       ...[
         'duration',
@@ -511,10 +511,10 @@ describe('parsing arbitrary input', () => {
       fc.string(),
       fc.array(piece, { maxLength: 40 }).map((pieces) => pieces.join('')),
     );
-    fc.assert(fc.property(texts, expectParsedOrRefused), { numRuns: 2000 });
+    await fc.assert(fc.property(texts, expectParsedOrRefused), { numRuns: 2000 });
   });
 
-  it('any JSON value either parses or throws a ScenarioError with valid positions', () => {
+  it('any JSON value either parses or throws a ScenarioError with valid positions', async () => {
     const keys = fc.constantFrom(
       ...[
         'duration',
@@ -548,7 +548,7 @@ describe('parsing arbitrary input', () => {
         fc.dictionary(keys, tie('value'), { maxKeys: 6 }),
       ),
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(value, (any) => expectParsedOrRefused(JSON.stringify(any))),
       { numRuns: 1000 },
     );

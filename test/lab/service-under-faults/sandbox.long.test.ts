@@ -144,7 +144,7 @@ it.each([
   [
     'a loop that waits for the clock',
     () => {
-      for (const end = Date.now() + 5; Date.now() < end; );
+      for (const end = Date.now() + 5; Date.now() < end;);
     },
   ],
 ])('%s fails the test', async (what, work) => {

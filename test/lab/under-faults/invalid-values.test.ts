@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Level } from 'level';
 import { expect, it } from 'vitest';
 import { parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Call, textOf } from '../../../lab/under-faults/cluster/calls.ts';
 import { LogWitness } from '../../../lab/under-faults/cluster/log-witness.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Level } from 'level';
 import { describe, expect, it } from 'vitest';
 import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';

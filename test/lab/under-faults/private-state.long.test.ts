@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 import { textOf } from '../../support/chunks.ts';

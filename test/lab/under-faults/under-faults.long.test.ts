@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Order, Inventory as Sound } from '../../../examples/inventory/inventory.ts';
 import { StateMachineAtFault, underFaults } from '../../../lab/index.ts';

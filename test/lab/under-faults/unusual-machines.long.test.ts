@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { parseScenario, StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 import { withRelease } from '../../../lab/support/replay-release.ts';
@@ -397,7 +397,7 @@ it('underFaults finishes under fake timers', async () => {
 it('a state machine that busy-waits on the clock also terminates in a simulated cluster', async () => {
   class Busy extends Sum {
     override apply(command: number) {
-      for (const until = performance.now() + 1; performance.now() < until; );
+      for (const until = performance.now() + 1; performance.now() < until;);
       return super.apply(command);
     }
   }

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnyStateMachine } from '../../../lab/index.ts';
 import { withRelease } from '../../../lab/support/replay-release.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { defaultScenario } from '../../../lab/under-faults/cluster/search-clusters.ts';
 import { WitnessedCluster } from '../../../lab/under-faults/cluster/witnessed-cluster.ts';

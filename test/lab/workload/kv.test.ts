@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { digestValue, mixBytes, startDigest } from '../../../lab/workload/digest.ts';
 import type { KvCommand } from '../../../lab/workload/kv.ts';
@@ -25,8 +25,8 @@ function machineAfter(commands: readonly KvCommand[]): KvStateMachine {
   return machine;
 }
 
-test('the key-value state machine behaves like a map, and its compare-and-set reports whether it swapped', () => {
-  fc.assert(
+test('the key-value state machine behaves like a map, and its compare-and-set reports whether it swapped', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 30 }), (commands) => {
       const machine = new KvStateMachine();
       const naive = new Map<string, number>();
@@ -46,8 +46,8 @@ test('the key-value state machine behaves like a map, and its compare-and-set re
   );
 });
 
-test('in the key-value state machine, equal command sequences give equal digests, and changing or omitting a command changes the digest', () => {
-  fc.assert(
+test('in the key-value state machine, equal command sequences give equal digests, and changing or omitting a command changes the digest', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 20 }), fc.nat(), (commands, chosen) => {
       const digest = machineAfter(commands).digest;
       expect(Number.isSafeInteger(digest)).toBe(true);
@@ -64,7 +64,7 @@ test('in the key-value state machine, equal command sequences give equal digests
 
 test('a key-value state machine restored from a snapshot behaves exactly like the original', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(command, { maxLength: 20 }),
       fc.array(command, { maxLength: 10 }),
       fc.integer({ min: 1, max: 40 }),
@@ -86,8 +86,8 @@ test('a key-value state machine restored from a snapshot behaves exactly like th
   );
 });
 
-test("the content digest of the key-value state machine depends on the map's contents, and not on the commands that produced them", () => {
-  fc.assert(
+test("the content digest of the key-value state machine depends on the map's contents, and not on the commands that produced them", async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 20 }), (commands) => {
       const machine = machineAfter(commands);
       const held = new Map<string, number>();
@@ -171,14 +171,14 @@ test.each([
   },
 );
 
-test('byte arrays that differ in one bit have different digests', () => {
+test('byte arrays that differ in one bit have different digests', async () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 40 });
   const digestOf = (data: Uint8Array): number => {
     const digest = startDigest();
     mixBytes(digest, data);
     return digestValue(digest);
   };
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.nat(), (data, chosen) => {
       const changed = Uint8Array.from(data);
       const bit = chosen % (data.length * 8);

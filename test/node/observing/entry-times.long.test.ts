@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Histogram } from '../../../src/metrics/histogram.ts';
 import { EntryTimes } from '../../../src/node/base/entry-times.ts';
@@ -99,7 +99,7 @@ describe('log entries whose latency is being measured for a histogram (EntryTime
     expect(measured()).toEqual([256, 256]);
   });
 
-  it('give the same measurements as a naive reference implementation without a memory bound', () => {
+  it('give the same measurements as a naive reference implementation without a memory bound', async () => {
     const steps = fc.array(
       fc.record({
         size: fc.integer({ min: 1, max: 5 }),
@@ -109,7 +109,7 @@ describe('log entries whose latency is being measured for a histogram (EntryTime
       }),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (all) => {
         const { times, histogram } = setUp();
         let waiting: Batch[] = [];

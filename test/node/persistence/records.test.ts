@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { refusalOf, resultOf } from '../../../src/common/apply-outcome.ts';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
@@ -219,7 +219,7 @@ describe('the records of a commit', () => {
     expect(committer.commit()).toEqual(['+clock', '+s.5', '-r.102', '+r.105']);
   });
 
-  it('always add up to the live state, through expiry, eviction, dropped results, restarts and restores', () => {
+  it('always add up to the live state, through expiry, eviction, dropped results, restarts and restores', async () => {
     const small = (max: number): fc.Arbitrary<number> => fc.integer({ min: 1, max });
     const step = fc.record({
       kind: fc.constantFrom('open', 'close', 'time', 'row', 'command', 'command', 'command', 'command'),
@@ -263,7 +263,7 @@ describe('the records of a commit', () => {
         live.changes.markStored(live.index);
       }
     });
-    fc.assert(property, { numRuns: 40, seed: 1 });
+    await fc.assert(property, { numRuns: 40, seed: 1 });
     for (const name of ['expired', 'evicted', 'repeated'] as const)
       expect(committers.some(({ library }) => library.sessions.counts[name] > 0)).toBe(true);
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionLimits, SessionRecord } from '../../../src/common/sessions/session-record.ts';
@@ -309,7 +309,7 @@ describe('the replicated table of client sessions, given random log entries,', (
   it('has the same outcomes and executions as a naive reference, also across restores from snapshots', async () => {
     const seen = new Map<string, number>();
     await fc.assert(
-      fc.asyncProperty(records, async (entries) => {
+      fc.property(records, async (entries) => {
         const driver = new TableDriver();
         const reference = new NaiveTable();
         const executed: string[] = [];
@@ -346,8 +346,8 @@ describe('the replicated table of client sessions, given random log entries,', (
     ]);
   });
 
-  it('stays within its limits after every entry', () => {
-    fc.assert(
+  it('stays within its limits after every entry', async () => {
+    await fc.assert(
       fc.property(records, (entries) => {
         const driver = new TableDriver();
         let bytesMax = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionTableContent } from '../../../src/node/sessions/session-content.ts';
@@ -118,7 +118,7 @@ describe("the snapshot header, which stores the client sessions ahead of the use
 
   it('with random bytes changed is either parsed or refused with StorageRefused', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.record({ at: fc.nat(encoded.length - 1), to: fc.nat(255) }), {
           minLength: 1,
           maxLength: 4,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RangeIndex, sortedRange } from '../../../src/node/events/range-index.ts';
 
@@ -8,9 +8,9 @@ const key = fc.string({
 });
 const compare = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
-it('the index finds exactly the ranges that contain any of the keys in UTF-8 order, also after deletions', () => {
+it('the index finds exactly the ranges that contain any of the keys in UTF-8 order, also after deletions', async () => {
   const range = fc.record({ from: key, to: fc.option(key, { nil: undefined }), isDeleted: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(range, { maxLength: 40, size: 'max' }),
       fc.array(key, { maxLength: 5 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatFoundEntry } from '../../../cli/operate/offline/entry-line.ts';
 import { CommandRefused, hooks, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
@@ -83,10 +83,10 @@ describe('format 3', () => {
   });
 });
 
-it('the tracked rows, the frozen rows and a state loaded from them all agree', () => {
+it('the tracked rows, the frozen rows and a state loaded from them all agree', async () => {
   const name = fc.constantFrom('a', 'b', 'clock', '\ud800', '');
   const step = fc.tuple(fc.nat(4), name, fc.nat(40));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), (steps) => {
       const { state, rows, run, advance } = started();
       const frozen = state.timers.freeze();
@@ -118,8 +118,8 @@ it('a snapshot makes the rows of timers as it writes them, in the order of their
   expect(encode({ sorted: frozen.sorted })).toBe(encode(all));
 });
 
-it('the timer queue agrees with a sorted list', () => {
-  fc.assert(
+it('the timer queue agrees with a sorted list', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(30), fc.nat(12)), { minLength: 80, maxLength: 120 }), (steps) => {
       const queue = new TimerQueue();
       const model = new Map<string, number>();

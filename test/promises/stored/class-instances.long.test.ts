@@ -1,6 +1,6 @@
 import { createSecretKey } from 'node:crypto';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type CommandCodec, CommandRefused, msgpackCodec, RaftNode, ValueRefused } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { memoryStorage } from 'kontiki/storage';
@@ -126,7 +126,7 @@ describe('the default codec writes the bytes of 0.1.0-1', () => {
       ),
     }));
     const isSame = (one: unknown): boolean => Buffer.from(codec.encode(one)).equals(earlier.encode(one));
-    fc.assert(fc.property(value, isSame), { numRuns: 1_000 });
+    await fc.assert(fc.property(value, isSame), { numRuns: 1_000 });
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkEntireLog, checkInvariants } from '../../../src/raft/invariants.ts';
 import { backlogBytes } from '../../../src/raft/log/backlog.ts';
@@ -176,7 +176,7 @@ describe("the leader's flow-control window of in-flight appends for a follower",
    * invariants compare each window's counters with its contents. Once the faults stop, every window must be
    * empty.
    */
-  test('stays consistent under random faults, and empties once they stop', () => {
+  test('stays consistent under random faults, and empties once they stop', async () => {
     const step = fc.record({
       action: fc.constantFrom(
         'deliver',
@@ -191,7 +191,7 @@ describe("the leader's flow-control window of in-flight appends for a follower",
       ),
       which: fc.nat(1000),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 40, maxLength: 250 }), fc.nat(), (steps, seed) => {
         const ids = ['n1', 'n2', 'n3'];
         const largestEntryBytes = entryMemoryBytes(command(1, 1, 'x'.repeat(80)));
@@ -295,8 +295,8 @@ describe('a batch of committed entries that the core passes to the state machine
     expect(ranges).toEqual(['2..3', '4..5', '6..6', '7..7']);
   });
 
-  test('ends at the same index under applyBytesMax as a reference that adds up the entry sizes one by one', () => {
-    fc.assert(
+  test('ends at the same index under applyBytesMax as a reference that adds up the entry sizes one by one', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat(300), { minLength: 1, maxLength: 30 }),
         fc.nat(2000),

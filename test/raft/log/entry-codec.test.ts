@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { decodeEntryPayload, encodeEntryPayload, MalformedEntry } from '../../../src/raft/log/entry-codec.ts';
@@ -43,8 +43,8 @@ const entry: fc.Arbitrary<Entry> = fc.oneof(
 );
 
 describe('the entry payload codec', () => {
-  it('round-trips every entry', () => {
-    fc.assert(
+  it('round-trips every entry', async () => {
+    await fc.assert(
       fc.property(entry, (e) => {
         expect(decodeEntryPayload(e.kind, e.index, e.term, encodeEntryPayload(e))).toEqual(e);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Entry, Term } from '../../../src/raft/log/entry.ts';
 import { entryBytes, entryMemoryBytes } from '../../../src/raft/log/entry-size.ts';
@@ -37,8 +37,8 @@ const terms = fc.array(fc.constantFrom(0, 0, 0, 1, 2), { maxLength: 25 }).map((s
 });
 
 describe('term lookup in a log', () => {
-  test('agrees with a plain array of terms', () => {
-    fc.assert(
+  test('agrees with a plain array of terms', async () => {
+    await fc.assert(
       fc.property(terms, (list) => {
         const log = logOfTerms(list);
         expect(termAt(log, 0)).toBe(0);
@@ -49,8 +49,8 @@ describe('term lookup in a log', () => {
     );
   });
 
-  test('agrees with a plain array of terms after a prefix is compacted', () => {
-    fc.assert(
+  test('agrees with a plain array of terms after a prefix is compacted', async () => {
+    await fc.assert(
       fc.property(terms, fc.array(fc.nat(25), { minLength: 1, maxLength: 3 }), (list, floors) => {
         const log = logOfTerms(list);
         let floor = 0;
@@ -106,8 +106,8 @@ describe('term lookup in a log', () => {
     expect([4, 5, 6, 7, 8].map((index) => termAt(log, index))).toEqual([null, 2, 3, 3, null]);
   });
 
-  test('agrees with a plain array of terms after a suffix is truncated', () => {
-    fc.assert(
+  test('agrees with a plain array of terms after a suffix is truncated', async () => {
+    await fc.assert(
       fc.property(terms, fc.nat(25), (list, keep) => {
         const log = logOfTerms(list);
         const kept = Math.min(keep, list.length);
@@ -147,8 +147,8 @@ describe('countMatching counts the leading entries of a message that the log alr
     expect(countMatching(logOfTerms(own), entries)).toBe(held);
   });
 
-  test('agrees with comparing the entries one by one', () => {
-    fc.assert(
+  test('agrees with comparing the entries one by one', async () => {
+    await fc.assert(
       fc.property(terms, terms, fc.nat(25), (own, sent, after) => {
         const from = Math.min(after, own.length) + 1;
         const entries = sent.map((term, position) => command(from + position, term));
@@ -175,8 +175,8 @@ describe('lastIndexNotAfterTerm finds the last entry up to an index whose term i
     },
   );
 
-  test('agrees with a linear search, and never skips an index at which two logs match', () => {
-    fc.assert(
+  test('agrees with a linear search, and never skips an index at which two logs match', async () => {
+    await fc.assert(
       fc.property(terms, terms, fc.nat(25), (follower, leader, at) => {
         const probed = Math.min(at, leader.length);
         const hint = lastIndexNotAfterTerm(logOfTerms(follower), probed, leader[probed - 1] ?? 0);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import type { MembershipChange } from '../../../src/raft/membership/membership-change.ts';
@@ -227,10 +227,10 @@ describe('planMembership and its naive reference implementation', () => {
     { requiredKeys: [] },
   );
 
-  test('accept the same changes and produce the same members', () => {
+  test('accept the same changes and produce the same members', async () => {
     const seen = new Map<string, number>();
     const count = (what: string) => seen.set(what, (seen.get(what) ?? 0) + 1);
-    fc.assert(
+    await fc.assert(
       fc.property(anyConfiguration, anyChange, (from, change) => {
         const plan = planMembership(from, change);
         const naive = naivePlan(from, change);

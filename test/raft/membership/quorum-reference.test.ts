@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import { members } from '../../../src/raft/membership/configuration.ts';
@@ -24,9 +24,9 @@ const anyValues = fc
   .map((values) => new Map(allMembers.map((member, at) => [identityKey(member), values[at] ?? 0])));
 
 describe('the quorum functions and their naive reference implementation', () => {
-  test('agree on the highest value (commit index or heartbeat round) that a quorum has reached', () => {
+  test('agree on the highest value (commit index or heartbeat round) that a quorum has reached', async () => {
     const seen = { nothing: 0, something: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(anyConfiguration, anyValues, (configuration, values) => {
         const found = quorumValue(configuration, (member) => values.get(identityKey(member)) ?? 0);
         expect(found).toBe(reachedByAQuorum(configuration, (member) => values.get(member) ?? 0, 6));
@@ -37,9 +37,9 @@ describe('the quorum functions and their naive reference implementation', () => 
     expect(Math.min(seen.nothing, seen.something)).toBeGreaterThan(100);
   });
 
-  test('agree on the outcome of a vote', () => {
+  test('agree on the outcome of a vote', async () => {
     const seen = { won: 0, open: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(anyConfiguration, fc.subarray([...allMembers]), (configuration, granted) => {
         const granting = new Set(granted.map(identityKey));
         const won = isQuorum(configuration, (member) => granting.has(identityKey(member)));
@@ -58,8 +58,8 @@ describe('quorum properties that the dissertation relies on', () => {
   const decidesAlone = (member: Member, configuration: Configuration): boolean =>
     isQuorum(configuration, (one) => identityKey(one) === identityKey(member));
 
-  test('every joint quorum intersects every old, joint and new quorum', () => {
-    fc.assert(
+  test('every joint quorum intersects every old, joint and new quorum', async () => {
+    await fc.assert(
       fc.property(
         fc.subarray([...allMembers], { minLength: 1, maxLength: 4 }),
         fc.subarray([...allMembers], { minLength: 1, maxLength: 4 }),
@@ -85,8 +85,8 @@ describe('quorum properties that the dissertation relies on', () => {
     expect(apart).toBe(true);
   });
 
-  test('a quorum plus one member is still a quorum, and for a quorum minus one, isQuorum agrees with a naive implementation', () => {
-    fc.assert(
+  test('a quorum plus one member is still a quorum, and for a quorum minus one, isQuorum agrees with a naive implementation', async () => {
+    await fc.assert(
       fc.property(anyConfiguration, fc.constantFrom(...allMembers), (configuration, member) => {
         for (const quorum of quorumsOf(configuration)) {
           const more = new Set([...quorum, identityKey(member)]);
@@ -100,8 +100,8 @@ describe('quorum properties that the dissertation relies on', () => {
     );
   });
 
-  test("learners, and nodes with a voter's id but another storage (incarnation), never count towards a quorum", () => {
-    fc.assert(
+  test("learners, and nodes with a voter's id but another storage (incarnation), never count towards a quorum", async () => {
+    await fc.assert(
       fc.property(anyConfiguration, (configuration) => {
         const counted = new Set([...configuration.voters, ...configuration.outgoing].map(identityKey));
         const others = allMembers.filter((member) => !counted.has(identityKey(member)));
@@ -113,8 +113,8 @@ describe('quorum properties that the dissertation relies on', () => {
     );
   });
 
-  test('one member is a quorum exactly when it is the only voter in both the incoming and the outgoing set', () => {
-    fc.assert(
+  test('one member is a quorum exactly when it is the only voter in both the incoming and the outgoing set', async () => {
+    await fc.assert(
       fc.property(anyConfiguration, (configuration) => {
         const { voters, outgoing } = configuration;
         for (const member of members(configuration)) {

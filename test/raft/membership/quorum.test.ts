@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { isQuorum, quorumValue } from '../../../src/raft/membership/quorum.ts';
@@ -35,7 +35,7 @@ describe('the highest value, such as a match index, that a quorum has reached', 
     },
   );
 
-  test('agrees with a brute-force search', () => {
+  test('agrees with a brute-force search', async () => {
     const ids = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
     const majority = (set: string[], values: Record<string, number>, value: number): boolean =>
       set.filter((id) => (values[id] ?? 0) >= value).length * 2 > set.length;
@@ -46,7 +46,7 @@ describe('the highest value, such as a match index, that a quorum has reached', 
       }
       return 0;
     };
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.subarray(ids, { minLength: 1 }),
         fc.subarray(ids),
@@ -63,8 +63,8 @@ describe('the highest value, such as a match index, that a quorum has reached', 
     );
   });
 
-  test('two quorums of one configuration always share a member', () => {
-    fc.assert(
+  test('two quorums of one configuration always share a member', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 7 }), fc.nat(127), fc.nat(127), (size, one, other) => {
         const configuration = configurationOf('abcdefg'.slice(0, size));
         const has = (set: number) => (member: { id: string }) =>

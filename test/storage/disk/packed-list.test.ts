@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PackedList, type RowFormat } from '../../../src/storage/disk/packed-list.ts';
 
@@ -11,7 +11,7 @@ const nearLimit = fc.integer({ min: -2, max: 2 }).map((distance) => 2 ** 30 + di
 const value = fc.oneof(fc.nat(2), nearLimit, fc.maxSafeInteger(), fc.constantFrom(0.5, 'a', null, true, {}));
 const change = fc.tuple(fc.nat(), fc.nat(3), fc.array(fc.tuple(value, value), { maxLength: 4 }));
 
-test('a packed list holds what an array holds after the same changes', () => {
+test('a packed list holds what an array holds after the same changes', async () => {
   const property = fc.property(fc.array(change), (changes) => {
     const list = new PackedList(pairs);
     const array: unknown[][] = [];
@@ -22,5 +22,5 @@ test('a packed list holds what an array holds after the same changes', () => {
       expect([list.at(-1), list.at(array.length)]).toEqual([array.at(-1), undefined]);
     }
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   chooseSurvivor,
@@ -138,9 +138,9 @@ describe('choosing the surviving log from which to recover a cluster (chooseSurv
     expect(chooseSurvivor([ofB, ofA])).toEqual({ chosen: 1, leftOut: [] });
   });
 
-  it('keeps everything that a snapshot proves committed, and keeps or reports as left out every committed entry of a surviving log', () => {
+  it('keeps everything that a snapshot proves committed, and keeps or reports as left out every committed entry of a surviving log', async () => {
     const seen = { divergences: 0, quorums: 0, lostCommitted: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(histories, ({ size, cluster, left: survivorIds, logs }) => {
         const { chosen, leftOut } = chooseSurvivor(logs);
         const best = logs[chosen] ?? held([]);

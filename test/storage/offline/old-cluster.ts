@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * The state of one replica of the old cluster: the terms of its entries, its snapshot index and its

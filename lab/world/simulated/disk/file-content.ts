@@ -221,7 +221,7 @@ function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom, isLa
     const length = roundDownToSector({ offset, length: random.integer(0, data.length + 1) }, fileBytes);
     bytes.write(offset, data.subarray(0, length));
   } else if (variant === 1) {
-    for (let from = 0; from < data.length; ) {
+    for (let from = 0; from < data.length;) {
       const to = Math.min(data.length, from + SECTOR_BYTES - ((offset + from) % SECTOR_BYTES));
       if (random.chance(500)) bytes.write(offset + from, data.subarray(from, to));
       from = to;

@@ -58,7 +58,7 @@ function pack(data: Uint8Array): Uint8Array {
   // maximum of `STEP_MAX` literal bytes can lack such a run.
   const packed = new Uint8Array(data.length + STEP_COST * Math.ceil((data.length + 1) / STEP_MAX));
   let filled = 0;
-  for (let at = 0; at < data.length; ) {
+  for (let at = 0; at < data.length;) {
     const from = at;
     while (at < data.length && at - from < STEP_MAX && runLength(data, at) < RUN_MIN) at += 1;
     const run = at < data.length ? runLength(data, at) : 0;
@@ -76,7 +76,7 @@ function pack(data: Uint8Array): Uint8Array {
 function unpack(packed: Uint8Array, length: number): Uint8Array {
   const data = new Uint8Array(length);
   let filled = 0;
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const end = at + 1 + (packed[at] ?? 0);
     data.set(packed.subarray(at + 1, end), filled);
     filled += end - at - 1;

@@ -1,5 +1,6 @@
+// A named import keeps the real function under a test runner's fake timers.
+import { setImmediate } from 'node:timers';
 import type { Sizes } from '../../../../src/platform/sizes.ts';
-import { namedImports } from '../../../support/named-imports.ts';
 import { EventQueue, type ScheduledEvent } from './event-queue.ts';
 import { SimulatedRandom } from './random.ts';
 import { RunDigest } from './run-digest.ts';
@@ -203,7 +204,6 @@ export class Simulation {
     this.#isPumping = this.#takeTurn !== null;
     if (!this.#isPumping) return;
     const turn = (): void => this.#takeTurn?.();
-    const { setImmediate } = namedImports.timers;
     for (let i = 0; i < TURNS_PER_LOOP; i++) setImmediate(turn);
     setImmediate(() => this.#pump());
   }

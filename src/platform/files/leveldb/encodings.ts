@@ -63,7 +63,7 @@ export function maskedCrc(bytes: Buffer): number {
 export function decompress(compressed: Buffer): Buffer {
   const input = new Cursor(compressed);
   const output = Buffer.alloc(input.varint());
-  for (let at = 0; input.hasMore; ) {
+  for (let at = 0; input.hasMore;) {
     const tag = input.fixed(1);
     const [kind, argument] = [tag & 3, tag >> 2];
     if (kind === 0) {

@@ -19,7 +19,7 @@ const COUNTER_TAGS = [2, 3, 4, 9];
 export function liveTables(manifest: Buffer): LiveTable[] {
   const tables = new Map<number, LiveTable>();
   for (const record of recordsOf(manifest)) {
-    for (const edit = new Cursor(record); edit.hasMore; ) if (!applyField(edit, tables)) return [];
+    for (const edit = new Cursor(record); edit.hasMore;) if (!applyField(edit, tables)) return [];
   }
   return [...tables.values()];
 }
@@ -42,7 +42,7 @@ function applyField(edit: Cursor, tables: Map<number, LiveTable>): boolean {
 /** Stops at the first invalid fragment. LevelDB ignores it too if a crash has cut it short, and otherwise refuses to open. */
 function* recordsOf(manifest: Buffer): Generator<Buffer> {
   const fragments: Buffer[] = [];
-  for (let at = 0; at + HEADER_BYTES <= manifest.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= manifest.length;) {
     const end = at + HEADER_BYTES + manifest.readUInt16LE(at + 4);
     const typed = manifest.subarray(at + HEADER_BYTES - 1, end);
     if (maskedCrc(typed) !== manifest.readUInt32LE(at)) return;

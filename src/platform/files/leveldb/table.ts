@@ -64,7 +64,7 @@ function* rowsOf({ stored, isCompressed }: Block): Generator<Row> {
   let restartAt = countAt - 4 * bytes.readUInt32LE(countAt);
   if (restartAt === countAt || bytes.readUInt32LE(restartAt) !== 0) throw new RangeError('no first key');
   const cursor = new Cursor(bytes.subarray(0, restartAt));
-  for (let key = Buffer.alloc(0); cursor.hasMore; ) {
+  for (let key = Buffer.alloc(0); cursor.hasMore;) {
     const isRestart = restartAt < countAt && bytes.readUInt32LE(restartAt) === cursor.at;
     if (isRestart) restartAt += 4;
     const [shared, own, valueBytes] = [cursor.varint(), cursor.varint(), cursor.varint()];

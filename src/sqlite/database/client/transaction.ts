@@ -135,7 +135,7 @@ export class Transaction implements SqlTransaction {
     return this.#inOrder(async () => {
       const results: ResultSet[] = [];
       try {
-        for (let countMax = statements.length; results.length < statements.length; ) {
+        for (let countMax = statements.length; results.length < statements.length;) {
           const from = results.length;
           await this.#run(
             statements[from] as WireStatement,

@@ -22,8 +22,7 @@ export type Value = null | string | number | bigint | ArrayBuffer;
 export type InValue = Value | boolean | Uint8Array | Date;
 export type InArgs = readonly InValue[] | Readonly<Record<string, InValue>>;
 export type InStatement =
-  | string
-  | { readonly sql: string; readonly args?: InArgs; readonly consistency?: ReadConsistency };
+  string | { readonly sql: string; readonly args?: InArgs; readonly consistency?: ReadConsistency };
 /** The type in which integers are returned. With `number`, one beyond 2^53 throws a RangeError. */
 export type IntMode = 'number' | 'bigint' | 'string';
 

@@ -141,7 +141,7 @@ export class ServedTransaction {
   /** Returns null if a predecessor is neither in the database nor known here. */
   #rebuild(current: Served, { lastCommit }: Grant): Speculation | null {
     const chain = [current];
-    for (let number = current.turn[1]; number !== lastCommit; ) {
+    for (let number = current.turn[1]; number !== lastCommit;) {
       const earlier = number === null ? undefined : this.#finished.get(number);
       if (earlier === undefined) return null;
       chain.unshift(earlier);

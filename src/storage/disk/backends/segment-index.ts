@@ -61,7 +61,7 @@ export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): D
   if (crc32(bytes.subarray(SIZE_AT), seed) !== bytes.readUInt32LE(CHECKSUM_AT)) return null;
   const blocks = new PackedList(blockRow);
   let offset = 0;
-  for (let at = HEAD_BYTES; at < bytes.length; ) {
+  for (let at = HEAD_BYTES; at < bytes.length;) {
     const parsed = parseHeader(bytes.subarray(at), seed);
     if (!parsed.valid) return null;
     const length = parsed.length + parsed.header.bodyLength;

@@ -117,7 +117,7 @@ export async function scanSegment(
  * block. Returns the file size if there is none.
  */
 async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
-  for (let at = from; at < bytes.size; ) {
+  for (let at = from; at < bytes.size;) {
     const piece =
       bytes.cached(at, sizes.segmentSearchBytes) ?? (await bytes.load(at, sizes.segmentSearchBytes));
     const found = piece.indexOf(blockMagic);
@@ -132,7 +132,7 @@ async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
 /** Returns the end of the last sector after `from` that is not all zeros, or `from` if there is none. */
 async function endOfWritten(bytes: SegmentBytes, from: number): Promise<number> {
   let end = from;
-  for (let at = from; at < bytes.size; ) {
+  for (let at = from; at < bytes.size;) {
     const piece =
       bytes.cached(at, sizes.segmentSearchBytes) ?? (await bytes.load(at, sizes.segmentSearchBytes));
     // Most pieces are preallocated space, which one native comparison rules out.

@@ -79,7 +79,7 @@ export class Compactor {
   /** Resolves once no job is left. Call it only when the shard is closing. */
   async idle(): Promise<void> {
     if (this.#pause !== null) this.#shard.host.clock.clearTimer(this.#pause);
-    for (let jobs: Promise<void> | null = null; jobs !== this.#jobs; ) {
+    for (let jobs: Promise<void> | null = null; jobs !== this.#jobs;) {
       jobs = this.#jobs;
       await jobs;
     }

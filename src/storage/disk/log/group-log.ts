@@ -242,7 +242,7 @@ export class GroupLog implements LogStorage {
     const entries: Entry[] = [];
     let bytes = 0;
     let prefetched: ReadonlyMap<number, Buffer> | null = null;
-    for (let index = from; index <= to; ) {
+    for (let index = from; index <= to;) {
       let block = this.#blockOf(index);
       if (
         block !== null &&

@@ -211,7 +211,7 @@ class LiveBytes {
    */
   addUpTo(number: number): number {
     let bytes = 0;
-    for (let block = this.#blocks[this.#added]; block !== undefined && block.number <= number; ) {
+    for (let block = this.#blocks[this.#added]; block !== undefined && block.number <= number;) {
       bytes += block.bytes;
       this.#added += 1;
       block = this.#blocks[this.#added];

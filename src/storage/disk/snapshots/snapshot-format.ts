@@ -56,7 +56,7 @@ export class ContentChecksums {
 
   /** Feeds the next bytes of the snapshot's content into the checksums. */
   add(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const within = this.#length % this.#pieceBytes;
       const part = bytes.subarray(at, at + this.#pieceBytes - within);
       const before = within === 0 ? 0 : (this.#sums.pop() ?? 0);

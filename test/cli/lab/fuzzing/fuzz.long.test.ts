@@ -63,7 +63,7 @@ it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuse
   const fastCheck = import.meta.resolve('fast-check');
   writeFileSync(
     file,
-    `import fc from ${JSON.stringify(fastCheck)};
+    `import * as fc from ${JSON.stringify(fastCheck)};
     const stateMachine = () => ({ total: 0, apply(n) { return (this.total += n) * Math.random(); }, query() { return this.total; } });
     export default { stateMachine, commands: fc.integer() };`,
   );
@@ -79,7 +79,7 @@ it('fuzz --machine draws more than 200 sequences if it has the time', async () =
   const file = join(temporaryFolder(), 'late.mjs');
   writeFileSync(
     file,
-    `import fc from ${JSON.stringify(import.meta.resolve('fast-check'))};
+    `import * as fc from ${JSON.stringify(import.meta.resolve('fast-check'))};
     let drawn = 0;
     const queries = fc.nat().map(() => ++drawn);
     const stateMachine = () => ({ last: 0, apply() {}, query(n) { if (n > 700) this.last = n; } });
@@ -94,7 +94,7 @@ it('fuzz --machine prints progress while it runs', async () => {
   const fastCheck = import.meta.resolve('fast-check');
   writeFileSync(
     file,
-    `import fc from ${JSON.stringify(fastCheck)};
+    `import * as fc from ${JSON.stringify(fastCheck)};
     const stateMachine = () => ({ total: 0, apply(n) { return (this.total += n); }, query() { return this.total; } });
     export default { stateMachine, commands: fc.nat() };`,
   );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { itemFrom as encode } from '../../../../cli/operate/rows/row-item.ts';
 import { formatKey, formatValue, parseKey, parseValue } from '../../../../cli/operate/rows/row-text.ts';
@@ -33,8 +33,8 @@ const { data } = fc.letrec((tie) => ({
 }));
 const storedAs = (value) => Buffer.from(itemOf(encodeRow(value)), 'latin1');
 
-it('the text of any data is one harmless line, and gives back the same stored bytes', () =>
-  fc.assert(
+it('the text of any data is one harmless line, and gives back the same stored bytes', async () =>
+  await fc.assert(
     fc.property(data, (drawn) => {
       const value = copyData(drawn, 'row');
       expect(formatValue(value)).not.toMatch(/[\p{Cc}\u2028\u202e]/u);
@@ -49,8 +49,8 @@ it('the deepest row and a row of a million control characters can be put back', 
     expect(storedAs(value).equals(itemFrom(formatValue(value), 'row'))).toBe(true);
 });
 
-it('the printed form of a stored key selects that key', () =>
-  fc.assert(
+it('the printed form of a stored key selects that key', async () =>
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(text, fc.double({ noNaN: true })), { minLength: 1, maxLength: 3 }),
       (parts) => {

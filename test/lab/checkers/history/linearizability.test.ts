@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CheckerSet } from '../../../../lab/checkers/checker-set.ts';
 import { checkLinearizable, Linearizability } from '../../../../lab/checkers/history/linearizability.ts';
@@ -460,9 +460,9 @@ describe('the linearizability checker agrees with a brute-force search', () => {
     expect(compared).toEqual({ right: 25_459, wrong: 16_687 });
   });
 
-  test('on 20,000 random histories of up to seven operations', () => {
+  test('on 20,000 random histories of up to seven operations', async () => {
     const compared = { right: 0, wrong: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(smallHistory, (operations) => compare(operations, compared)),
       { numRuns: 20_000, seed: 1 },
     );
@@ -471,9 +471,9 @@ describe('the linearizability checker agrees with a brute-force search', () => {
   });
 });
 
-test('the operations reported for a linearizability violation are non-linearizable by themselves, and become linearizable without any one of them', () => {
+test('the operations reported for a linearizability violation are non-linearizable by themselves, and become linearizable without any one of them', async () => {
   let contradictions = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(smallHistory, (operations) => {
       const found = checkLinearizable(operations);
       if (found === null) return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ConfigurationOverlap } from '../../../../lab/checkers/raft/configuration-overlap.ts';
 import { disjointQuorums, identityKey, isQuorum, mayFollow } from '../../../../lab/checkers/raft/quorums.ts';
@@ -227,9 +227,9 @@ describe('the quorum arithmetic of the membership change checker', () => {
     .tuple(set, fc.option(set, { nil: [] }))
     .map(([voters, outgoing]) => joint('1.1', voters, outgoing));
 
-  test('disjointQuorums returns valid, disjoint quorums, and finds none for configurations that may follow each other', () => {
+  test('disjointQuorums returns valid, disjoint quorums, and finds none for configurations that may follow each other', async () => {
     const cases = { disjoint: 0, successive: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(any, any, (a, b) => {
         const disjoint = disjointQuorums(a, b);
         if (disjoint) {

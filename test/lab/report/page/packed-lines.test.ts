@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { packLines, unpackLines } from '../../../../lab/report/page/packed-lines.ts';
 
@@ -9,9 +9,9 @@ const word = fc.oneof(
   fc.string(),
 );
 
-it('lines survive packing and unpacking, whatever numbers they contain', () => {
+it('lines survive packing and unpacking, whatever numbers they contain', async () => {
   const line = fc.array(word, { maxLength: 6 }).map((words) => words.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 12 }), (lines) => {
       expect(unpackLines(JSON.parse(JSON.stringify(packLines(lines))))).toEqual(lines);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   parseReplacements,
@@ -56,8 +56,8 @@ describe('a replica selector in a scenario file', () => {
     expect(parseSelector(text)).toEqual({ ok: false, expected });
   });
 
-  it('is parsed without throwing, whatever the input', () => {
-    fc.assert(fc.property(fc.string(), (text) => typeof parseSelector(text).ok === 'boolean'));
+  it('is parsed without throwing, whatever the input', async () => {
+    await fc.assert(fc.property(fc.string(), (text) => typeof parseSelector(text).ok === 'boolean'));
   });
 });
 

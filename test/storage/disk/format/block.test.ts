@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32 } from '../../../../src/platform/bytes/checksum.ts';
 import { nodeWork } from '../../../../src/platform/system/node-work.ts';
@@ -95,7 +95,7 @@ for (const codec of ['none', 'gzip', 'zstd'] as const) {
   describe(`a block of log entries stored with the compression codec ${codec}`, () => {
     it('decodes to the header fields and entries it was built from', async () => {
       await fc.assert(
-        fc.asyncProperty(content, async (given) => {
+        fc.property(content, async (given) => {
           const { bytes, header } = await sealWith(given, codec);
           const parsed = parseHeader(bytes, seed);
           const { entries, ...headerFields } = given;

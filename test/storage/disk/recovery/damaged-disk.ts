@@ -70,7 +70,7 @@ export class DamagedDisk {
    * the holes.
    */
   repairAll(log: readonly number[]): void {
-    for (let holes = this.holes(); holes.length > 0; ) {
+    for (let holes = this.holes(); holes.length > 0;) {
       const last = holes.at(-1);
       const term = log[(last?.to ?? 0) - 1];
       if (last === undefined || term === undefined) throw new Error('a hole lies beyond the end of the log');

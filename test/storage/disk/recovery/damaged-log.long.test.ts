@@ -117,7 +117,7 @@ describe.each(['files', 'level'] as const)('a log on disk (%s backend)', (backen
       machine.damageBlock(textOf(8, 2), how);
       machine.damageBlock(textOf(3, 1), how);
       const remainingHoles: (readonly LogHole[])[] = [];
-      for (let outcome = 'holes'; outcome !== 'exact'; ) {
+      for (let outcome = 'holes'; outcome !== 'exact';) {
         await fixture.withLog(async (log) => {
           outcome = await truth.outcomeOf(log, 'between repairs');
           const { damage } = log.recovered;

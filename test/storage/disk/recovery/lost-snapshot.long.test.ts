@@ -312,7 +312,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
       const repair = async (log: LogStorage): Promise<void> => {
         if (log.recovered.damage === null) return;
         await fixture.write(log, { hardState: { term: 2, votedFor: null, missing }, entries: [] });
-        for (let remaining = log.recovered.damage.holes; remaining.length > 0; ) {
+        for (let remaining = log.recovered.damage.holes; remaining.length > 0;) {
           const { to } = remaining[0] ?? { to: 0 };
           remaining = (await log.repair([command(to)]))?.damage?.holes ?? [];
         }

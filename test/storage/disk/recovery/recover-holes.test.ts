@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type FoundBlock, recover } from '../../../../src/storage/disk/recovery/recover.ts';
 import { DamagedDisk } from './damaged-disk.ts';
@@ -213,9 +213,9 @@ function lastMatchingIndex(a: readonly number[], b: readonly number[]): number {
 }
 
 describe('a log written under many leaders, with random blocks lost', () => {
-  it('never recovers a wrong entry, and is complete once its missing ranges are repaired', () => {
+  it('never recovers a wrong entry, and is complete once its missing ranges are repaired', async () => {
     const kinds = new Map<string, number>();
-    fc.assert(
+    await fc.assert(
       fc.property(history, ({ writes, fates }) => {
         const { blocks, logs } = blocksOf(writes);
         const found = blocks.filter((_, i) => fates[i]);

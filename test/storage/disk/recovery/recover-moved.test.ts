@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type FoundBlock,
@@ -91,7 +91,7 @@ class History {
     for (let index = (this.floor?.index ?? 0) + 1; index <= this.log.length; index += 1) {
       const first = index;
       const terms: number[] = [];
-      for (let one = this.log[index - 1]; one !== undefined && one.by <= upTo && terms.length < atOnce; ) {
+      for (let one = this.log[index - 1]; one !== undefined && one.by <= upTo && terms.length < atOnce;) {
         terms.push(one.term);
         one = this.log[first - 1 + terms.length];
       }
@@ -169,8 +169,8 @@ function historyOf(steps: readonly Step[]): History {
 const histories = fc.array(step, { minLength: 1, maxLength: 14 });
 
 describe('a log whose entries were copied from old blocks to new ones, to free old files', () => {
-  it('recovers completely, whichever of the old blocks still exist', () => {
-    fc.assert(
+  it('recovers completely, whichever of the old blocks still exist', async () => {
+    await fc.assert(
       fc.property(histories, (steps) => {
         const history = historyOf(steps);
         const floorIndex = history.floor?.index ?? 0;
@@ -182,9 +182,9 @@ describe('a log whose entries were copied from old blocks to new ones, to free o
     );
   });
 
-  it('is missing no entries above the compaction point when its snapshot is lost', () => {
+  it('is missing no entries above the compaction point when its snapshot is lost', async () => {
     let checked = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(histories, (steps) => {
         const history = historyOf(steps);
         const { floor, log } = history;
@@ -201,9 +201,9 @@ describe('a log whose entries were copied from old blocks to new ones, to free o
     expect(checked).toBeGreaterThan(100);
   });
 
-  it('recovers only correct entries when any one of its remaining blocks is lost or corrupt', () => {
+  it('recovers only correct entries when any one of its remaining blocks is lost or corrupt', async () => {
     const kinds = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(histories, fc.nat(), fc.boolean(), (steps, which, isGone) => {
         const history = historyOf(steps);
         const lost = history.blocks[which % Math.max(1, history.blocks.length)];

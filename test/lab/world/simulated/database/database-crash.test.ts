@@ -1,5 +1,5 @@
 import type { AbstractBatchOptions } from 'abstract-level';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bytes, codeOf, Machine, onMachine, text } from '../fixture-machine.ts';
 import { play, stateAfter } from '../play.ts';
@@ -111,7 +111,7 @@ describe('a simulated database after a crash', () => {
 
   it('keeps every completed write if only the process died', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), plans, async (seed, plan) => {
+      fc.property(fc.nat(), plans, async (seed, plan) => {
         const machine = await written(seed, plan);
         machine.crash({ power: false });
         expect(contentOf(machine)).toBe(contentAfter(plan));
@@ -122,7 +122,7 @@ describe('a simulated database after a crash', () => {
 
   it('keeps a prefix of complete batches, at least up to the last synced one, after a power loss', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), plans, async (seed, plan) => {
+      fc.property(fc.nat(), plans, async (seed, plan) => {
         const machine = await written(seed, plan);
         machine.crash({ power: true });
         const synced = plan.findLastIndex((one) => one.sync) + 1;

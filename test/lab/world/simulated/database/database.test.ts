@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Level } from 'level';
 import { describe, expect, it } from 'vitest';
 import type { Database } from '../../../../../src/platform/database.ts';
@@ -85,7 +85,7 @@ describe('the simulated database without faults', () => {
     });
     try {
       await fc.assert(
-        fc.asyncProperty(fc.array(operation, { minLength: 1, maxLength: 25 }), async (plan) => {
+        fc.property(fc.array(operation, { minLength: 1, maxLength: 25 }), async (plan) => {
           await real.clear();
           const expected = await perform(real, plan);
           const machine = new Machine();

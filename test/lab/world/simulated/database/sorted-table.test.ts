@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SortedTable } from '../../../../../lab/world/simulated/database/sorted-table.ts';
 
@@ -9,8 +9,8 @@ const change = fc.oneof(
   fc.constantFrom('copy', 'view'),
 );
 
-test("a sorted table's byte count equals the size of its keys and values after any puts, deletes, copies and views", () => {
-  fc.assert(
+test("a sorted table's byte count equals the size of its keys and values after any puts, deletes, copies and views", async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
       let table = new SortedTable();
       for (const one of changes) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DiskFile } from '../../../../../src/platform/disk.ts';
 import { bytes, Machine, text } from '../fixture-machine.ts';
@@ -50,7 +50,7 @@ async function built(seed: number, plan: readonly FileStep[]): Promise<Machine> 
 describe('a simulated file after a crash', () => {
   it('contains every completed write if only the process died', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), steps, async (seed, plan) => {
+      fc.property(fc.nat(), steps, async (seed, plan) => {
         const machine = await built(seed, plan);
         machine.crash({ power: false });
         const expected = plan.reduce(applyStep, []);
@@ -62,7 +62,7 @@ describe('a simulated file after a crash', () => {
 
   it('keeps all synced bytes that no later write or truncation changed, after a power loss', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), steps, async (seed, plan) => {
+      fc.property(fc.nat(), steps, async (seed, plan) => {
         const machine = await built(seed, plan);
         machine.crash({ power: true });
         const left = machine.files.inspect('/f');

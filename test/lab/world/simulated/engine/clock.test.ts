@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SimulatedClock } from '../../../../../lab/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../../../../lab/world/simulated/engine/process.ts';
@@ -149,7 +149,7 @@ describe('a simulated clock', () => {
       ratePerMille: fc.integer({ min: 1, max: 3_000 }),
     });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.nat(30), { minLength: 1, maxLength: 10 }),
         fc.array(change, { maxLength: 6 }),
         async (delays, changes) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EventQueue, type ScheduledEvent } from '../../../../../lab/world/simulated/engine/event-queue.ts';
 
@@ -14,8 +14,8 @@ function drain(queue: EventQueue): ScheduledEvent[] {
 const nothing = (): void => {};
 
 describe('the event queue', () => {
-  it('returns events by time, then by insertion order, and skips cancelled ones', () => {
-    fc.assert(
+  it('returns events by time, then by insertion order, and skips cancelled ones', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ atUs: fc.nat(20), cancelled: fc.boolean() }), { maxLength: 300 }),
         (plan) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkRange, SimulatedRandom } from '../../../../../lab/world/simulated/engine/random.ts';
 
@@ -34,8 +34,8 @@ describe('seeded randomness', () => {
     expect(samples(busy.stream('disk'))).toEqual(samples(quiet));
   });
 
-  it('keeps integers within their range, and includes both ends of a duration range', () => {
-    fc.assert(
+  it('keeps integers within their range, and includes both ends of a duration range', async () => {
+    await fc.assert(
       fc.property(
         fc.integer(),
         fc.integer({ min: -(2 ** 45), max: 2 ** 45 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SimulatedProcess } from '../../../../../lab/world/simulated/engine/process.ts';
 import { Simulation } from '../../../../../lab/world/simulated/engine/simulation.ts';
@@ -25,7 +25,7 @@ describe('simulated off-thread compression', () => {
         .map((runs) => Uint8Array.from(runs.flatMap(([byte, times]) => Array(times).fill(byte)))),
     );
     await fc.assert(
-      fc.asyncProperty(bytes, async (data) => {
+      fc.property(bytes, async (data) => {
         const back = await play(simulation, async () => decompress(await compress(data), data.length));
         expect(back).toEqual(data);
       }),
