@@ -3,6 +3,7 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
 import { type Heap, type HeapUsage, simulatedHeap } from '../heap.ts';
 import { cgroupMemoryLimit } from './node-cgroup.ts';
+import { configFileOptions } from './node-config-file.ts';
 
 const MIB = 2 ** 20;
 /** A container can be resized while it runs, but the kernel can be slow to produce a cgroup's statistics. */
@@ -50,9 +51,11 @@ function readOldGeneration(): number {
   return both - Math.min(Math.ceil(YOUNG_SHARE_MAX * both), 3 * SEMISPACE_MIB_MAX * MIB);
 }
 
-/** Returns the last value of a numeric flag, whose words may also be joined by underscores. */
+/** Returns the value of a numeric flag, whose words may also be joined by underscores. A later source overrides an earlier one. */
 function flag(name: string): number | undefined {
-  const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`.replaceAll('_', '-');
+  const flags = [...configFileOptions(), process.env.NODE_OPTIONS, ...process.execArgv]
+    .join(' ')
+    .replaceAll('_', '-');
   const value = [...flags.matchAll(new RegExp(`--${name}[= ]([\\d.]+)`, 'g'))].at(-1)?.[1];
   return value === undefined ? undefined : Number(value);
 }
