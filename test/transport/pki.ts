@@ -20,18 +20,24 @@ export interface CertificateRequest {
   readonly usage?: 'serverAuth' | 'clientAuth';
   /** A name constraint: the only DNS name for which this authority may sign. */
   readonly permits?: string;
+  /** The length of an RSA key, in place of an Ed25519 key. */
+  readonly rsaBits?: number;
   /** Default: a day ago. */
   readonly fromMs?: number;
   /** Default: in a year. */
   readonly toMs?: number;
 }
 
-/** Issues an Ed25519 certificate in memory, so that tests can choose dates and need no `openssl`. */
+/** Issues a certificate in memory, so that tests can choose dates and need no `openssl`. */
 export function issue(name: string, request: CertificateRequest = {}): Issued {
   const { by, isAuthority, dnsNames, usage, permits } = request;
   const { fromMs = Date.now() - DAY_MS, toMs = Date.now() + 365 * DAY_MS } = request;
-  const { publicKey, privateKey } = generateKeyPairSync('ed25519');
-  const ed25519 = sequence(oid('2b6570'));
+  const { publicKey, privateKey } = request.rsaBits
+    ? generateKeyPairSync('rsa', { modulusLength: request.rsaBits })
+    : generateKeyPairSync('ed25519');
+  const signer = by ? createPrivateKey(by.key) : privateKey;
+  const isRsa = signer.asymmetricKeyType === 'rsa';
+  const algorithm = isRsa ? sequence(oid('2a864886f70d01010b'), der(0x05)) : sequence(oid('2b6570'));
   const attribute = (id: string, value: string): Buffer => der(0x31, sequence(oid(id), der(0x0c, value)));
   const nameOf = (commonName: string, units: readonly string[] = []): Buffer =>
     sequence(...units.map((unit) => attribute('55040b', unit)), attribute('550403', commonName));
@@ -48,15 +54,15 @@ export function issue(name: string, request: CertificateRequest = {}): Issued {
   const signed = sequence(
     der(0xa0, integer(2)),
     integer(1),
-    ed25519,
+    algorithm,
     nameOf(by?.name ?? name),
     sequence(time(fromMs), time(toMs)),
     nameOf(name, request.units),
     publicKey.export({ type: 'spki', format: 'der' }),
     der(0xa3, sequence(...extensions)),
   );
-  const signature = der(0x03, hex('00'), sign(null, signed, by?.key ?? privateKey));
-  const cert = new X509Certificate(sequence(signed, ed25519, signature)).toString();
+  const signature = der(0x03, hex('00'), sign(isRsa ? 'sha256' : null, signed, signer));
+  const cert = new X509Certificate(sequence(signed, algorithm, signature)).toString();
   return { name, cert, key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() };
 }
 

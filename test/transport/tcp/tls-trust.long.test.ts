@@ -91,6 +91,30 @@ describe('a refusal names its cause', () => {
     expect(await meet(n1Tls, pem(root, own, ...chain))).toEqual(both(cause));
   });
 
+  describe('for an authority whose key is too short', () => {
+    const old = issue('old', { isAuthority: true, rsaBits: 1024 });
+    const cause = 'the key of CN=old is too short, with 1024 bits. Replace it with one of at least 2048 bits';
+
+    it('on both ends, and at the start of a member', async () => {
+      const n1 = await world.open('n1', { tls: pem(old, member('n1', old)) });
+      const n2 = await world.open('n2', { tls: pem(old, member('n2', old)) });
+      expect((await n1.waitForEvent('certificate')).message).toContain(cause);
+      expect(await outcomeOf(n2, n1)).toContain(cause);
+      expect((await n1.waitForEvent('refused')).message).toContain(cause);
+    });
+
+    it('if only the other side has a certificate from it', async () => {
+      const n1 = await world.open('n1', { tls: { ...n1Tls, ca: [root.cert, old.cert] } });
+      const n2 = await world.open('n2', { tls: pem(root, member('n2', old)) });
+      expect(await outcomeOf(n1, n2)).toContain(cause);
+    });
+
+    it('but such an authority does no harm if neither side has a certificate from it', async () => {
+      const tls = (id: string) => ({ ...pem(root, member(id)), ca: [old.cert, root.cert] });
+      expect(await meet(tls('n1'), tls('n2'))).toEqual(CONNECTED);
+    });
+  });
+
   it('for a missing key usage, in the direction that needs it', async () => {
     const missing = (usage: string) => expect.stringContaining(`does not allow ${usage} (INVALID_PURPOSE)`);
     const only = (usage: 'serverAuth' | 'clientAuth') => pem(root, member('n2', root, { usage }));

@@ -62,7 +62,9 @@ export class CertificateWatch {
     this.#checkValidity();
     connectToSelf(credentials, (outcome) => {
       if (!this.#timer.isRunning || credentials !== this.#tested) return;
-      const refusal = isError(outcome) ? handshakeFailure(outcome) : this.#judge(credentials, outcome);
+      const refusal = isError(outcome)
+        ? handshakeFailure(outcome, credentials)
+        : this.#judge(credentials, outcome);
       const isValid = this.#checkValidity();
       // A certificate that is not valid now has just been reported, and would fail for that reason.
       if (refusal !== null && isValid)

@@ -53,3 +53,26 @@ export function statusOf(role: CertificateStatus['role'], certificate: X509Certi
     validToMs: Date.parse(validTo),
   });
 }
+
+/** The shortest RSA or DSA key that OpenSSL accepts at the security level that Node.js sets. */
+const KEY_BITS_MIN = 2048;
+
+/** Describes the first of the certificates whose key is too short for OpenSSL, or returns null. */
+export function shortKeyIn(certificates: readonly X509Certificate[]): string | null {
+  for (const certificate of certificates) {
+    const bits = keyBitsOf(certificate);
+    if (bits === undefined || bits >= KEY_BITS_MIN) continue;
+    const { subject } = statusOf('chain', certificate);
+    return `the key of ${subject} is too short, with ${bits} bits. Replace it with one of at least ${KEY_BITS_MIN} bits`;
+  }
+  return null;
+}
+
+/** Reading a key throws if OpenSSL does not know its algorithm, and a peer can present any certificate. */
+function keyBitsOf(certificate: X509Certificate): number | undefined {
+  try {
+    return certificate.publicKey.asymmetricKeyDetails?.modulusLength;
+  } catch {
+    return undefined;
+  }
+}
