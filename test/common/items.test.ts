@@ -137,6 +137,8 @@ describe('encodeItems', () => {
       value: Object.assign(new Error('no'), { message: undefined }),
       message: 'whose message is not a string',
     },
+    { value: new Float16Array(1), message: 'Convert it to a Float32Array, pass its bytes as a Uint8Array' },
+    { value: new Temporal.PlainDate(2020, 1, 2), message: 'is an instance of PlainDate' },
     { value: Promise.resolve(), message: 'is an instance of Promise' },
     { value: { [Symbol('s')]: 1 }, message: 'has the key Symbol(s)' },
     { value: Array(2), message: 'is an array with holes' },

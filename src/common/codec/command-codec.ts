@@ -30,13 +30,13 @@ export interface CommandCodec<Command> {
  * Supported values:
  *
  * - strings, numbers, bigints, booleans, null and undefined;
- * - dates, buffers and typed arrays;
+ * - dates, buffers, and typed arrays other than `Float16Array`;
  * - regular expressions whose syntax every supported Node version can parse;
  * - errors that have only a name, a message and a cause, without their stack;
  * - plain objects, arrays and sets of these;
  * - class instances, which decode to the result of their `toJSON()`, or else to a plain object of their own
  *   enumerable fields. Methods, getters of the class and `#private` fields are lost. A node or a client therefore
- *   refuses a command with such a getter or field.
+ *   refuses a command with such a getter or field. A `Temporal` value decodes to its ISO 8601 text.
  */
 export function msgpackCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker());

@@ -266,6 +266,7 @@ export class ValuePacker {
   #refuseInstance(value: object, depth: number, type: string): never {
     if (isThenable(value)) this.#refuse(depth, 'is a promise', 'Await it first');
     if (types.isMap(value)) this.#refuse(depth, 'is a Map', 'Pass an object or an array of its entries');
+    if (types.isFloat16Array(value)) this.#refuse(depth, 'is a Float16Array', FLOAT16_ADVICE);
     const problem = type === '' ? 'is not a plain object' : `is an instance of ${type}`;
     this.#refuse(depth, problem, 'Pass its data as a plain object');
   }
@@ -374,6 +375,8 @@ const EXTENSION_HEADER_LENGTHS: ReadonlyMap<number, number> = new Map([
   [EXTENSION_TAGS.in16, 3],
   [EXTENSION_TAGS.in32, 5],
 ]);
+/** Neither the codec nor `encodeItems` has a type for a `Float16Array`, and a replica must be able to decode all that the others write. */
+export const FLOAT16_ADVICE = 'Convert it to a Float32Array, pass its bytes as a Uint8Array';
 const KEYS_SHOWN = 10;
 
 /** Up to 0.12.0, a member that lacked the native addon of msgpackr dropped the mark from a string of more than 64 bytes. */

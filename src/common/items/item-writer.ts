@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { hasCircularReference } from '../codec/circular-reference.ts';
 import { isFakeDatePrototype } from '../codec/fake-date.ts';
-import { formatPath } from '../codec/value-packer.ts';
+import { FLOAT16_ADVICE, formatPath } from '../codec/value-packer.ts';
 import { ValueRefused } from '../errors.ts';
 import { BINARY_TYPES, COUNT_MAX, ERROR_TYPES, ITEM_DEPTH_MAX, Tag } from './item-tags.ts';
 
@@ -103,6 +103,7 @@ export class ItemWriter {
     if (kind === 'array') this.#array(value as unknown[], depth);
     else if (kind === 'binary') this.#binary(value as ArrayBuffer, BINARY_NAMES.indexOf(type));
     else if (kind === 'date') this.#tag(Tag.date).#number((value as Date).getTime());
+    else if (types.isFloat16Array(value)) this.#refuse(depth, 'is a Float16Array', FLOAT16_ADVICE);
     else if (kind === null)
       this.#refuse(depth, `is an instance of ${type || 'a class'}`, 'Keep its data as a plain object');
     // The reader rejects such an error, and by then the log may have been compacted.

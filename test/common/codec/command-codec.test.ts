@@ -224,10 +224,10 @@ describe('a command that the default codec refuses', () => {
       /is an instance of RegExp/,
     ],
     [
-      'a typed array that older Node versions lack',
-      new (class Float16Array extends Uint16Array {})(1),
-      '',
-      /Float16/,
+      'a Float16Array',
+      { vector: new Float16Array(1) },
+      '.vector',
+      /is a Float16Array.* Convert it to a Float32Array, pass its bytes as a Uint8Array, or use a custom codec$/,
     ],
   ])(
     'refuses a value that it cannot encode, and gives the path to the offending part: %s',
