@@ -60,8 +60,8 @@ export default defineConfig({
     // Use more workers than cores, because many tests spend their time waiting for real elections and disks.
     maxWorkers: 4,
     sequence: { sequencer: startingWith(first) },
-    // Many tests give `underFaults` little work on purpose.
-    execArgv: [...engineFlags, '--disable-warning=KONTIKI_TESTED_LITTLE'],
+    // A use of a deprecated API fails the run. Many tests give `underFaults` little work on purpose.
+    execArgv: [...engineFlags, '--throw-deprecation', '--disable-warning=KONTIKI_TESTED_LITTLE'],
     // Node loads the mutated copies of the build directly. Transforming each copy would take much longer.
     server: { deps: { external: [/\/\.kontiki\/mutant-/] } },
     // `npm run coverage` runs the tests on the sources, because vitest does not measure the external build.

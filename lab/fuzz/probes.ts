@@ -1,4 +1,4 @@
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 
 /** A check that is inserted into a compiled module as it loads, and records one situation. See `Situations`. */
 export interface Probe {
@@ -15,7 +15,6 @@ interface Insertion {
 
 const build = new URL('../../', import.meta.url).href;
 const reached = new Set<string>();
-let probesToLoad: readonly Probe[] = [];
 
 /** Makes this thread insert the probes into the modules that it imports from now on. */
 export function installProbes(probes: readonly Probe[]): void {
@@ -26,7 +25,14 @@ export function installProbes(probes: readonly Probe[]): void {
       // An outdated condition must not change the run. Its situation is reported as not reached.
     }
   });
-  register(import.meta.url, { data: probes });
+  const byUrl = Map.groupBy(probes, ({ file }) => build + file);
+  registerHooks({
+    load(url, context, nextLoad) {
+      const [loaded, own] = [nextLoad(url, context), byUrl.get(url)];
+      if (own === undefined) return loaded;
+      return { ...loaded, source: withProbes(Buffer.from(loaded.source as string).toString(), own) };
+    },
+  });
 }
 
 /** Returns the situations that have occurred in this thread since the last call. */
@@ -34,21 +40,6 @@ export function takeSituations(): string[] {
   const situations = [...reached];
   reached.clear();
   return situations;
-}
-
-/** The `initialize` hook of Node's module loader. */
-export function initialize(probes: readonly Probe[]): void {
-  probesToLoad = probes;
-}
-
-type Loaded = { readonly source?: string | Uint8Array };
-
-/** The `load` hook of Node's module loader. */
-export async function load(url: string, _: unknown, next: (url: string) => Promise<Loaded>): Promise<Loaded> {
-  const loaded = await next(url);
-  const probes = probesToLoad.filter(({ file }) => url === build + file);
-  if (probes.length === 0) return loaded;
-  return { ...loaded, source: withProbes(Buffer.from(loaded.source ?? '').toString(), probes) };
 }
 
 export function withProbes(code: string, probes: readonly Probe[]): string {

@@ -58,11 +58,18 @@ describe.skipIf(process.platform === 'win32')('the gate', () => {
       'npx --no-install biome ci .',
       'node --env-file=test/built.env node_modules/vitest/vitest.mjs run test/one.test.ts',
       'node --env-file=test/built.env node_modules/vitest/vitest.mjs run test/two.test.ts',
-      'nice -n 19 node dist/tools/compare-releases/main.js --gate',
+      'nice -n 19 node --throw-deprecation dist/tools/compare-releases/main.js --gate',
       'nice -n 19 .ci/regression scenarios/found/one-seed/bug.yaml',
     ]);
     expect(summary).toMatch(/^# it timed out\n.* test\/one.test.ts$/m);
     expect(summary).toMatch(/^scenarios +the shipped scenarios .* passed$/m);
+  });
+
+  it('runs the command line and the tests so that a deprecated API fails them', () => {
+    const commands = gate(['full']).calls.filter((call) => call.includes('dist/cli/main.js'));
+    expect(commands).toContainEqual(expect.stringContaining(' fuzz '));
+    expect(commands.filter((call) => !call.startsWith('node --throw-deprecation '))).toEqual([]);
+    expect(process.throwDeprecation).toBe(true);
   });
 
   it('ends after a failed installation', () => {

@@ -1,3 +1,5 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runCampaign } from '../../../lab/fuzz/campaign.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
@@ -8,6 +10,7 @@ import { withLikelyTriggers } from '../../../lab/generators/triggers.ts';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 
 describe('a probe', () => {
   const code = `function sign(n) {
@@ -134,4 +137,12 @@ it("a feature's property is passed only if the run gave it something to judge", 
   expect(notChecked).toEqual(
     expect.arrayContaining(['admin-right', 'names-the-cause', 'only-what-was-asked']),
   );
+});
+
+it('the fuzzer installs its probes without a deprecated API', () => {
+  const main = join(import.meta.dirname, '../../../dist/cli/main.js');
+  const words = ['--throw-deprecation', main, 'fuzz', '--runs', '1', '--seed', '1', '--jobs', '1'];
+  const { status, stderr } = spawnSync(process.execPath, words, { cwd: temporaryFolder(), encoding: 'utf8' });
+  expect(stderr).not.toContain('Deprecation');
+  expect(status).toBe(0);
 });
