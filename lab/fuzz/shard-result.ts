@@ -21,10 +21,10 @@ export interface ShardResult {
   readonly injected: Readonly<Record<string, number>>;
   /** The feature of `--focus`, if any. */
   readonly focus?: string | undefined;
-  /** These three are as in `Progress`. A file that an earlier release has written can lack them. */
-  readonly planned?: number | undefined;
-  readonly missed?: number | undefined;
-  readonly situations?: Readonly<Record<string, number>> | undefined;
+  /** These three are as in `Progress`. */
+  readonly planned: number;
+  readonly missed: number;
+  readonly situations: Readonly<Record<string, number>>;
   readonly counterexamples: readonly Counterexample[];
 }
 
@@ -61,9 +61,9 @@ const schema = z.object({
   wallMs: count,
   injected: z.record(z.string(), count),
   focus: z.string().optional(),
-  planned: count.optional(),
-  missed: count.optional(),
-  situations: z.record(z.string(), count).optional(),
+  planned: count,
+  missed: count,
+  situations: z.record(z.string(), count),
   counterexamples: z.array(
     z.object({
       kind: z.string(),

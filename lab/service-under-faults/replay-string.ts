@@ -14,8 +14,7 @@ export interface Replay {
   readonly ids: readonly number[];
 }
 
-/** The letters, which saved strings of 0.11.0 and earlier can have, are ignored. */
-const RUN = /^(-?\d{1,16}):[rst]?(\d{1,9})((?::\d{1,9})*)v?$/;
+const RUN = /^(-?\d{1,16}):(\d{1,9})((?::\d{1,9})*)$/;
 
 /** Returns null if the string is malformed. */
 export function parseReplay(text: string): Replay | null {

@@ -5,7 +5,7 @@ import { RELEASE } from '../../src/platform/release.ts';
 
 export const withRelease = (replay: string): string => `${replay}@${RELEASE}`;
 
-/** The release is null for a string that 0.11.0 or an earlier release has printed. */
+/** The release is null for a string that names none. */
 export function splitRelease(replay: string): { readonly run: string; readonly release: string | null } {
   const [, run = replay, release = null] = /^(.*)@(\d[\w.+-]*)$/.exec(replay) ?? [];
   return { run, release };

@@ -45,9 +45,8 @@ export function withOrigin(replay: string, fingerprint: string): string {
 
 export const FINGERPRINT_LENGTH = 8;
 
-/** Saved strings of 0.11.0 and earlier can lack the fingerprint. Their further numbers, `p` and `v` are ignored. */
 const REPLAY =
-  /^(\w+):(-?\d+)(?::([\d:]+))?(?:\/(?=[cpt])(?:c([\d:]*)(?:\.(?=t)|(?![pt]))|p[\d:]+\.(?=t))?(?:t([\da-f]+))?)?(?:#([\da-f]{8})v?)?$/;
+  /^(\w+):(-?\d+)(?::(\d+))?(?:\/(?=[ct])(?:c([\d:]*)(?:\.(?=t)|(?!t)))?(?:t([\da-f]+))?)?(?:#([\da-f]{8}))?$/;
 
 /**
  * Parses the `replay` option.
@@ -62,14 +61,14 @@ export function parseReplay(text: string): Replay {
     fingerprint,
     shrunk: shrunk === undefined ? null : BigInt(`0x${shrunk}`),
   };
-  if (kind === 'cluster' && !rest?.includes(':'))
+  if (kind === 'cluster')
     return {
       kind,
       ...common,
       choices: choices?.split(':').filter(Boolean).map(Number) ?? null,
     };
-  if (kind === 'alone' && rest !== undefined) return { kind, ...common, number: Number.parseInt(rest, 10) };
-  if (kind === 'large' && rest?.includes(':') === false) return { kind, ...common, count: Number(rest) };
+  if (kind === 'alone' && rest !== undefined) return { kind, ...common, number: Number(rest) };
+  if (kind === 'large' && rest !== undefined) return { kind, ...common, count: Number(rest) };
   if ((kind === 'long' || kind === 'walk') && rest === undefined) return { kind, ...common };
   throw new RangeError(
     `replay: expected the replay string from a failure message, such as "cluster:42/c0#9f3a61c7@0.13.0", found ${JSON.stringify(text)}`,

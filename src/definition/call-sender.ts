@@ -42,12 +42,12 @@ const askedFormats = new WeakMap<object, CallFormat>();
 
 /**
  * A call carries its original input, so that a conversion takes effect once, in the replica's schema. A cluster that replays
- * commands, or a member of 0.11.0, refuses that format as malformed. The call is then repeated with the output of the caller's
+ * commands refuses that format as malformed. The call is then repeated with the output of the caller's
  * schema, and so are later calls, until a replica asks for the original again (input-checks.ts).
  *
  * **Why a repetition is safe.** Both refusals come before the handler runs, and use up no idempotency key. The caller learns of
- * a command's refusal from an applied entry, so that attempt can never take effect. The alternative would be to ask each
- * member for its formats, but a call passes up to three processes, and any of them can restart as another release meanwhile.
+ * a command's refusal from an applied entry, so that attempt can never take effect. The alternative would be to ask the
+ * cluster for its mode, but it can change over to `'writes'` meanwhile.
  */
 export class CallSender {
   readonly #plan: Plan;

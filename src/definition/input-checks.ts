@@ -16,11 +16,8 @@ export type CheckedInput = () => unknown;
 const SCHEMA_TIMEOUT_MS = 5000;
 
 export class InputChecks {
-  /**
-   * Whether a call of format 1 passes without a schema. It does with replayed commands, and while a member of 0.11.0 may be
-   * running, because that member's callers know no other format.
-   */
-  trustsOutputs = (): boolean => true;
+  /** Whether a call of format 1 passes without a schema. That lets any caller skip it, so only replayed commands and the lab allow it. */
+  trustsOutputs = (): boolean => false;
   /** Whether any schema has returned a promise so far. */
   isAsynchronous = false;
   /**

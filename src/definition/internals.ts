@@ -20,16 +20,14 @@ export interface DefinedHooks {
   readonly idempotent: { readonly memoryBytes: number };
   /** Called before a node with these options opens. @throws InvalidOptions if they do not suit the state machine. */
   checkOptions(options: { readonly stateMachine: object }): void;
-  /** Only a node of 0.11.0 or earlier calls this. @throws InvalidOptions */
-  claim(): never;
   manifestOf(version: number): string;
   /** See `ManifestHooks.accept`. */
   prepare(version: number, manifest: string | undefined, index: Index): () => void;
   /** See `TimerHooks.check`. */
   readonly checkTimer: (name: string) => void;
   attach(waits: Waits): void;
-  /** @param mayRunPrevious - Whether a member of the previous release may be running. Each boot replaces it. */
-  watchReleases(mayRunPrevious: () => boolean): void;
+  /** Lets calls with the output of a caller's schema pass as they are. The lab sends those, because it cannot await a replica's schema. */
+  trustOutputs(): void;
   /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */
   prepareQuery(call: unknown): Promise<void> | undefined;
   /** Describes slips in this code, and where it disagrees with the applied state. A text stays the same while its cause lasts. */

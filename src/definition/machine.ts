@@ -9,8 +9,6 @@ import {
   type StateMachineHooks,
   type TimedMeta,
 } from '../node/base/state-machine.ts';
-import { otherRelease } from '../node/runtime/plugin.ts';
-import { PREVIOUS_RELEASE, RELEASE } from '../platform/release.ts';
 import type { Index } from '../raft/log/entry.ts';
 import { readRows } from './admin/read-rows.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
@@ -69,6 +67,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     this.#database = database;
     this.#writes = writes;
     this.#manifest = database.add('#manifest', CELL);
+    handlers.inputs.trustsOutputs = () => writes === null || this.#replayed !== null;
     this[hooks] = {
       versions: plan.versions,
       startsAtHighestVersion: true,
@@ -83,9 +82,6 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         database,
         idempotent: handlers.idempotent,
         checkOptions: (options) => this.#checkOptions(options),
-        claim() {
-          throw otherRelease(RELEASE, `${PREVIOUS_RELEASE} or earlier`);
-        },
         manifestOf: (version) => (writes === null ? manifestOf(plan, version) : WRITES_MANIFEST),
         prepare: (version, manifest, index) => this.#prepare(version, manifest, index),
         checkTimer: (name) => this.#replayed?.checkTimer(name),
@@ -100,8 +96,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
           database.waits = waits;
           handlers.inputs.waits = waits;
         },
-        watchReleases: (mayRunPrevious) => {
-          handlers.inputs.trustsOutputs = () => this.#replayed !== null || mayRunPrevious();
+        trustOutputs() {
+          handlers.inputs.trustsOutputs = () => true;
         },
         prepareQuery: (call) => handlers.prepareQuery(call),
       }),
@@ -158,7 +154,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
       triedRows: () => writes.migrations.triedRows,
       storePart: (part) => writes.migrations.store(part),
       hasParts: () => this.#mode === writes && writes.migrations.partsBytes > 0,
-      areCursorsBehind: (releases) => this.#mode === writes && this.#database.cursors.isBehind(releases),
+      areCursorsBehind: () => this.#mode === writes && this.#database.cursors.isBehind,
       limitMigrations(bytesMax) {
         writes.migrations.bytesMax = bytesMax;
       },

@@ -10,8 +10,7 @@ import type { HostNotices } from './host-notices.ts';
  *
  * The receiver treats the notice as a `peerLost` in the listed groups. That is only a hint, on which no safety argument
  * depends (raft/election/failover.ts). A notice that is repeated, or arrives after the group has reopened, is a false
- * report, which the replica's next message undoes. A notice that is lost, or that an earlier release ignores, leaves the
- * timeouts to act.
+ * report, which the replica's next message undoes. A notice that is lost leaves the timeouts to act.
  */
 export class ClosedGroups {
   readonly #notices: HostNotices;

@@ -7,8 +7,8 @@ export interface ProcessService {
   /** Aborts when the process gets a signal to stop. */
   readonly stopping: AbortSignal;
   readonly logger: PlainLogger | undefined;
-  /** The options that apply. The holder of 0.11.0 lacks them. */
-  readonly options?: object;
+  /** The options that apply. */
+  readonly options: object;
   /** Takes the options of a further evaluation of the application's module. */
   reload(options: object): void;
   get(): Promise<Service>;

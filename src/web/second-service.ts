@@ -19,8 +19,7 @@ const identities: Record<keyof Placement, (options: Placement) => string> = {
 };
 
 /** Returns an error if a call of `sharedService` has named other data than that of the process's service. */
-export function secondServiceError(given: Placement, shared: Placement | undefined): Error | null {
-  if (!shared) return null;
+export function secondServiceError(given: Placement, shared: Placement): Error | null {
   const name = (Object.keys(identities) as (keyof Placement)[]).find(
     (option) =>
       given?.[option] !== undefined &&

@@ -69,7 +69,6 @@ describe.each([
   describe.each([
     ['@99.0.0', 'Kontiki 99.0.0'],
     ['', 'an earlier release'],
-    ['v', 'an earlier release'],
   ])('that ends with %j instead', (end, origin) => {
     it('fails as before, and the failure has a string of this release', async () => {
       const replay = await replayOf(test(false));

@@ -43,10 +43,10 @@ it('the previous release and this one refuse the definitions of each other, with
   const open = (ofNode: Library, ofDefinition: Library) =>
     ofNode.RaftNode.open({ ...optionsOf(ofNode), stateMachine: definitionOf(ofDefinition).create() });
   await expect(open(previous, current)).rejects.toThrow(
-    `comes from Kontiki ${RELEASE}, but the node from ${PREVIOUS_RELEASE} or earlier`,
+    `comes from Kontiki ${RELEASE}, but the node from ${PREVIOUS_RELEASE}`,
   );
   await expect(open(current, previous)).rejects.toThrow(
-    `comes from Kontiki ${PREVIOUS_RELEASE} or earlier, but the node from ${RELEASE}`,
+    `comes from Kontiki ${PREVIOUS_RELEASE}, but the node from ${RELEASE}`,
   );
 }, 300_000);
 
@@ -54,6 +54,6 @@ it('the previous release refuses an SQL database of this one, with both versions
   const previous = await loadPrevious(context);
   const stateMachine = current.sqlDatabase({ directory: temporaryFolder(), driver: sqliteDriverName });
   await expect(previous.RaftNode.open({ ...optionsOf(previous), stateMachine })).rejects.toThrow(
-    `comes from Kontiki ${RELEASE}, but the node from ${PREVIOUS_RELEASE} or earlier`,
+    `comes from Kontiki ${RELEASE}, but the node from ${PREVIOUS_RELEASE}`,
   );
 }, 300_000);

@@ -29,8 +29,8 @@ export const current = {
 export type Library = typeof current;
 
 /**
- * This build, whose definitions act as if a member had not reported its release. They then store no secret for their cursors,
- * which is random, so their digests and snapshots can be compared byte for byte with those of a release.
+ * This build, whose definitions add no secret for their cursors to old data. That secret is random, and without it their digests
+ * and snapshots can be compared byte for byte with those of a release.
  */
 export const withoutCursorSecret: Library = {
   ...current,
@@ -41,7 +41,7 @@ export const withoutCursorSecret: Library = {
       const evaluation = definedHooksOf(machine[main.hooks])?.evaluation;
       if (evaluation === undefined) return machine;
       const { draft } = evaluation;
-      evaluation.draft = (context) => draft({ ...context, releases: () => 'unknown' });
+      evaluation.draft = ({ newSecret: _, ...context }) => draft(context);
       evaluation.areCursorsBehind = () => false;
       return machine;
     };

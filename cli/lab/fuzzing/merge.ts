@@ -128,10 +128,10 @@ function formatTotals(
   listsSituations: boolean,
 ): string {
   const sum = (field: 'runs' | 'inconclusive' | 'virtualMs' | 'planned' | 'missed'): number =>
-    shards.reduce((total, one) => total + (one[field] ?? 0), 0);
+    shards.reduce((total, one) => total + one[field], 0);
   const sumByName = (field: 'injected' | 'situations'): Map<string, number> => {
     const sums = new Map<string, number>();
-    for (const [name, times] of shards.flatMap((one) => Object.entries(one[field] ?? {})))
+    for (const [name, times] of shards.flatMap((one) => Object.entries(one[field])))
       sums.set(name, (sums.get(name) ?? 0) + times);
     return sums;
   };
@@ -144,7 +144,7 @@ function formatTotals(
   return (
     `${shards.length} of ${formatCounted(shard.of, 'shard')}, seed ${seed}: ${formatRuns(sum('runs'), sum('inconclusive'))}, ` +
     `${formatMoment(sum('virtualMs'))} of virtual time, ${formatCounted(kinds, 'kind')} of violation; ${formatInjected(sumByName('injected'))}\n` +
-    (reach.planned + reach.situations.size === 0 ? '' : formatReach(reach, listsSituations))
+    formatReach(reach, listsSituations)
   );
 }
 

@@ -34,7 +34,7 @@ export const callsFeature: Feature = {
       "a member's own command is too heavy": ['hasRefused ||= refusal !== null;', 'refusal !== null'],
     },
     'src/node/proposals/forwarding/forwarded-proposals.js': {
-      'a leader refuses a forwarded command as too heavy': ['return takesRefusal ?', 'takesRefusal'],
+      'a leader refuses a forwarded command as too heavy': ['return position > 0 ?', 'position === 0'],
     },
     'src/node/clients/client-commands.js': {
       "a client's command is too heavy": "this.#parts.instruments.requestRefused('proposal', error);",

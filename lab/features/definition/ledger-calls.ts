@@ -25,7 +25,7 @@ export class LedgerCalls {
   readonly #random: Random;
   /** The callers always have the latest code, so they also send commands that are not active yet. */
   readonly #ledger: ReturnType<typeof defineLedger>;
-  /** This caller first sends the output of its schema, as one of release 0.11.0 does. */
+  /** This caller first sends the output of its schema, as one from before a changeover does. */
   readonly #converting: ReturnType<typeof defineLedger>;
   readonly #names: readonly string[];
   readonly #recent: Request[] = [];

@@ -247,7 +247,7 @@ export class ReplicaMachine {
 
 /**
  * Keeps the node from pausing a definition's migration between slices, which would look like a wait of the user's code. The node
- * also prints no warnings of the definition, because the test reports them once. A call that carries a schema's output passes as it is.
+ * also prints no warnings of the definition, because the test reports them once.
  */
 function withoutNodeServices(given: StateMachineHooks): StateMachineHooks {
   const defined = definedHooksOf(given);
@@ -257,7 +257,6 @@ function withoutNodeServices(given: StateMachineHooks): StateMachineHooks {
       internalHooks({
         ...defined,
         attach: (): void => {},
-        watchReleases: (): void => {},
         warnings: () => [],
       })),
   };

@@ -143,6 +143,7 @@ export class Subject {
     if (directory !== null) this.#unreleased.add(created);
     if (created.isPersistent) this.startIndex = 1;
     this.#watchForSlips(created.machine, code);
+    internalsOf(created.machine)?.trustOutputs();
     if (code === 'new') [this.isPersistent, this.hasFiles] = [created.isPersistent, directory !== null];
     if (code === 'new') this.isDefined = internalsOf(created.machine) !== undefined;
     const problems = validateVersioning({ stateMachine: machine });

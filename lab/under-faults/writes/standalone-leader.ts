@@ -58,8 +58,6 @@ export class StandaloneLeader {
       },
       lagMs: () => 0,
       shortage: () => null,
-      releases: () => 'unknown',
-      newSecret: () => '',
     });
   }
 

@@ -1,5 +1,4 @@
 import { MalformedFrame } from '../../transport/errors.ts';
-import { EXPECTED_NOTICE_BYTES } from '../../transport/previous-release.ts';
 import type { HeaderReader } from '../../transport/wire/header-reader.ts';
 import { HeaderWriter } from '../../transport/wire/header-writer.ts';
 
@@ -23,7 +22,7 @@ export type LongQueries = 'none' | 'some' | 'all';
 export const NO_NOTICE: Notice = { longQueries: 'none', takesBarriers: false, isStuck: false };
 
 // On the wire, the notice is an answer of the kind `answered` to request 0, without an applied index. Its payload has one byte
-// for each field, and a missing byte means false.
+// for each field, and a missing byte means false. Bytes 1 and 3 are unused, and always 1.
 const KIND = 'answered';
 const FIELD_COUNT = 2;
 const LONG_QUERIES_AT = 0;
@@ -32,11 +31,9 @@ const STUCK_AT = 4;
 const SCOPES: readonly LongQueries[] = ['none', 'some', 'all'];
 
 export function encodeNotice({ longQueries, takesBarriers, isStuck }: Notice): Uint8Array {
-  const payload = new Uint8Array(isStuck ? STUCK_AT + 1 : STUCK_AT);
-  for (const at of EXPECTED_NOTICE_BYTES) payload[at] = 1;
+  const payload = new Uint8Array(isStuck ? STUCK_AT + 1 : STUCK_AT).fill(1);
   payload[LONG_QUERIES_AT] = SCOPES.indexOf(longQueries);
   payload[BARRIERS_AT] = Number(takesBarriers);
-  if (isStuck) payload[STUCK_AT] = 1;
   return new HeaderWriter().checkedText(KIND).integer('id', 0).pack([payload]);
 }
 

@@ -17,7 +17,6 @@ const MARGINS_PER_ELECTION_TIMEOUT = 3;
 /** Builds the components that a definition runs for one boot. */
 export function startBoot(defined: DefinedHooks, node: PluginNode, boot: PluginBoot): RunningPlugin {
   const { core, clock, actions } = boot;
-  defined.watchReleases(() => boot.releases.pollForPrevious());
   const replayed = loggingCalls(boot.stamps ?? core);
   const { stage, services } = defined.evaluation
     ? startHandlers(defined.evaluation, node, boot, replayed)
@@ -48,9 +47,6 @@ function startHandlers(
   queue.batcher.marginMs = () =>
     hooks.isActive() ? state.options.electionTimeoutMaxMs / MARGINS_PER_ELECTION_TIMEOUT : 0;
   hooks.limitMigrations(() => boot.memory?.migrationBytesMax() ?? Number.POSITIVE_INFINITY);
-  boot.negotiation.onReport(() => {
-    if (state.role === 'leader' && shares.needsRecord) boot.recordTime();
-  });
   return { stage: shares, services: [notices, shares, reports] };
 }
 

@@ -6,7 +6,6 @@
 //     2, encrypted   `Siv` of the sort key's big-endian length in 4 bytes, the key, and zeros up to a power of two from 64 on
 //
 // Users keep cursors in links and rows, so later releases must read both.
-import type { Releases } from '../../node/negotiation/release-check.ts';
 import { Siv } from '../../platform/bytes/siv.ts';
 import { invalidValue } from '../refusals.ts';
 import { finish, hashKey } from './hash.ts';
@@ -22,7 +21,7 @@ interface Order {
 
 /**
  * Anyone can compute a plain cursor, and so search for the hidden key of a row by bisection. A cluster therefore reads that form
- * only if it may have issued it.
+ * only if it may have issued it. The last of these forms is stored where 0.12.0 has seen a member go back to its predecessor.
  */
 type Forms = 'encrypted' | 'encrypted, reads plain' | 'plain, reads encrypted';
 type SecretRow = readonly [secret: string, forms: Forms];
@@ -41,7 +40,7 @@ const PADDED_BYTES_MIN = 64;
 /**
  * Issues and reads the cursors of one state machine. Their secret and their form are a row of an internal table, so they are
  * equal on every member and after a restore. Without that row, cursors are plain. Only a leader's draft writes it, so
- * `replicate: 'commands'` never has one, and replays as it first did. Release 0.11.0 keeps the row like that of any unknown table.
+ * `replicate: 'commands'` never has one, and replays as it first did.
  */
 export class Cursors {
   readonly #store: Store;
@@ -56,7 +55,7 @@ export class Cursors {
 
   encode(order: Order, key: string): string {
     const current = this.#read();
-    if (current === null || current.forms === 'plain, reads encrypted') return plainCursor(order, key);
+    if (!encrypts(current)) return plainCursor(order, key);
     const padded = Buffer.alloc(
       Math.max(PADDED_BYTES_MIN, 2 ** (32 - Math.clz32(HEAD_BYTES + key.length - 1))),
     );
@@ -82,25 +81,17 @@ export class Cursors {
     throw invalidValue(`${order.table}.cursor`, `is not the cursor of a page of this ${source}`);
   }
 
-  /** Whether `follow` should not wait for the next command. Empty tables have no cursors, so they can wait. */
-  isBehind(releases: Releases): boolean {
-    return this.#nextForms(releases) !== null && this.#hasRows();
+  /** Whether `encrypt` should not wait for the next command. Empty tables have no cursors, so they can wait. */
+  get isBehind(): boolean {
+    return !encrypts(this.#current()) && this.#hasRows();
   }
 
-  /** Makes cursors encrypted once every member can read that form, and plain again if a member goes back. The secret stays. */
-  follow(releases: Releases, newSecret: () => string): void {
-    const forms = this.#nextForms(releases);
-    if (forms !== null)
-      this.#store.put([this.#current()?.secret ?? newSecret(), forms] satisfies SecretRow, null);
-  }
-
-  /** Returns null if the row needs no change. */
-  #nextForms(releases: Releases): Forms | null {
-    const forms = this.#current()?.forms;
-    const isPlain = forms === undefined || forms === 'plain, reads encrypted';
-    if (releases === 'some-previous' && !isPlain) return 'plain, reads encrypted';
-    if (releases !== 'all-current' || !isPlain) return null;
-    return forms === undefined && !this.#hasRows() ? 'encrypted' : 'encrypted, reads plain';
+  /** Makes cursors encrypted, unless they are. A secret that is stored already stays, because rows may hold its cursors. */
+  encrypt(newSecret: () => string): void {
+    const current = this.#current();
+    if (encrypts(current)) return;
+    const forms = current === null && !this.#hasRows() ? 'encrypted' : 'encrypted, reads plain';
+    this.#store.put([current?.secret ?? newSecret(), forms] satisfies SecretRow, null);
   }
 
   /** A watched page runs again when the form changes. */
@@ -118,6 +109,10 @@ export class Cursors {
     }
     return this.#cached;
   }
+}
+
+function encrypts(secret: Secret | null): secret is Secret & { readonly forms: `encrypted${string}` } {
+  return secret !== null && secret.forms !== 'plain, reads encrypted';
 }
 
 function contextOf({ table, index = '' }: Order): string {

@@ -38,7 +38,7 @@ export interface VersionedResult {
   readonly result: () => unknown;
   /** The query's refusal, which `result` throws. It is the last result of its watch. */
   readonly refusal?: Error;
-  /** The version that was active when the query ran. A member of 0.11.0 reports none. */
+  /** The version that was active when the query ran. Only a watch that has asked for it gets one. */
   readonly version?: number | undefined;
   /** Each group has its own versions. */
   readonly clusterId?: string | null | undefined;

@@ -4,7 +4,6 @@ import { type MemberId, type ReplicaId, sameMember } from '../../raft/identity.t
 import type { Envelope, Message } from '../../raft/message.ts';
 import { bootOf } from '../../raft/replication/boots.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { EXPECTED_FEATURES, FORWARDING_PROBE_INDEX } from '../../transport/previous-release.ts';
 import type { BootService } from '../base/service.ts';
 import { extensionIn, wrapExtension } from './extension-message.ts';
 import { encodeFeatureReport, type Features, parseFeatureReport } from './feature-report.ts';
@@ -37,7 +36,7 @@ const REPORTS_MAX = 256;
  * Messages can be lost, duplicated and reordered. A feature that needs an answer repeats its request.
  */
 export class Negotiation implements BootService {
-  readonly receives = ['RepairAnswer', 'RepairRequest'] as const;
+  readonly receives = ['RepairAnswer'] as const;
   readonly #state: RaftState;
   readonly #send: (envelope: Envelope) => void;
   readonly #features = new Map<string, VersionRange>();
@@ -49,7 +48,6 @@ export class Negotiation implements BootService {
   constructor(state: RaftState, send: (envelope: Envelope) => void) {
     this.#state = state;
     this.#send = send;
-    for (const feature of EXPECTED_FEATURES) this.offer(feature);
   }
 
   /**
@@ -98,7 +96,6 @@ export class Negotiation implements BootService {
 
   /** @returns true if the envelope was an extension message, which no other component needs. */
   receive({ clusterId, group, from, to, message }: Envelope): boolean {
-    if (message.kind === 'RepairRequest') return message.from === FORWARDING_PROBE_INDEX;
     const extension = extensionIn(message);
     if (extension === null) return false;
     const state = this.#state;

@@ -1,10 +1,9 @@
-import { PREVIOUS_RELEASE, RELEASE } from '../../platform/release.ts';
+import { PREVIOUS_RELEASE, RELEASE, UNNAMED_RELEASES } from '../../platform/release.ts';
 import { type MemberId, type NodeId, type ReplicaId, sameBoot, sameMember } from '../../raft/identity.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { Envelope } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { FEATURE_OF_EVERY_MEMBER } from '../../transport/previous-release.ts';
 import type { Emit } from '../base/events.ts';
 import type { BootService } from '../base/service.ts';
 import type { Features } from './feature-report.ts';
@@ -12,9 +11,6 @@ import { isFeatureQuery, type Negotiation, type PeerReport } from './negotiation
 
 /** The range of this feature goes from the oldest release that a member works with to its own. */
 const FEATURE = 'release';
-
-/** The releases that the members have reported in their current boots. They are unknown if one has not reported, and no other runs the previous release. */
-export type Releases = 'all-current' | 'some-previous' | 'unknown';
 
 /** The result of the check for one boot of a peer. */
 interface Verdict {
@@ -36,8 +32,8 @@ export class ReleaseCheck implements BootService {
   readonly #negotiation: Negotiation;
   readonly #emit: Emit;
   readonly #verdicts = new Map<NodeId, Verdict>();
-  /** When each peer that has not reported since was first and last asked. */
-  readonly #asked = new Map<NodeId, { readonly firstAt: number; lastAt: number }>();
+  /** When each peer that has not reported since was last asked. */
+  readonly #askedAt = new Map<NodeId, number>();
   #hasAskedAll = false;
 
   constructor(state: RaftState, negotiation: Negotiation, emit: Emit) {
@@ -51,34 +47,6 @@ export class ReleaseCheck implements BootService {
   /** Returns why the latest known boot of this peer is refused, or null if it is not. */
   refusalOf(id: NodeId): string | null {
     return this.#verdicts.get(id)?.refusal ?? null;
-  }
-
-  /** Asks the members that have not reported, and returns whether any may be running the previous release. One that stays silent for an election timeout counts as down. */
-  pollForPrevious(): boolean {
-    const { now, options } = this.#state;
-    for (const member of members(currentConfiguration(this.#state))) {
-      const report = this.#negotiation.reportOf(member);
-      if (
-        report === null
-          ? now - this.#ask(member) < options.electionTimeoutMaxMs
-          : !report.features.has(FEATURE)
-      )
-        return true;
-    }
-    return false;
-  }
-
-  /** Unlike `pollForPrevious`, this assumes nothing about a silent member, so it suits a change of the replicated state. */
-  reported(): Releases {
-    let releases: Releases = 'all-current';
-    // This runs in every drain of a leader, for which `members` would allocate too much.
-    const { voters, outgoing, learners } = currentConfiguration(this.#state);
-    for (const member of voters.concat(outgoing, learners)) {
-      const report = this.#negotiation.reportOf(member);
-      if (report === null) releases = 'unknown';
-      else if (!report.features.has(FEATURE)) return 'some-previous';
-    }
-    return releases;
   }
 
   receive({ from, message }: Envelope): boolean {
@@ -95,16 +63,12 @@ export class ReleaseCheck implements BootService {
     return false;
   }
 
-  /** Asks at most once per heartbeat interval. Returns the time of the first query. */
-  #ask(peer: MemberId): number {
+  /** Asks at most once per heartbeat interval. */
+  #ask(peer: MemberId): void {
     const { now, options } = this.#state;
-    const asked = this.#asked.get(peer.id) ?? { firstAt: now, lastAt: Number.NEGATIVE_INFINITY };
-    this.#asked.set(peer.id, asked);
-    if (now - asked.lastAt >= options.heartbeatIntervalMs) {
-      asked.lastAt = now;
-      this.#negotiation.ask(peer);
-    }
-    return asked.firstAt;
+    if (now - (this.#askedAt.get(peer.id) ?? Number.NEGATIVE_INFINITY) < options.heartbeatIntervalMs) return;
+    this.#askedAt.set(peer.id, now);
+    this.#negotiation.ask(peer);
   }
 
   #judge({ from, features }: PeerReport): void {
@@ -112,15 +76,14 @@ export class ReleaseCheck implements BootService {
     if (known !== undefined && sameBoot(known.of, from)) return;
     const refusal = whyIncompatible(from.id, features);
     this.#verdicts.set(from.id, { of: from, refusal });
-    this.#asked.delete(from.id);
+    this.#askedAt.delete(from.id);
     if (refusal !== null) this.#emit('peer-refused', { peer: from.id, message: refusal });
   }
 }
 
 function whyIncompatible(peer: NodeId, features: Features): string | null {
   const announced = features.get(FEATURE);
-  if (announced === undefined)
-    return features.has(FEATURE_OF_EVERY_MEMBER) ? null : explain(peer, `older than ${PREVIOUS_RELEASE}`);
+  if (announced === undefined) return explain(peer, UNNAMED_RELEASES);
   if (announced.max < numberOf(PREVIOUS_RELEASE)) return explain(peer, nameOf(announced.max));
   return announced.min > numberOf(RELEASE)
     ? explain(peer, nameOf(announced.max), nameOf(announced.min))

@@ -106,13 +106,8 @@ export class RunningBoot {
       ...shared,
       snapshots: boot.snapshots,
       negotiation,
-      releases: this.releases,
       memory: this.memory,
       stamps: stampKeeper,
-      recordTime: () => {
-        actions.schedule(this.stages.time);
-        actions.wake();
-      },
     });
     followMemberHeaps(state, negotiation, parts.weights);
     this.stages = new LeaderStages(parts, {

@@ -168,6 +168,7 @@ export class TcpLink {
     this.failure = null;
     this.#failures = 0;
     this.#isSuspected = false;
+    this.#hasUrgentDied = false;
     this.#context.noteHandshake(this.peer.id);
     this.#owner.onWelcomed();
     this.#context.emit({ kind: 'connected', peer: this.peer.id });

@@ -17,15 +17,16 @@ const ITEMS = ['ada@example.org', 'bob@example.org', 'x'.repeat(100), 'z'].map((
 const hex = (bytes) => Buffer.from(bytes).toString('hex');
 const isPlain = (cursor) => Buffer.from(cursor, 'base64url').includes('ada@');
 
-/** Returns a replica with the items, and a function that applies an entry whose leader knows these releases. */
-async function replicaAfter(first: string, secret = 'ab'.repeat(32)) {
+const SECRET = 'ab'.repeat(32);
+
+/** Returns a replica with the items, and a function that applies an entry. A leader without a secret leaves cursors plain. */
+async function replicaWith(first: string | null) {
   const replica = await LoneReplica.start(define());
-  const run = (releases, name = 'add', input: unknown = 0, entryBytesMax = 1000) => {
+  const run = (secret: string | null, name = 'add', input: unknown = 0, entryBytesMax = 1000) => {
     const context = { version: 1, entryBytesMax, timers: new TimerTable(), shortage: () => null };
     const draft = replica.internals.evaluation.draft({
       ...context,
-      releases: () => releases,
-      newSecret: () => secret,
+      ...(secret !== null && { newSecret: () => secret }),
     });
     draft.reset();
     const { entry } = draft.open(replica.encode(name, input), false)(1);
@@ -43,7 +44,7 @@ async function replicaAfter(first: string, secret = 'ab'.repeat(32)) {
 }
 
 it('an encrypted cursor and its secret are written as in the golden file, and come back from its entry and snapshot', async () => {
-  const { replica, entry, cursor } = await replicaAfter('all-current');
+  const { replica, entry, cursor } = await replicaWith(SECRET);
   const written = {
     entry: hex(entry),
     snapshot: hex(Buffer.concat([...replica.machine.snapshot()])),
@@ -66,14 +67,14 @@ it('an encrypted cursor and its secret are written as in the golden file, and co
 });
 
 it('an encrypted cursor shows neither its keys nor their exact length', async () => {
-  const { replica, cursor } = await replicaAfter('all-current');
+  const { replica, cursor } = await replicaWith(SECRET);
   expect(isPlain(cursor())).toBe(false);
   const ranges = [{}, { reverse: true }, { index: undefined }, { limit: 3 }];
   expect(ranges.map((range) => page(replica.db, range).cursor.length)).toEqual([107, 107, 107, 192]);
 });
 
 it('an encrypted cursor is refused if it is changed, or belongs to another order or cluster', async () => {
-  const { replica, cursor, next } = await replicaAfter('all-current');
+  const { replica, cursor, next } = await replicaWith(SECRET);
   const flipped = (at) =>
     Buffer.from(Buffer.from(cursor(), 'base64url').map((byte, position) => byte ^ Number(position === at)));
   for (const wrong of [
@@ -83,35 +84,38 @@ it('an encrypted cursor is refused if it is changed, or belongs to another order
     '',
     [cursor()],
     page(replica.db, { index: undefined }).cursor,
-    (await replicaAfter('all-current', 'another secret')).cursor(),
+    (await replicaWith('another secret')).cursor(),
   ])
     expect(refusalOf(() => next(wrong))).toEqual({ reason: 'invalid-value', field: 'items.cursor' });
 });
 
 it('a cluster that has never issued a plain cursor refuses one, because a caller could forge it', async () => {
-  const plain = (await replicaAfter('unknown')).cursor();
-  const { next } = await replicaAfter('all-current');
+  const plain = (await replicaWith(null)).cursor();
+  const { next } = await replicaWith(SECRET);
   expect(refusalOf(() => next(plain)).field).toBe('items.cursor');
 });
 
-it.each(['unknown', 'some-previous', 'all-current'])(
-  "cursors follow the members' releases from %s on, and every issued one stays valid",
-  async (first) => {
-    const { run, cursor, next } = await replicaAfter(first);
-    const issued = [cursor()];
-    for (const releases of ['all-current', 'unknown', 'some-previous', 'unknown', 'all-current']) {
-      run(releases);
-      issued.push(cursor());
-      for (const one of issued) expect(next(one)).toEqual([ITEMS[1]]);
-    }
-    expect(issued.map(isPlain)).toEqual([first !== 'all-current', false, false, true, true, false]);
-    expect(new Set(issued).size).toBe(2);
-  },
-);
+it('plain cursors become encrypted with the next entry, and stay valid', async () => {
+  const { run, cursor, next } = await replicaWith(null);
+  const plain = cursor();
+  run(SECRET);
+  expect([plain, cursor()].map(isPlain)).toEqual([true, false]);
+  for (const one of [plain, cursor()]) expect(next(one)).toEqual([ITEMS[1]]);
+});
+
+it('cursors that 0.12.0 has made plain again get their old secret back, and every issued one stays valid', async () => {
+  const { replica, run, cursor, next } = await replicaWith(SECRET);
+  const encrypted = cursor();
+  replica.internals.database.store('#cursors').put([SECRET, 'plain, reads encrypted'], null);
+  const plain = cursor();
+  expect([isPlain(plain), next(encrypted)]).toEqual([true, [ITEMS[1]]]);
+  run('another secret');
+  expect([cursor(), next(plain)]).toEqual([encrypted, [ITEMS[1]]]);
+});
 
 it("the secret does not count toward the size of the handler's writes", async () => {
-  const { run, cursor } = await replicaAfter('unknown');
-  run('all-current', 'add', 1, run('unknown', 'add', 1).length);
+  const { run, cursor } = await replicaWith(null);
+  run(SECRET, 'add', 1, run(null, 'add', 1).length);
   expect(isPlain(cursor())).toBe(false);
 });
 
@@ -123,6 +127,16 @@ it("a new cluster's first cursor is encrypted, and equal in a command and on eve
     await cluster.leader.snapshot();
     await deploy(cluster, define());
     for (const node of cluster.nodes) expect((await define().bind(node).page()).cursor).toBe(cursor);
+  }));
+
+it('a new cluster issues no plain cursor while one of its members is down', () =>
+  withCluster(define(), async (cluster) => {
+    const [down, other] = cluster.followers.map(({ id }) => id);
+    await cluster.stop(down);
+    await deploy(cluster, define(), [cluster.leader.id, other]);
+    const api = define().bind(cluster.leader);
+    for (const item of ITEMS) await api.put(item);
+    expect(isPlain((await api.page()).cursor)).toBe(false);
   }));
 
 it('an idle cluster encrypts its cursors after a changeover, and a watch gets the new one', () =>

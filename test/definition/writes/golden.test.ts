@@ -47,7 +47,6 @@ async function record() {
     ...context,
     lagMs: () => 0,
     shortage: () => null,
-    releases: () => 'unknown',
   });
   draft.reset();
   const calls = [
@@ -131,7 +130,6 @@ it('a timer with a date is written as in its golden file, and comes back from th
     entryBytesMax: 1000,
     timers: new TimerTable(),
     shortage: () => null,
-    releases: () => 'unknown',
   });
   draft.reset();
   const { entry } = draft.open(replica.encode('later', ['bump', 'é', new Date(2e12)]), false)(1);

@@ -1,9 +1,9 @@
 import { cell, defineStateMachine } from 'kontiki';
 import { connect } from 'kontiki/client';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { Negotiation } from '../../../src/node/negotiation/negotiation.ts';
 import { deploy, withCluster } from '../cluster.ts';
+import { LoneReplica } from '../lone-replica.ts';
 
 const bank = (Amount, options = {}) =>
   defineStateMachine({
@@ -73,7 +73,7 @@ describe.each(kinds)("the replicas' %s schema", (_, kind) => {
       }
     }));
 
-  it('passes the call of a caller of 0.11.0 only if it leaves the input unchanged', () =>
+  it("passes the output of a caller's schema only if it leaves that unchanged", () =>
     withCluster(bank(kind(z.number().positive().transform(Math.ceil))), async ({ leader }) => {
       expect(await leader.propose([1, 'add', 2])).toBe(2);
       for (const input of [2.5, -1]) {
@@ -84,22 +84,27 @@ describe.each(kinds)("the replicas' %s schema", (_, kind) => {
     }));
 });
 
-it('calls of 0.11.0 pass as they are while such a member runs', () => {
-  const definition = bank(toCents);
+it('no caller can skip a schema, also while a member is down and the leader has just restarted', () => {
+  const definition = bank(z.number().positive());
   return withCluster(definition, async (cluster) => {
-    const { offer } = Negotiation.prototype;
-    const spy = vi.spyOn(Negotiation.prototype, 'offer').mockImplementation(function (feature, range) {
-      if (feature !== 'release') offer.call(this, feature, range);
-    });
-    onTestFinished(() => spy.mockRestore());
-    const [old, other] = cluster.followers;
-    await deploy(cluster, definition, [old.id]);
-    spy.mockRestore();
-    expect(await other.propose([1, 'add', 100])).toBe(100);
-    expect(await other.read([1, 'echo', 100])).toEqual([1, [100, 1]]);
-    await deploy(cluster, definition, [old.id]);
-    await expect(other.propose([1, 'add', 100])).rejects.toThrow('Upgrade that caller');
+    const [down, other] = cluster.followers.map(({ id }) => id);
+    await cluster.stop(down);
+    await deploy(cluster, definition, [cluster.leader.id, other]);
+    const client = clientOf(cluster);
+    for (const target of [...cluster.nodes, client]) {
+      await expect(target.propose([1, 'add', -5])).rejects.toThrow("the cluster's schema refuses it");
+      expect(await target.read([1, 'echo', -5])).toMatchObject({ 0: 0, 2: { reason: 'outdated-caller' } });
+    }
+    expect(await definition.bind(client).amounts()).toEqual([]);
+    await client.close();
   });
+});
+
+it("a state machine without a node trusts a caller's output only with replayed commands", async () => {
+  const answerOf = async (replicate) =>
+    (await LoneReplica.start(bank(z.number().positive(), { replicate }))).machine.query([1, 'echo', -5]);
+  expect(await answerOf('writes')).toMatchObject({ 0: 0, 2: { reason: 'outdated-caller' } });
+  expect(await answerOf('commands')).toEqual([1, [-5, 0]]);
 });
 
 it('a caller follows the changeover from replayed commands, and its key is used once', () => {

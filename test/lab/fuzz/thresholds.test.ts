@@ -22,7 +22,6 @@ const FIXED: Readonly<Record<string, readonly string[]>> = {
     'library-format:RECORD_BYTES',
     'library-format:SEED_BYTES',
     'library-format:STAMP_BYTES',
-    'previous-release:KEEP_ALIVES_AFTER_WELCOME',
     'route:routeValueCount',
     'segment-scan:SECTOR_BYTES',
     'slot-file:SLOT_BYTES',

@@ -8,9 +8,8 @@ it('a string has the seed, the run, the ids of its faults and the release', () =
   expect(parseReplay(text)).toEqual({ seed: -42, number: 7, ids: [0, 3] });
 });
 
-it.each(['42:7:3', '42:r7:3', '42:s7:3', '42:t7:3', '42:s7:3v', '42:7:3@1.0.0-rc.1'])(
-  '%s names the same run, whatever its letters and its release',
-  (text) => expect(parseReplay(text)).toEqual({ seed: 42, number: 7, ids: [3] }),
+it.each(['42:7:3', '42:7:3@1.0.0-rc.1'])('%s names the same run, whatever its release', (text) =>
+  expect(parseReplay(text)).toEqual({ seed: 42, number: 7, ids: [3] }),
 );
 
 it.each(['', '42', '42:7:', '42:x7', '42:7@', '42:7@latest', '42:7@1.0.0@1.0.0', '42:7@1.0.0\n'])(

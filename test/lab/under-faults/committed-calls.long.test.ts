@@ -139,13 +139,11 @@ it.each([
   ['cluster:1/c0:2.t1f', [0, 2], 0x1fn],
   ['cluster:1/c.t0', [], 0n],
   ['cluster:1/c0:2', [0, 2], undefined],
-  ['cluster:1/p0:2.t3', null, 3n],
 ])('the string %s is parsed', (text, choices, trimmed) => {
   const replay = parseReplay(text);
   expect([replay.choices, replay.shrunk ?? undefined]).toEqual([choices, trimmed]);
 });
 
-it.each(['cluster:1/', 'cluster:1/c0t1', 'cluster:1/c0.', 'cluster:1/p0', 'cluster:1/p0.'])(
-  'the string %s is refused',
-  (text) => expect(() => parseReplay(text)).toThrow(RangeError),
+it.each(['cluster:1/', 'cluster:1/c0t1', 'cluster:1/c0.'])('the string %s is refused', (text) =>
+  expect(() => parseReplay(text)).toThrow(RangeError),
 );

@@ -80,10 +80,6 @@ it('a replay without its shrunk part reports the drawn case at once, and shrinks
   expect(replayOf(await test({ limit: 200 }, { replay: 'long:1' }))).toMatch(/^long:1\/t0#/);
 });
 
-it('a replay whose shrunk part has the form of 0.11.0 runs the drawn one', async () => {
-  expect(await test({ limit: 900 }, { replay: 'long:1/p0:99999:1.t0', timeMs: 1 })).toContain('threw');
-});
-
 it("a cluster's replay ignores a field that only counts a replica's snapshots, as the whole test does", async () => {
   class Counter {
     total = 0;

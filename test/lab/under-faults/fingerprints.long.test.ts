@@ -1,7 +1,6 @@
 import { CommandRefused, cell, defineStateMachine } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { withRelease } from '../../../lab/support/replay-release.ts';
 
 const WARNING = [expect.stringContaining('no longer gives the values that failed')];
 const amounts = (max: number) => fc.integer({ min: 1, max });
@@ -79,10 +78,6 @@ it.each([
   const replay = await failureOf('long:1', inputs(20));
   expect(await warningsAfterFix(replay, inputs(20))).toBeUndefined();
   expect(await warningsAfterFix(replay, inputs(21))).toEqual(WARNING);
-});
-
-it('a string in the form of 0.11.0 causes the warning', async () => {
-  expect(await warningsAfterFix(withRelease('alone:1:1:9999:1/t0#00000000'), amounts(5))).toEqual(WARNING);
 });
 
 it("a cluster's fingerprint covers its faults and replicas, but not the activation of a new version", async () => {

@@ -89,8 +89,6 @@ const cases: Record<string, readonly [keyof typeof scenarios, RegExp, seeds?: nu
   'unique-index-is-not-checked': ['tables', WRONG_DRAFT],
   'page-repeats-its-cursor': ['tables', WRONG_DRAFT],
   'changed-key-is-not-noticed': ['editions', WRONG_DRAFT],
-  // Only a quarter of the seeds act as if a member had the previous release, and so change the form of cursors.
-  'cursor-secret-changes': ['editions', WRONG_DRAFT, 16],
   'date-fires-early': ['tables', /the timer alarm/],
   'date-leaves-the-delay': ['tables', /the timer alarm/],
   'migration-loses-its-timer': ['automatic', /the timer alarm:version 2, .* overdue/],

@@ -3,7 +3,7 @@ import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { expect, it } from 'vitest';
 import { definitionMark, pluginHook } from '../../../src/node/runtime/plugin.ts';
-import { PREVIOUS_RELEASE, RELEASE } from '../../../src/platform/release.ts';
+import { RELEASE } from '../../../src/platform/release.ts';
 
 const create = () => defineStateMachine({ tables: { total: cell(0) }, commands: {}, queries: {} }).create();
 const open = (stateMachine) =>
@@ -17,18 +17,12 @@ const open = (stateMachine) =>
 const withHooks = (given: object) => ({ apply() {}, query() {}, [hooks]: given });
 
 it.each([
-  ['a later release', { [pluginHook]: { release: '9.0.0' } }, '9.0.0'],
-  ['a definition of the previous release', { [definitionMark]: {} }, `${PREVIOUS_RELEASE} or earlier`],
-  ['SQL of the previous release', { [pluginHook]: {} }, `${PREVIOUS_RELEASE} or earlier`],
-])('a state machine of %s is refused with both versions', async (_, given, release) => {
+  ['a state machine of a later release', { [pluginHook]: { release: '9.0.0' } }, '9.0.0'],
+  ['a definition that names no release', { [definitionMark]: {} }, '0.11.0 or earlier'],
+  ['SQL that names no release', { [pluginHook]: {} }, '0.11.0 or earlier'],
+])('%s is refused with both versions', async (_, given, release) => {
   await expect(open(withHooks(given))).rejects.toThrow(
     `comes from Kontiki ${release}, but the node from ${RELEASE}`,
-  );
-});
-
-it('a definition tells a node of the previous release both versions, in the first hook that it calls', () => {
-  expect(create()[hooks][definitionMark].claim).toThrow(
-    `comes from Kontiki ${RELEASE}, but the node from ${PREVIOUS_RELEASE} or earlier`,
   );
 });
 

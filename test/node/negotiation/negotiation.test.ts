@@ -99,13 +99,3 @@ it('a follower forwards although the leader answers no feature query', () =>
     const { followers } = await cluster.bootstrap(['a', 'b', 'c'], { forwardProposals: true });
     expect(await (followers[0] as Node).propose(5)).toBe(5);
   }));
-
-it('the forwarding probe of 0.11.0 is consumed without an answer, unlike a real repair request', () => {
-  const [a, b] = [replica('a'), replica('b')];
-  const request = (from) => ({ from: a.self, to: b.self, message: { kind: 'RepairRequest', from } });
-  expect([Number.MAX_SAFE_INTEGER, 7].map((from) => b.negotiation.receive(request(from)))).toEqual([
-    true,
-    false,
-  ]);
-  expect(b.outbox).toEqual([]);
-});

@@ -7,6 +7,9 @@ import { releaseNames } from '../../../tools/releases.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 const REMEDY = 'stop the cluster and upgrade all members together, or upgrade every member to';
+const [PREVIOUS, OWN] = [PREVIOUS_RELEASE, RELEASE].map((name) =>
+  name.split('.').reduce((number, part) => 1000 * number + Number(part), 0),
+);
 
 /** Restarts a member with changed features. Null removes one. */
 async function restartAs(cluster: VirtualCluster, id: string, changes: Record<string, object | null>) {
@@ -32,9 +35,9 @@ it('the announced releases are this package and the last recorded one', () => {
 });
 
 it.each([
-  ['announces no release, as 0.11.0', { release: null, 'heap-mib': null }],
-  ['runs a later patch', { release: { min: 11_000, max: 12_003 } }],
-  ['runs the next release', { release: { min: 12_000, max: 13_000 } }],
+  ['runs a later patch', { release: { min: PREVIOUS, max: OWN + 3 } }],
+  ['runs the previous release', { release: { min: PREVIOUS - 1000, max: PREVIOUS } }],
+  ['runs the next release', { release: { min: OWN, max: OWN + 1000 } }],
 ])('a member that %s takes part', (_, changes) =>
   VirtualCluster.play(async (cluster) => {
     const { leader, followers } = await cluster.bootstrap(['a', 'b', 'c']);
@@ -46,9 +49,9 @@ it.each([
 );
 
 it.each([
-  ['lacks a feature of 0.11.0', { release: null, fitness: null }, 'older than 0.11.0', '0.11.0'],
-  ['announces an older release', { release: { min: 9000, max: 10_002 } }, '0.10.2', '0.11.0'],
-  ['is two releases ahead', { release: { min: 13_000, max: 14_000 } }, '0.14.0', '0.13.0'],
+  ['announces no release', { release: null }, '0.11.0 or earlier', PREVIOUS_RELEASE],
+  ['announces an older release', { release: { min: 9000, max: 10_002 } }, '0.10.2', PREVIOUS_RELEASE],
+  ['is far ahead', { release: { min: 9_001_000, max: 9_002_000 } }, '9.2.0', '9.1.0'],
 ])('a member that %s is refused until it restarts with a nearer release', (_, changes, release, between) =>
   VirtualCluster.play(async (cluster) => {
     const { leader, followers } = await cluster.bootstrap(['a', 'b', 'c']);

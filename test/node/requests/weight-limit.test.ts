@@ -1,9 +1,8 @@
 import { cell, defineStateMachine, stream, table } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { Coordinator, coordination } from 'kontiki/coordination';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
-import { Negotiation } from '../../../src/node/negotiation/negotiation.ts';
 import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
@@ -313,15 +312,3 @@ it('a follower that has no heap of its own gets the refusal of a single command 
     const outcomes = await Promise.all([null, inputOf(30), null].map((input) => count(follower, input)));
     expect(outcomes).toEqual([1, 'ProposalDropped too-large', 2]);
   }));
-
-it('a follower that knows no such refusal, as one of 0.11.0 with a codec, gets an overload', () => {
-  const { offer } = Negotiation.prototype;
-  const spy = vi.spyOn(Negotiation.prototype, 'offer').mockImplementation(function (feature, range) {
-    if (feature !== 'first-refused') offer.call(this, feature, range);
-  });
-  onTestFinished(() => spy.mockRestore());
-  return play(handWritten, [40, null, null], async ({ follower }) => {
-    const outcomes = await Promise.all([null, inputOf(30)].map((input) => count(follower, input)));
-    expect(outcomes).toEqual([1, 'Overloaded uncommitted-bytes']);
-  });
-});

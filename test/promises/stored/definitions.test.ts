@@ -87,11 +87,13 @@ describe.for(Recording.since('0.11.0', 'bookmarks'))(
         source === 'backup' ? await recording.restore(`${mode}.backup`) : recording.copyOf(mode);
       const { node, desk, outcomes, contents } = await openBookmarks(current, directory, mode);
       closedLater(node);
-      // With writes, the leader appends one entry with the secret of the cursors, which adds a line to the digest.
-      if (mode === 'writes') await expect.poll(async () => (await contents()).digest).toContain('#cursors');
+      // If the data lacks the secret of the cursors, the leader appends one entry with it, which adds a line to the digest.
+      const getsSecret = mode === 'writes' && !recorded.contents.digest.includes('#cursors');
+      if (getsSecret) await expect.poll(async () => (await contents()).digest).toContain('#cursors');
       const opened = await contents();
-      expect({ ...opened, digest: opened.digest.replace(/#cursors .*\n/, '') }).toEqual(recorded.contents);
-      const replayed = Object.entries(outcomes).slice(0, mode === 'writes' ? -1 : undefined);
+      const digest = getsSecret ? opened.digest.replace(/#cursors .*\n/, '') : opened.digest;
+      expect({ ...opened, digest }).toEqual(recorded.contents);
+      const replayed = Object.entries(outcomes).slice(0, getsSecret ? -1 : undefined);
       expect(Object.fromEntries(replayed)).toEqual(source === 'backup' ? {} : recorded.outcomes);
 
       // The stored idempotency records answer the first two rounds, and the third turns a page.

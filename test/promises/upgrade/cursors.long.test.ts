@@ -5,7 +5,7 @@ import { deploy, expectAgreement, lead, members, play } from './virtual-members.
 
 const { bookmarks, publish } = await import(`${fixtures}/0.11.0/bookmarks.mjs`);
 
-it('an idle cluster encrypts its cursors once its last member is upgraded, and can go back', async (context) => {
+it('both builds issue the same cursors, and continue from them, through an upgrade and back', async (context) => {
   const previous = await loadPrevious(context);
   await play([previous], async (cluster) => {
     const builds = new Map<string, Library>();
@@ -29,41 +29,18 @@ it('an idle cluster encrypts its cursors once its last member is upgraded, and c
     await Promise.all(members.map(({ id }) => start(id, previous)));
     await lead(cluster, 'a');
     await publish(deskOf('a'));
-    const plain = await issued();
-    const unread = await unreadAfter(plain, 'a');
-
-    for (const id of ['a', 'b']) await start(id, current);
-    await lead(cluster, 'a');
-    expect(await issued()).toBe(plain);
-    // A member that is down may return with the previous release.
-    await cluster.stop('c');
-    await start('a', current);
-    await lead(cluster, 'a');
-    expect(await issued()).toBe(plain);
-
-    await start('c', current);
-    const encrypted = await issued();
-    expect(encrypted).not.toBe(plain);
-    for (const cursor of [plain, encrypted]) expect(await unreadAfter(cursor, 'b')).toEqual(unread);
-
-    await cluster.node('c')?.snapshot();
-    await start('c', previous);
-    expect(await issued()).toBe(plain);
-    await expectAgreement(cluster);
-    expect(await unreadAfter(encrypted, 'b')).toEqual(unread);
-    await expect(unreadAfter(encrypted, 'c')).rejects.toMatchObject({ details: { reason: 'invalid-value' } });
-
-    // The previous release keeps the secret, also as the leader and in its own snapshots.
-    for (const id of ['a', 'b']) await start(id, previous);
-    await lead(cluster, 'c');
-    expect(await unreadAfter(plain, 'a')).toEqual(unread);
-    await expectAgreement(cluster);
-    for (const node of cluster.nodes) await node.snapshot();
-    expect(cluster.leader.status().definition?.warnings).toEqual([]);
-    for (const { id } of members) await start(id, current);
-    await lead(cluster, 'a');
-    expect(await issued()).toBe(encrypted);
-    await expectAgreement(cluster);
+    const cursor = await issued();
+    const unread = await unreadAfter(cursor, 'a');
+    for (const kontiki of [current, previous]) {
+      for (const { id } of members) {
+        await cluster.node(id)?.snapshot();
+        await start(id, kontiki);
+        await lead(cluster, id);
+        expect(await issued()).toBe(cursor);
+        expect(await unreadAfter(cursor, id)).toEqual(unread);
+        await expectAgreement(cluster);
+      }
+    }
     await cluster.close();
   });
 });

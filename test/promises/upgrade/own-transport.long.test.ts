@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
-import { parseFeatureReport } from '../../../src/node/negotiation/feature-report.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { AcceptClient, ChannelOwner, Dial } from '../../../src/transport/client-channel.ts';
 import type { LocalEndpoint, Transport } from '../../../src/transport/contract.ts';
@@ -21,8 +20,6 @@ interface Endpoint {
 class Carrier {
   readonly #cluster: VirtualCluster;
   readonly #endpoints = new Map<string, Endpoint>();
-  /** Every envelope that a member has sent. */
-  readonly sent: Envelope[] = [];
   drops = (_envelope: Envelope): boolean => false;
 
   constructor(cluster: VirtualCluster) {
@@ -66,8 +63,8 @@ class Carrier {
       this.#later(() => {
         if (isClosed || endpoint?.accept === undefined) return close('nothing listens');
         endpoint.closers.push(close);
-        member = endpoint.accept({ ...channelTo(() => client), ...versionFor(endpoint.kontiki) });
-        client.opened({ id, clusterId: null, messageBytesMax: 2 ** 20, ...versionFor(kontiki) });
+        member = endpoint.accept(channelTo(() => client));
+        client.opened({ id, clusterId: null, messageBytesMax: 2 ** 20 });
       });
       return channelTo(() => member);
     };
@@ -81,7 +78,6 @@ class Carrier {
       open: async (local) => void this.#endpoints.set(id, Object.assign(endpoint, { local })),
       serveClients: (_group, accept) => void Object.assign(endpoint, { accept }),
       send: (envelope) => {
-        this.sent.push(envelope);
         if (this.drops(envelope)) return;
         const bytes = kontiki.encodeEnvelope(envelope);
         this.#later(() => {
@@ -103,9 +99,6 @@ class Carrier {
     this.#cluster.clock.setTimer(1, deliver);
   }
 }
-
-/** The changelog's upgrade step. Without this field, 0.11.0 speaks a protocol that this build does not. */
-const versionFor = ({ name }: Library): object => (name === '0.11.0' ? { version: 1002 } : {});
 
 it("a cluster on a user's transport is upgraded and goes back, while all members and clients write", async (context) => {
   const previous = await loadPrevious(context);
@@ -148,25 +141,3 @@ it.for(directions)(
     });
   },
 );
-
-it('a member reports every feature that the previous release looks for', async (context) => {
-  const previous = await loadPrevious(context);
-  await VirtualCluster.play(async (cluster) => {
-    const carrier = new Carrier(cluster);
-    await Promise.all(members.map(({ id }) => carrier.start(id, id === 'a' ? previous : current)));
-    await lead(cluster, 'b');
-    await cluster.node('a')?.propose(1);
-    const featuresOf = (id: string): string[] => {
-      const extensions = carrier.sent.flatMap(({ from, message }) =>
-        from.id === id ? extensionIn(message) : [],
-      );
-      const report = extensions.find((extension) => extension?.topic === 'features');
-      return [...((report && parseFeatureReport(report.body)?.features.keys()) ?? [])];
-    };
-    // A leader of 0.11.0 assumes that a member without these two has all of its migrations and SQL functions.
-    const expected = [...featuresOf('a'), 'fingerprints', 'functions'];
-    expect(expected).toContain('read-window');
-    expect(featuresOf('b')).toEqual(expect.arrayContaining(expected));
-    await cluster.close();
-  });
-});

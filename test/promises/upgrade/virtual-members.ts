@@ -7,10 +7,7 @@ import { current, type Library } from '../libraries.ts';
 
 export const members = ['a', 'b', 'c'].map((id) => ({ id, address: id }));
 
-/**
- * Runs a script on a cluster for these builds. They share the in-memory network of the previous release, because that
- * release reads a field of its client channels that this build no longer sets.
- */
+/** Runs a script on a cluster for these builds. If one of them is a release, they all share its in-memory network. */
 export function play(
   builds: readonly Library[],
   script: (cluster: VirtualCluster) => Promise<void>,

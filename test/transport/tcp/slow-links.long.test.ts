@@ -104,13 +104,12 @@ describe('while a large frame is in transit', () => {
       const a = await world.open('a', { platform: { clock } });
       const raw = sender === 'peer' ? await world.dialAs('b', a) : await world.dial(a);
       if (sender === 'client') raw.frame(encodeClientHello());
-      const handshakeFrames = sender === 'peer' ? 4 : 1;
-      await until(() => raw.bodies.length === handshakeFrames, 'the handshake');
+      await until(() => raw.bodies.length === 1, 'the handshake');
       const frame = encodeFrame(new Uint8Array(1000));
       for (let at = 0; at < 5; at += 1) {
         clock.advance(3000);
         raw.write(frame.subarray(at, at + 1));
-        await until(() => raw.bodies.length === handshakeFrames + at + 1, 'a keep-alive frame');
+        await until(() => raw.bodies.length === at + 2, 'a keep-alive frame');
       }
       expect(raw.bodies.at(-1)).toHaveLength(0);
     },

@@ -8,13 +8,7 @@ import { CheckedLedger, type LedgerChecker, whenSettled } from '../checked-ledge
 import { commandsOf, ledgerOptions, type Transfer } from '../ledger.ts';
 import { type Emitted, type Outcome, outcomeOf } from '../plain-model.ts';
 import { bonusIn, type DrawSource, type ErraticDb, erraticOptions, NEW_COMMAND } from './erratic-ledger.ts';
-import {
-  type HandlerRun,
-  type HandlerRuns,
-  isNumbered,
-  isOfOldRelease,
-  type NumberedEntry,
-} from './handler-runs.ts';
+import { type HandlerRun, type HandlerRuns, isNumbered, type NumberedEntry } from './handler-runs.ts';
 import { CONVERTING_COMMANDS, converted } from './ledger-schema.ts';
 import { correctModel, importIntoModel } from './row-operator.ts';
 
@@ -49,8 +43,7 @@ export class CheckedWrites extends CheckedLedger {
     this.#since = since;
     this.#ofModel = ofModel;
     const evaluation = runs.recording(this.internals.evaluation as EvaluationHooks, isEdited, ofMachine);
-    this.internals.watchReleases(() => runs.hasOldRelease);
-    Object.assign(this[hooks], internalHooks({ ...this.internals, evaluation, watchReleases: () => {} }));
+    Object.assign(this[hooks], internalHooks({ ...this.internals, evaluation }));
   }
 
   override apply(command: DefinedCall, meta: ApplyMeta): unknown {
@@ -94,16 +87,16 @@ export class CheckedWrites extends CheckedLedger {
         this.expect(what, outcomeOf(passOn), expected);
         this.expect(`the events of ${what}`, emitted, this.model.emitted);
         this.compareTables(what);
-        this.#checkCursors(run, what);
+        this.#checkCursors(what);
       },
     );
   }
 
-  #checkCursors({ releases }: HandlerRun, after: string): void {
+  #checkCursors(after: string): void {
     const { cursor } = (this.internals.database.tables as ErraticDb).guests.page({ limit: 1 });
-    if (cursor === null || releases === 'unknown') return;
+    if (cursor === null) return;
     const isEncrypted = cursor.length > PLAIN_CURSOR_LENGTH_MAX;
-    this.expect(`after ${after}, whether cursors are encrypted`, isEncrypted, releases === 'all-current');
+    this.expect(`after ${after}, whether cursors are encrypted`, isEncrypted, true);
   }
 
   /** Runs the handler on the model. Returns the outcome of its entry, or null for a timer that is not due. */
@@ -121,9 +114,7 @@ export class CheckedWrites extends CheckedLedger {
         this.checker.onApplied(cause.request, outcome);
         return outcome;
       }
-      const outcome = isOfOldRelease(run)
-        ? { refusal: 'malformed' }
-        : this.#repeatCall(cause, draw.isEdited, meta);
+      const outcome = this.#repeatCall(cause, draw.isEdited, meta);
       this.checker.onApplied((cause[2] as Transfer).request, outcome);
       return outcome;
     } finally {
@@ -136,7 +127,7 @@ export class CheckedWrites extends CheckedLedger {
     const [format, name, given, ...keyed] = call;
     const sent = given as Transfer;
     const output = CONVERTING_COMMANDS.includes(name) ? converted(sent) : sent;
-    const isOutdated = format === FORMAT && output !== sent && !this.#runs.hasOldRelease;
+    const isOutdated = format === FORMAT && output !== sent;
     const commands = [...commandsOf(meta.version as number), ...(isEdited ? [NEW_COMMAND] : [])];
     const once = [format, name, format === FORMAT ? sent : output, ...keyed] as unknown as Envelope;
     const [outcome] = this.model.apply(once, meta, commands, isOutdated);

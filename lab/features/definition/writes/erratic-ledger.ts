@@ -155,7 +155,7 @@ function moveGuest({ guests }: ErraticDb, guest: Guest): unknown {
   return [guests.count({ index: 'seat', prefix: [guest.seat] }), ...second.rows.map(({ id }) => id)];
 }
 
-/** Continues from a cursor that an earlier handler has stored, often on another leader, or in the other form. */
+/** Continues from a cursor that an earlier handler has stored, often on another leader. */
 function turnPage({ guests, bookmark }: ErraticDb): number[] {
   const { rows, cursor } = guests.page({ index: 'seat', limit: 1, cursor: bookmark.get() });
   bookmark.set(cursor);

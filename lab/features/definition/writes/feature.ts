@@ -44,7 +44,10 @@ export const writesFeature: Feature = {
       'a key misses only by its type': 'return mistypedKey;',
     },
     'src/definition/tables/cursor.js': {
-      'cursors become plain again': "return 'plain, reads encrypted';",
+      'cursors become encrypted after a changeover': [
+        'this.#store.put([current?.secret',
+        "forms !== 'encrypted'",
+      ],
     },
     'src/definition/admin/corrections.js': {
       'a row changes before its correction is confirmed': 'if (isChange &&',

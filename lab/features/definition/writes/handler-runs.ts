@@ -1,5 +1,5 @@
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
-import { type Envelope, ORIGINAL_FORMAT } from '../../../../src/definition/envelope.ts';
+import type { Envelope } from '../../../../src/definition/envelope.ts';
 import type {
   Draft,
   DraftContext,
@@ -8,10 +8,8 @@ import type {
 } from '../../../../src/definition/writes/evaluation.ts';
 import { splitEntry } from '../../../../src/definition/writes/split-entry.ts';
 import type { SplitEntry } from '../../../../src/node/apply/applier.ts';
-import type { Releases } from '../../../../src/node/negotiation/release-check.ts';
 import type { Index, Term } from '../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../src/storage/library-format.ts';
-import { pick } from '../../../generators/families.ts';
 import type { Scenario } from '../../../scenario/scenario.ts';
 import { isForeignCommand } from '../../../workload/kv.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
@@ -25,7 +23,6 @@ export interface HandlerRun {
   readonly index: Index;
   readonly draw: Draw;
   readonly stamp: Stamp | undefined;
-  readonly releases: Releases;
   readonly digest: string;
 }
 
@@ -61,8 +58,6 @@ export const IN_SERVICE: Embedding = {
   wrap: (entry) => entry,
 };
 
-const RELEASES: readonly Releases[] = ['all-current', 'some-previous', 'unknown'];
-const UNKNOWN_FORMAT: number = 0;
 const FAILURES_PER_MILLE = { command: 100, timer: 200 };
 const codec = msgpackCodec<unknown>();
 
@@ -73,10 +68,6 @@ export class HandlerRuns {
   readonly termsOfOldCode = new Set<Term>();
   /** Handlers stop failing after the faults, so that all timers end. */
   mayFail = true;
-  /** Whether the run acts as if a member had release 0.11.0. Some leaders then know no call with an original input. */
-  readonly hasOldRelease: boolean;
-  /** With `hasOldRelease`, this replaces the members' reports. It changes at random, as in upgrades that are taken back. */
-  #releases: Releases | null;
   readonly #runs: HandlerRun[] = [];
   readonly #embedding: Embedding;
   readonly #weightMax: number;
@@ -86,8 +77,6 @@ export class HandlerRuns {
     this.#weightMax = 2 * (cluster.limits.requestWeight ?? 0);
     this.#embedding = embedding;
     this.random = random;
-    this.hasOldRelease = random.chance(250);
-    this.#releases = this.hasOldRelease ? 'some-previous' : null;
   }
 
   /** A split entry gets its result back, so that the model can check the bytes that the node keeps. */
@@ -103,15 +92,11 @@ export class HandlerRuns {
     return {
       ...inner,
       draft: (context) => this.#draftOf(inner, context, isEdited, source),
-      areCursorsBehind: (releases) => inner.areCursorsBehind(this.#releases ?? releases),
       split: (bytes) => this.#split(bytes),
       isEntryOf: (logged, command) => {
         const { unwrap } = this.#embedding;
         const call = unwrap(logged);
-        return (
-          isNumbered(call) &&
-          (isOfOldRelease(this.open(call).run) || inner.isEntryOf(this.open(call).entry, unwrap(command)))
-        );
+        return isNumbered(call) && inner.isEntryOf(this.open(call).entry, unwrap(command));
       },
     };
   }
@@ -135,25 +120,18 @@ export class HandlerRuns {
       stamp = context.newStamp();
       return stamp;
     };
-    const releases = (): Releases => this.#releases ?? context.releases();
-    const draft = inner.draft({ ...context, entryBytesMax, newStamp, releases });
+    const draft = inner.draft({ ...context, entryBytesMax, newStamp });
     const record = (cause: HandlerRun['cause'], index: Index, evaluate: () => Evaluated): Evaluated => {
       const draw = this.#draw(typeof cause === 'string' ? 'timer' : 'command', isEdited);
       source.draw = draw;
       const evaluated = evaluate();
       source.draw = null;
       const call: NumberedEntry = { run: this.#runs.length, entry: evaluated.entry };
-      this.#runs.push({ cause, index, draw, stamp, releases: releases(), digest: draft.digest() });
-      if (this.hasOldRelease && this.random.chance(50)) this.#releases = pick(this.random, RELEASES);
+      this.#runs.push({ cause, index, draw, stamp, digest: draft.digest() });
       return { ...evaluated, entry: codec.encode(wrap(call)) };
     };
-    const isOldRelease = this.hasOldRelease && this.random.chance(400);
-    const callIn = (bytes: Uint8Array): Envelope | undefined => {
-      const call = unwrap(codec.decode(bytes)) as Envelope | undefined;
-      return isOldRelease && call?.[0] === ORIGINAL_FORMAT
-        ? ([UNKNOWN_FORMAT, ...call.slice(1)] as never)
-        : call;
-    };
+    const callIn = (bytes: Uint8Array): Envelope | undefined =>
+      unwrap(codec.decode(bytes)) as Envelope | undefined;
     return {
       dates: draft.dates,
       reset: () => draft.reset(),
@@ -193,11 +171,6 @@ export class HandlerRuns {
     const hasLargeResult = hasLargeResults && tip >= 92;
     return { isEdited, tip, ending: fails ? failure : 'returns', hasLargeResult, entryBytesMax, weightMax };
   }
-}
-
-/** Whether the leader has refused the call's format. The entry then has the hash of a changed call. */
-export function isOfOldRelease({ cause }: HandlerRun): boolean {
-  return Array.isArray(cause) && cause[0] === UNKNOWN_FORMAT;
 }
 
 export function isNumbered(call: unknown): call is NumberedEntry {

@@ -137,8 +137,12 @@ export const callMutants: readonly Mutant[] = [
     file: 'src/node/proposals/forwarding/forwarded-proposals.js',
     edits: [
       {
-        find: 'return takesRefusal ?',
-        plant: 'this.#actions.propose([proposal], from, false); return takesRefusal ?',
+        find: 'return proposals;\n        const count',
+        plant: `{
+          this.#actions.propose(offered.slice(0, 1), from, false);
+          return proposals;
+        }
+        const count`,
       },
     ],
   },

@@ -99,7 +99,7 @@ export const upgradeMutants: readonly Mutant[] = [
     source: 'Ra #353',
     file: 'src/node/negotiation/negotiation.js',
     edits: [
-      { find: "receives = ['RepairAnswer',", plant: "receives = ['RepairAnswer', 'RequestVote'," },
+      { find: "receives = ['RepairAnswer'", plant: "receives = ['RepairAnswer', 'RequestVote'" },
       {
         find: 'if (extension === null)\n            return false;',
         plant: `if (extension === null) {

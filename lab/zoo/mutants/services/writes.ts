@@ -157,14 +157,6 @@ export const writesMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'cursor-secret-changes',
-    description:
-      'A leader draws a new secret when cursors change their form, so stored cursors become invalid.',
-    file: 'src/definition/tables/cursor.js',
-    edits: [{ find: 'this.#current()?.secret ?? newSecret()', plant: 'newSecret()' }],
-  },
-  {
-    ...common,
     name: 'date-fires-early',
     description: 'A leader keeps the latest reading of a wall clock that was set back.',
     file: DRAFT_STATE,

@@ -1,4 +1,4 @@
-import { Overloaded, ProposalDropped } from '../../../common/errors.ts';
+import { ProposalDropped } from '../../../common/errors.ts';
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { RequestId } from '../../../raft/identity.ts';
 
@@ -10,15 +10,14 @@ export const FIRST_REFUSED_TOPIC = 'first-refused';
 
 export interface FirstRefused {
   readonly requestId: RequestId;
-  /** Either `ProposalDropped` or, from a leader of 0.11.0, `Overloaded`. */
   readonly refusal: Error;
 }
 
-/** The body has the request's boot and sequence as little-endian doubles, a byte that is 1 for a shortage, and the message. */
-const KIND_AT = 16;
+/** The body has the request's boot and sequence as little-endian doubles, an unused zero byte, and the message. */
+const MESSAGE_AT = 17;
 
 export function encodeFirstRefused({ requestId, refusal }: FirstRefused): Uint8Array {
-  const head = Buffer.alloc(KIND_AT + 1);
+  const head = Buffer.alloc(MESSAGE_AT);
   head.writeDoubleLE(requestId.boot, 0);
   head.writeDoubleLE(requestId.sequence, 8);
   return Buffer.concat([head, Buffer.from(refusal.message)]);
@@ -26,14 +25,10 @@ export function encodeFirstRefused({ requestId, refusal }: FirstRefused): Uint8A
 
 /** Returns null if the body is malformed. */
 export function parseFirstRefused(body: Uint8Array): FirstRefused | null {
-  if (body.length <= KIND_AT) return null;
+  if (body.length < MESSAGE_AT) return null;
   const bytes = bufferOf(body);
-  const message = bytes.toString('utf8', KIND_AT + 1);
   return {
     requestId: { boot: bytes.readDoubleLE(0), sequence: bytes.readDoubleLE(8) },
-    refusal:
-      bytes[KIND_AT] === 1
-        ? new Overloaded('short-of-memory', message)
-        : new ProposalDropped(message, { reason: 'too-large' }),
+    refusal: new ProposalDropped(bytes.toString('utf8', MESSAGE_AT), { reason: 'too-large' }),
   };
 }

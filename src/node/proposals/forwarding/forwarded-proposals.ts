@@ -30,8 +30,6 @@ export interface ForwardedProposalsActions {
     isHighPriority: boolean,
   ): Appended | null;
   send(to: ReplicaId, answer: Answer): void;
-  /** A member of 0.11.0 with the option `codec` does not. */
-  takesFirstRefused(sender: ReplicaId): boolean | 'unknown';
   readonly weights: WeightLimit | null;
   readonly gate: Pick<ProposalGate, 'admit'>;
   readonly stages: Pick<LeaderStages, 'offer' | 'extend'>;
@@ -105,7 +103,7 @@ export class ForwardedProposals {
     const deferred = { ...refused, ...OFFER_AGAIN };
     const admitted = isHighPriority || request.isReleased ? offered.length : this.#admit(from, request);
     if (admitted === 0) return deferred;
-    const proposals = this.#fitting(from, request, admitted);
+    const proposals = this.#fitting(request, admitted);
     if ('requestId' in proposals) return proposals;
     const count = proposals.length;
     const stage = this.#actions.stages.offer(from.id, proposals, {
@@ -134,20 +132,16 @@ export class ForwardedProposals {
    * Returns the admitted proposals within the weight limit, or the answer to a request that cannot proceed.
    *
    * A proposal above the limit fails alone. The batch ends before that proposal, which is refused once it is the first of a
-   * request. If the follower knows no such refusal, the leader refuses the whole request as an overload.
+   * request.
    */
-  #fitting(from: ReplicaId, request: Request, admitted: number): readonly CommandProposal[] | Answer {
+  #fitting(request: Request, admitted: number): readonly CommandProposal[] | Answer {
     const { requestId } = request;
     const proposals = request.proposals.slice(0, admitted);
     if (request.isReleased) return proposals;
-    const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     for (const [position, proposal] of proposals.entries()) {
       const refusal = refusalOfWeight(proposal, this.#actions.weights);
       if (refusal === null) continue;
-      if (position > 0) return proposals.slice(0, position);
-      const takesRefusal = this.#actions.takesFirstRefused(from);
-      if (takesRefusal === 'unknown') return { ...refused, ...OFFER_AGAIN };
-      return takesRefusal ? { requestId, refusal } : { ...refused, reason: 'uncommitted-bytes' };
+      return position > 0 ? proposals.slice(0, position) : { requestId, refusal };
     }
     return proposals;
   }

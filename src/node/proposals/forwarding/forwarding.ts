@@ -59,8 +59,6 @@ export class Forwarding implements BootService {
         else if ('count' in answer) negotiation.send(to, PARTIAL_TOPIC, encodePartialAnswer(answer));
         else send(to, answer);
       },
-      takesFirstRefused: (sender) =>
-        negotiation.reportOf(sender)?.features.has(FIRST_REFUSED_TOPIC) ?? 'unknown',
       weights,
       gate,
       stages,

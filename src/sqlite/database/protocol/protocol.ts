@@ -78,7 +78,7 @@ export type SqlQuery =
       writes: readonly TransactionWrite[] | null,
       turn: Turn,
     ]
-  /** Also runs writes that follow the statement: see `Step.following`. Version 0.11.0 ignores them. */
+  /** Also runs writes that follow the statement: see `Step.following`. */
   | readonly [
       kind: 'step-turn',
       ticket: Ticket,

@@ -18,6 +18,9 @@ function shard(part: number, changes: Partial<ShardResult> = {}): string {
     virtualMs: 1_000,
     wallMs: 500,
     injected: { crash: 2 },
+    planned: 4,
+    missed: 0,
+    situations: {},
     counterexamples: [],
   };
   const campaign = { build: 'abc', seed: 7, shard: { part, of: 3 } };
@@ -72,7 +75,7 @@ describe('kontiki merge', () => {
   it('adds up missed faults and situations, and refuses shards with another focus', async () => {
     const reach = { planned: 40, missed: 1, situations: { 'tcp: a reset': 1, 'tcp: a timeout': 0 } };
     expect((await merge(shard(1, reach), shard(2, reach), shard(3))).stdout).toContain(
-      '2 of 80 planned faults missed (2.5%); 1 of 2 situations reached, 1 in at least 1% of the runs\n',
+      '2 of 84 planned faults missed (2.3%); 1 of 2 situations reached, 1 in at least 1% of the runs\n',
     );
     const { code, stdout } = await merge(shard(1), shard(2), shard(3, { focus: 'tcp' }));
     expect([code, stdout]).toEqual([2, '']);
@@ -81,7 +84,8 @@ describe('kontiki merge', () => {
   it('adds up the shards, in whatever order they are given', async () => {
     const { code, stdout, xml } = await merge(shard(3), shard(1), shard(2));
     expect(stdout).toBe(
-      '3 of 3 shards, seed 7: 30 runs, 6 inconclusive, 3.000 s of virtual time, 0 kinds of violation; faults injected: 6 crash\n',
+      '3 of 3 shards, seed 7: 30 runs, 6 inconclusive, 3.000 s of virtual time, 0 kinds of violation; faults injected: 6 crash\n' +
+        '0 of 12 planned faults missed (0.0%); 0 of 0 situations reached, 0 in at least 1% of the runs\n',
     );
     expect(xml).toContain('<testsuites tests="3" failures="0" time="1.500">');
     expect(code).toBe(0);
