@@ -49,7 +49,9 @@ export const withoutCursorSecret: Library = {
   },
 };
 
-const FOLDERS = 'client coordination level sqlite . storage transport raft-api service'.split(' ');
+const FOLDERS = 'client coordination level sqlite . storage storage-api transport raft-api service'.split(
+  ' ',
+);
 
 /** Returns the folder of a built release, or skips the test if the repository does not have its commit. */
 export async function releaseFolder(name: ReleaseName, context: TestContext): Promise<string> {

@@ -74,8 +74,8 @@ async function historyOf(majority: Build, minority: Build): Promise<unknown[]> {
     expect(installed).toBe(1);
 
     await lead(cluster, 'c');
-    // The migration has changed the rows that this import repeats, and only this build then exits with 1.
-    await importBooks(majority, 500, 760, majority.runProgram === runProgram ? 1 : 0);
+    // The migration has changed the rows that this import repeats, so it exits with 1.
+    await importBooks(majority, 500, 760, 1);
     await watchShelf();
     for (const { book } of viewers) history.push((await book.next()).value);
     await desk.discard(7);
