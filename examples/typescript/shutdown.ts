@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 
 /** This is a little more than the timeout of a call to the cluster. */
 const REQUESTS_END_WITHIN_MS = 6000;
-/** npm and tsx pass on a Ctrl-C that the terminal has already sent, and that must not count as a second one. */
+/** npm and `node --watch` pass on a Ctrl-C that the terminal has already sent, and that must not count as a second one. */
 const REPEATED_WITHIN_MS = 250;
 
 /** The server finishes its requests in progress, and then emits `close`. A second Ctrl-C ends the process at once. */

@@ -1,7 +1,7 @@
 import { nodeClock } from '../platform/system/node-clock.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
-/** npm and tsx pass on a Ctrl-C that the terminal has already sent, and that must not interrupt the close. */
+/** npm and watchers pass on a Ctrl-C that the terminal has already sent, and that must not interrupt the close. */
 const REPEATED_WITHIN_MS = 1000;
 
 /**

@@ -44,11 +44,11 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
       packages: { zod: '^4.0.0' },
       compiled: {
         scripts: {
-          dev: 'tsx watch --clear-screen=false server.ts',
+          dev: 'node --watch --watch-preserve-output server.ts',
           start: 'tsc && node dist/cluster.js',
           test: 'tsc && node --test dist/hotel.test.js dist/outbox.test.js',
         },
-        devDependencies: { '@types/node': '^26.0.0', tsx: '^4.20.0', typescript: '^7.0.0' },
+        devDependencies: { '@types/node': '^26.0.0', typescript: '^7.0.0' },
       },
     },
   ],
@@ -168,7 +168,7 @@ function canImport(folder: string, name: string): boolean {
 function formatNextSteps(written: readonly string[], folder: string, template: Template): string {
   const { tests, packages, chaos, compiled } = template;
   const here = relative('', folder);
-  const needed = Object.keys({ kontiki: '', ...packages, ...(compiled && { typescript: '', tsx: '' }) });
+  const needed = Object.keys({ kontiki: '', ...packages, ...(compiled && { typescript: '' }) });
   const absent = needed.filter((name) => !canImport(folder, name));
   const hasManifest = written.includes('package.json');
   const [test, start] = compiled ? ['npm test', 'npm start'] : ['node --test', 'node cluster.mjs'];
