@@ -30,9 +30,6 @@ Exit codes:
 
 const folder = join(packageFolder, 'scenarios', 'found');
 
-// One scenario depends on how this driver closes its connections, so the check uses it by default.
-process.env.KONTIKI_SQLITE ??= '@photostructure/sqlite';
-
 await runTool(definition, checkAll);
 
 async function checkAll(args: ArgumentsOf<typeof definition>, env: CliEnvironment): Promise<ExitCode> {

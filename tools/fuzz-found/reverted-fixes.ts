@@ -41,7 +41,6 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   ],
   'idle-leader-wakes-in-the-past': ['src/node/runtime/replica.js', 'core.tick(this.#now(core));', ';'],
   'job-in-a-full-store': ['lab/features/service/job-workload.js', "error.reason !== 'store-full'", 'true'],
-  'power-cut-after-a-killed-writer': ['lab/world/simulated/service/sql-files.js', 'if (power || ', 'if ('],
   'preferred-leader-fails-late': ['lab/features/progress/lasting-faults.js', 'led.length === 0', 'true'],
   'received-snapshot-goes-missing': [
     'lab/world/cluster.js',

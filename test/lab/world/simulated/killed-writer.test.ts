@@ -1,8 +1,9 @@
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { connectSqlite } from '../../../../bench/support/sqlite-driver.ts';
 import { onDisk } from '../../../../lab/world/simulated/service/driver-on-disk.ts';
+import { SqlFiles } from '../../../../lab/world/simulated/service/sql-files.ts';
 import { SqlVolume } from '../../../../lab/world/simulated/service/sql-volume.ts';
 import { Deployments, FIRST, step } from '../../../sqlite/migrations/deployments.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
@@ -28,6 +29,20 @@ it('a power cut before the directory exists closes the connections, and leaves n
   volume.preserveDuring(close);
   expect(close).toHaveBeenCalledOnce();
   expect(existsSync(volume.directory)).toBe(false);
+});
+
+it("a power cut leaves no index of the WAL, although the driver has kept a dead writer's connection", () => {
+  const files = new SqlFiles();
+  onTestFinished(() => files.delete());
+  mkdirSync(files.directory);
+  const path = join(files.directory, 'state.db');
+  const kept = connectSqlite(path);
+  onTestFinished(() => kept.close());
+  kept.exec('PRAGMA journal_mode = WAL; CREATE TABLE t AS VALUES (1)');
+  expect(existsSync(`${path}-shm`)).toBe(true);
+  files.onKilled(true);
+  // That index would describe the frames that the power cut has lost, and the database would look damaged.
+  expect([existsSync(`${path}-wal`), existsSync(`${path}-shm`)]).toEqual([true, false]);
 });
 
 it.each([400, 1200])(
