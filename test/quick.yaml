@@ -212,7 +212,7 @@ sqlite:
     - test/sqlite/database/machine.test.ts
     - test/sqlite/database/reads.test.ts
     - test/sqlite/database/statements.test.ts
-    - test/sqlite/exact-queries.test.ts
+    - test/sqlite/array-statement.test.ts
     - test/sqlite/migrations.test.ts
     - test/sqlite/migrations/comparison.test.ts
     - test/sqlite/migrations/folders.test.ts

@@ -48,14 +48,64 @@ it('a driver that ignores errors in SQL functions is refused', async () => {
     };
     Object.defineProperty(db, 'function', { value });
   });
-  await expect(opening).rejects.toThrow(/replicas would diverge: use node:sqlite/);
+  await expect(opening).rejects.toThrow(/\) ignores errors in SQL functions, so the replicas would diverge/);
 });
 
-it('a driver without FTS5 runs the first rules', async () => {
-  await using node = await open((db) => {
-    const exec = db.exec.bind(db);
-    Object.defineProperty(db, 'exec', { value: (sql) => exec(sql.replace('USING fts5', 'USING missing')) });
-  });
+/** Replaces a method of every statement of the connection. */
+const changing = (method: string, change: (original) => unknown) => (db: RawConnection) => {
+  const prepare = db.prepare.bind(db);
+  const value = (sql) => {
+    const statement = prepare(sql);
+    return Object.defineProperty(statement, method, { value: change(statement[method].bind(statement)) });
+  };
+  Object.defineProperty(db, 'prepare', { value });
+};
+const cut = (value) => (typeof value === 'string' ? value.split('\0')[0] : value);
+
+it.each([
+  {
+    fault: 'cuts parameters',
+    change: changing(
+      'get',
+      (get) =>
+        (...values) =>
+          get(...values.map(cut)),
+    ),
+    flaw: 'cuts text off at a zero character',
+  },
+  {
+    fault: 'cuts columns',
+    change: changing('get', (get) => (...values) => {
+      const row = get(...values);
+      return row && Object.fromEntries(Object.entries(row).map(([name, value]) => [name, cut(value)]));
+    }),
+    flaw: 'cuts text off at a zero character',
+  },
+  {
+    fault: 'throws only messages',
+    change: changing('all', (all) => (...values) => {
+      try {
+        return all(...values);
+      } catch ({ message }) {
+        throw Object.assign(new Error(message), { code: 'ERR_SQLITE_ERROR' });
+      }
+    }),
+    flaw: 'omits result codes',
+  },
+  {
+    fault: 'has no FTS5',
+    change(db) {
+      const exec = db.exec.bind(db);
+      Object.defineProperty(db, 'exec', { value: (sql) => exec(sql.replace('USING fts5', 'USING missing')) });
+    },
+    flaw: 'lacks FTS5',
+  },
+])('a driver that $fault is refused with the remedy', async ({ change, flaw }) => {
+  await expect(open(change)).rejects.toThrow(`) ${flaw}, so the replicas would diverge. Use better-sqlite3`);
+});
+
+it('a driver whose methods are only wrapped is accepted', async () => {
+  await using node = await open(changing('get', (get) => get));
   await node.ready();
   await expect(node.propose('SELECT random()')).rejects.toMatchObject({ name: 'CommandRefused' });
 });

@@ -4,7 +4,7 @@ import { BaseSQLiteDatabase, integer, SQLiteSyncDialect, sqliteTable, text } fro
 import { CommandRefused } from 'kontiki';
 import type { SqlConnection } from 'kontiki/sqlite';
 import { expect, it } from 'vitest';
-import { isSupported, stamped } from './stamped-machine.ts';
+import { stamped } from './stamped-machine.ts';
 
 /** Does what `drizzle(db)` of `drizzle-orm/better-sqlite3` does. That module needs `better-sqlite3` to be installed. */
 function drizzle(db: SqlConnection) {
@@ -20,7 +20,7 @@ const notes = sqliteTable('notes', {
   at: text().default(sql`CURRENT_DATE`),
 });
 
-it.runIf(isSupported)("Drizzle's better-sqlite3 driver works in commands and queries", async () => {
+it("Drizzle's better-sqlite3 driver works in commands and queries", async () => {
   const driven = await stamped('CREATE TABLE notes (id INTEGER PRIMARY KEY, t REFERENCES t, at)');
   const apply = (command: (db: ReturnType<typeof drizzle>) => unknown) =>
     driven.apply((db) => command(drizzle(db)));

@@ -9,7 +9,6 @@ import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { membersOf } from '../support/replicas.ts';
-import { isSupported } from './stamped-machine.ts';
 
 type Options = Partial<SqliteOptions<string, unknown, string, unknown>>;
 
@@ -59,7 +58,7 @@ async function hosted() {
   return { open, kontiki };
 }
 
-it.runIf(isSupported)('kontiki upgrade --stamps switches a hosted group to the second rules', async () => {
+it('kontiki upgrade --stamps switches a hosted group to the second rules', async () => {
   const { open, kontiki } = await hosted();
   const old = await open(() => ({ rules: 1 }));
   await old[0]?.propose('INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)');

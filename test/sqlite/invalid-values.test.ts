@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import { statementsOf } from '../../src/sqlite/rules/sql-text.ts';
 import { DrivenMachine } from './driven-machine.ts';
-import { isSupported, stamped } from './stamped-machine.ts';
+import { stamped } from './stamped-machine.ts';
 
 it('a literal with millions of escaped quotes does not overflow the stack', () => {
   const [statement, next] = statementsOf(`SELECT '${"''".repeat(7_000_000)};'; SELECT "a""b`);
@@ -17,7 +17,7 @@ it('the punctuation of a large statement does not take an object each time', () 
 
 it.each<readonly [string, () => Promise<DrivenMachine>]>([
   ['first', () => DrivenMachine.open()],
-  ...(isSupported ? [['second', () => stamped()] as const] : []),
+  ['second', () => stamped()] as const,
 ])(
   "a trigger's message that reads like an error of the disk refuses the command under the %s rules",
   async (_, open) => {

@@ -2,7 +2,6 @@ import { CommandRefused, hooks } from 'kontiki';
 import type { SqlConnection, SqlMigration } from 'kontiki/sqlite';
 import { describe, expect, it } from 'vitest';
 import { DrivenMachine } from './driven-machine.ts';
-import { isSupported } from './stamped-machine.ts';
 
 const TABLE = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v)';
 const trialTo = (to: number) => ({ from: 1, to, index: 9, term: 1, isTrial: true }) as const;
@@ -90,11 +89,11 @@ describe('the trial of a rebuild under the first rules', () => {
       'rows of c',
     ],
     ['NO ACTION', REBUILD, 'FOREIGN KEY constraint failed'],
-    ...(isSupported ? [['CASCADE', `PRAGMA foreign_keys = OFF; ${REBUILD}`, 'PRAGMA is not allowed']] : []),
+    ['CASCADE', `PRAGMA foreign_keys = OFF; ${REBUILD}`, 'PRAGMA is not allowed'],
   ])('refuses to lose a child with %s in %j, and names the remedy', async (action, step, message) => {
     const { driven, trial } = await withChild(action, step);
     expect(trial).toThrow(message);
-    if (isSupported) expect(trial).toThrow('kontiki upgrade 2 --stamps');
+    expect(trial).toThrow('kontiki upgrade 2 --stamps');
     expect(driven.rows('SELECT parent FROM c')).toEqual([{ parent: 1 }]);
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { isSupported, stamped } from './stamped-machine.ts';
+import { stamped } from './stamped-machine.ts';
 
-describe.runIf(isSupported)('a script loads unchanged', () => {
+describe('a script loads unchanged', () => {
   it('in the form that .dump of SQLite 3.53 writes', async () => {
     const driven = await stamped(`PRAGMA foreign_keys=OFF;
       BEGIN TRANSACTION;

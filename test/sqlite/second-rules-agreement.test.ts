@@ -4,7 +4,7 @@ import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import type { Sqlite } from '../../src/sqlite/adapter/state-machine.ts';
 import { WalDatabase } from '../../src/sqlite/files/wal-database.ts';
 import { DrivenMachine } from './driven-machine.ts';
-import { isSupported, stamp, stamped } from './stamped-machine.ts';
+import { stamp, stamped } from './stamped-machine.ts';
 
 const SEARCH = `CREATE VIRTUAL TABLE f USING fts5 (v, content=t, content_rowid=id);
   INSERT INTO t VALUES (1, 'a b'), (2, 'a c c c'); INSERT INTO f (f) VALUES ('rebuild');`;
@@ -23,7 +23,7 @@ function stage(driven: DrivenMachine, sql: string): void {
   });
 }
 
-describe.runIf(isSupported)('a mistake under the second rules does not stop the replica', () => {
+describe('a mistake under the second rules does not stop the replica', () => {
   it('in reads of an FTS5 index that does not match its content', async () => {
     const driven = await stamped(`${SEARCH} CREATE VIEW best AS SELECT rowid FROM f('a') ORDER BY rank;
       INSERT INTO f (f, rowid, v) VALUES ('delete', 1, 'a b'), ('delete', 7, 'x y')`);
@@ -75,7 +75,7 @@ describe.runIf(isSupported)('a mistake under the second rules does not stop the 
   });
 });
 
-describe.runIf(isSupported)('replicas that batch or restart differently agree under the second rules', () => {
+describe('replicas that batch or restart differently agree under the second rules', () => {
   it('on the counters after a command that wrote to FTS5', async () => {
     const driven = await stamped(SEARCH);
     stage(driven, "INSERT INTO f (rowid, v) VALUES (3, 'd')");
@@ -144,7 +144,7 @@ describe.runIf(isSupported)('replicas that batch or restart differently agree un
   });
 });
 
-describe.runIf(isSupported)('a new replica whose versionMin is above the first activations', () => {
+describe('a new replica whose versionMin is above the first activations', () => {
   const migrations = [
     'CREATE TABLE t (id INTEGER PRIMARY KEY, v); INSERT INTO t (v) VALUES (random())',
     ...['a', 'b', 'c'].map((name) => `CREATE TABLE ${name} (v)`),

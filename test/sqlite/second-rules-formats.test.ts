@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { goldenFile } from '../golden-file.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { DrivenMachine } from './driven-machine.ts';
-import { isSupported, stamp, stamped } from './stamped-machine.ts';
+import { stamp, stamped } from './stamped-machine.ts';
 
 async function fileOf({ directory, persistence }: DrivenMachine): Promise<Buffer> {
   await persistence.close();
@@ -19,7 +19,7 @@ function folderWith(golden: Buffer): string {
   return directory;
 }
 
-describe.runIf(isSupported)('the golden database', () => {
+describe('the golden database', () => {
   // The digest also fixes how random numbers follow from a stamp, which every replay depends on.
   it('of the second rules opens, and has the digest of a new one', async () => {
     const script = `CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, at DEFAULT CURRENT_TIMESTAMP, v UNIQUE ON CONFLICT ROLLBACK);

@@ -9,14 +9,14 @@ import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import type { Sqlite } from '../../src/sqlite/adapter/state-machine.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { DrivenMachine } from './driven-machine.ts';
-import { isSupported, stamp, stamped } from './stamped-machine.ts';
+import { stamp, stamped } from './stamped-machine.ts';
 
 const FAMILY = `CREATE TABLE lists (id INTEGER PRIMARY KEY); CREATE TABLE todos (list REFERENCES lists ON DELETE CASCADE);
   INSERT INTO lists VALUES (1); INSERT INTO todos VALUES (1);`;
 const REBUILD = `CREATE TABLE next (id INTEGER PRIMARY KEY, name); INSERT INTO next (id) SELECT id FROM lists;
   DROP TABLE lists; ALTER TABLE next RENAME TO lists;`;
 
-describe.runIf(isSupported)('a command under the second rules', () => {
+describe('a command under the second rules', () => {
   it('takes the time and random numbers from its stamp, also in defaults and triggers', async () => {
     const script = `CREATE TABLE a (at DEFAULT CURRENT_TIMESTAMP, id DEFAULT (hex(randomblob(8))), seen);
       CREATE TRIGGER seen AFTER INSERT ON a BEGIN UPDATE a SET seen = strftime('%f', 'now') || unixepoch('subsec') || date(); END;
@@ -205,7 +205,7 @@ describe.runIf(isSupported)('a command under the second rules', () => {
   });
 });
 
-describe.runIf(isSupported)('a cluster', () => {
+describe('a cluster', () => {
   type Options = Partial<SqliteOptions<string, void, string, unknown>>;
   function cluster(ids: string[]) {
     const [network, folder] = [memoryNetwork(), temporaryFolder()];

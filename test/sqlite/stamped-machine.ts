@@ -1,10 +1,7 @@
 import { hooks } from 'kontiki';
-import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
-import { probeDriver } from '../../src/sqlite/adapter/driver-probe.ts';
 import { DrivenMachine } from './driven-machine.ts';
 
 export const stamp = { time: Date.UTC(2030, 1, 3, 4, 5, 6, 789), seed: 'ab'.repeat(32) };
-export const isSupported = probeDriver(connectSqlite).lacks.length === 0;
 
 /** Opens a state machine under the second rules, and runs a script on it. */
 export async function stamped(sql = ''): Promise<DrivenMachine> {

@@ -2,7 +2,7 @@ import { CommandRefused } from 'kontiki';
 import { describe, expect, it } from 'vitest';
 import type { Sqlite } from '../../src/sqlite/adapter/state-machine.ts';
 import { DrivenMachine } from './driven-machine.ts';
-import { isSupported, stamp, stamped } from './stamped-machine.ts';
+import { stamp, stamped } from './stamped-machine.ts';
 
 /** The rows of `b` and `c` in `sqlite_sequence` have the rowids 2 and 3, and no row precedes them. */
 const LEAVE_GAP = `${[...'abc']
@@ -26,7 +26,7 @@ function stage(driven: DrivenMachine, commands: readonly string[]): void {
   driven.persistence.stage?.({ position, records: new Map() });
 }
 
-describe.runIf(isSupported)('the rowids of sqlite_sequence after a VACUUM', () => {
+describe('the rowids of sqlite_sequence after a VACUUM', () => {
   // The expected values are those of 0.8.0 if it commits after every entry.
   describe.for([
     {

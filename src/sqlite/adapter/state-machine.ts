@@ -35,7 +35,7 @@ import { RememberedSteps } from '../migrations/steps/remembered-steps.ts';
 import { migrationPlugin } from '../replica/migration-plugin.ts';
 import { FORMATS, LibraryState } from '../state/library-state.ts';
 import { OpenState, type Speculation } from '../state/open-state.ts';
-import { type DriverProbe, probeDriver } from './driver-probe.ts';
+import { probeDriver } from './driver-probe.ts';
 
 /** A persistent state machine whose state is an SQLite database. The node opens and closes it. */
 export interface SqliteStateMachine<Command, Result, Query, Answer>
@@ -90,7 +90,8 @@ export class Sqlite<Command, Result, Query, Answer>
   #hasOpened = false;
   #isClosed = false;
   #generation = 0;
-  #probe: DriverProbe | null = null;
+  /** Null until the driver has passed its probe. */
+  #environment: string | null = null;
   /** The queries that wait for the first steps of the schema. */
   readonly #earlyQueries: (() => void)[] = [];
 
@@ -133,7 +134,7 @@ export class Sqlite<Command, Result, Query, Answer>
         },
         activated: (activation) => migrator.positional?.onActivated(activation),
       },
-      environment: () => this.#probe?.environment ?? 'an unopened database',
+      environment: () => this.#environment ?? 'an unopened database',
       digest: () => {
         const digest = this.#digest();
         this.#digests = Promise.allSettled([this.#digests, digest]).then(() => {});
@@ -278,26 +279,12 @@ export class Sqlite<Command, Result, Query, Answer>
 
   #stampMode(): StampHooks['mode'] {
     const { rules } = this.#options;
-    if (rules === 1 || this.#probe?.lacks.length !== 0) return 'off';
+    if (rules === 1 || this.#environment === null) return 'off';
     return rules === 2 || this.#current?.library.format === FORMATS.provisional ? 'required' : 'optional';
   }
 
   #releaseQueries(): void {
     if (!this.migrator.isDeferred) for (const resume of this.#earlyQueries.splice(0)) resume();
-  }
-
-  #testDriver(): void {
-    const probe = probeDriver(this.#options.connect);
-    this.#probe = probe;
-    const remedy = 'use node:sqlite or better-sqlite3';
-    if (!probe.canRefuse)
-      throw new Error(
-        `the SQLite driver (${probe.environment}) ignores errors in SQL functions, so it cannot refuse random() and the current time, and the replicas would diverge: ${remedy}`,
-      );
-    if (probe.lacks.length === 0 || this.#options.rules === 1) return;
-    const problem = `the SQLite driver (${probe.environment}) lacks ${probe.lacks.join(', ')}, so it cannot run the second rules of SQL: ${remedy}`;
-    if (this.#options.rules === 2) throw new Error(problem);
-    process.emitWarning(problem, { type: 'KontikiWarning', code: 'KONTIKI_SQLITE_DRIVER' });
   }
 
   /** The marker makes the next start rebuild the database. A command that has found the damage reports it first. */
@@ -313,7 +300,7 @@ export class Sqlite<Command, Result, Query, Answer>
 
   async #open(isRestart: boolean): Promise<StoredState | null> {
     const { currentPath } = this.#directory;
-    this.#testDriver();
+    this.#environment = probeDriver(this.#options.connect);
     this.#pin ??= pinDirectory(this.#directory.path, this.#link);
     const damage = await this.#directory.open(isRestart);
     if (damage !== null) throw new StateDamaged(damage);

@@ -22,7 +22,7 @@ export interface DriverStatement {
   iterate(...values: DriverValue[]): IterableIterator<DriverRow>;
   /** In `better-sqlite3`, false if the statement returns no rows, in which case only `run` is allowed. */
   readonly reader?: boolean;
-  columns?(): readonly { readonly name: string; readonly type?: string | null }[];
+  columns(): readonly { readonly name: string; readonly type?: string | null }[];
   setReturnArrays?(enabled: boolean): unknown;
   raw?(enabled: boolean): unknown;
   setReadBigInts?(enabled: boolean): unknown;
@@ -75,7 +75,6 @@ export function classifyError(error: unknown): 'statement' | 'damage' | 'local' 
 export function isOutOfSpace(error: unknown, depth = 0): boolean {
   const code = codeOf(error);
   const { errcode, cause } = Object(error);
-  if (lacksCode(error)) return messageOf(error) === 'database or disk is full';
   if (errcode === 13 || errcode === 4874 || code === 'SQLITE_FULL' || code === 'SQLITE_IOERR_SHMSIZE')
     return true;
   return cause !== undefined && depth < 4 && isOutOfSpace(cause, depth + 1);
@@ -87,7 +86,6 @@ export function isOutOfSpace(error: unknown, depth = 0): boolean {
  */
 export function isWriteError(error: unknown, depth = 0): boolean {
   const { errcode, cause } = Object(error);
-  if (lacksCode(error)) return messageOf(error) === 'disk I/O error';
   if (errcode === 778 || codeOf(error) === 'SQLITE_IOERR_WRITE') return true;
   if (errcode === 1034 || codeOf(error) === 'SQLITE_IOERR_FSYNC') return true;
   return cause !== undefined && depth < 4 && isWriteError(cause, depth + 1);
@@ -104,11 +102,6 @@ export function extendedCodeOf(
       errcode === number || code === `SQLITE_${name}` || code === `UNKNOWN_SQLITE_ERROR_${number}`,
   );
   return found && { code: `SQLITE_${found[0]}`, rawCode: found[1] };
-}
-
-/** Whether the driver has left out the result code, as `@photostructure/sqlite` does in `all`. */
-export function lacksCode(error: unknown): boolean {
-  return codeOf(error) === 'ERR_SQLITE_ERROR' && Object(error).errcode === undefined;
 }
 
 const CONSTRAINTS =
@@ -129,20 +122,8 @@ function resultCodeOf(error: unknown): string | undefined {
   const { errcode } = Object(error) as { errcode?: unknown };
   // The low byte of an extended result code is its primary code.
   if (typeof errcode === 'number') return RESULT_CODES[errcode & 0xff];
-  if (codeOf(error) !== 'ERR_SQLITE_ERROR') return /^SQLITE_([A-Z]+)/.exec(String(codeOf(error)))?.[1];
-  // `@photostructure/sqlite`, a port of `node:sqlite`, omits the number from some errors. The whole
-  // message must match, because a trigger can raise a message that begins with any text.
-  const message = messageOf(error);
-  if (
-    /^(database disk image is malformed$|malformed database schema \(|file is not a database$)/.test(message)
-  )
-    return 'CORRUPT';
-  return LOCAL_MESSAGE.test(message) ? undefined : 'ERROR';
+  return /^SQLITE_([A-Z]+)/.exec(String(codeOf(error)))?.[1];
 }
-
-/** SQLite's fixed messages for the result codes that are local. */
-const LOCAL_MESSAGE =
-  /^(disk I\/O error|database or disk is full|out of memory|database is locked|database (table|schema) is locked(: .*)?|unable to open database file|attempt to write a readonly database|access permission denied|locking protocol|interrupted|std::bad_alloc)$/s;
 
 const UNSAFE_INTEGER = 'Value is too large to be represented as a JavaScript number';
 

@@ -5,14 +5,8 @@ import { objectOf } from '../../platform/index-keys.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from '../base/connection.ts';
-import {
-  classifyError,
-  type DriverConnection,
-  type DriverValue,
-  extendedCodeOf,
-  lacksCode,
-} from '../base/driver.ts';
-import { type ArrayStatement, convertCells, ExactQueries, plainStatement } from './exact-queries.ts';
+import { classifyError, type DriverConnection, type DriverValue, extendedCodeOf } from '../base/driver.ts';
+import { type ArrayStatement, convertCells, namedStatement, plainStatement } from './array-statement.ts';
 import { sortsByRank } from './ranked-search.ts';
 import { type ParsedStatement, statementsOf } from './sql-text.ts';
 import {
@@ -39,7 +33,7 @@ export interface RunnerRole {
   around?<T>(statement: ParsedStatement, kind: StatementKind | null, run: () => T): T;
   /** Called with an error that other replicas need not get, before it is thrown. */
   failed(error: unknown): void;
-  /** False under the first rules, whose entries must replay without `ExactQueries` and without result codes. */
+  /** False under the first rules, whose entries must replay without the names of `namedStatement` and without result codes. */
   readonly isExact: boolean;
 }
 
@@ -104,7 +98,6 @@ export function unlessRefused<T>(value: T, why: string | null): T {
 export class SqlRunner {
   readonly #connection: DriverConnection;
   readonly #role: RunnerRole;
-  readonly #exact: ExactQueries | null;
   readonly #cache = new Map<string, Compiled>();
   #cachedLength = 0;
   /** The cached statements above `SHORT_LENGTH_MAX`, oldest first. */
@@ -114,7 +107,6 @@ export class SqlRunner {
   constructor(connection: DriverConnection, role: RunnerRole) {
     this.#connection = connection;
     this.#role = role;
-    this.#exact = role.isExact ? new ExactQueries(connection) : null;
   }
 
   /** Forgets the prepared statements, which a driver may not describe correctly after a change of the schema. */
@@ -131,7 +123,7 @@ export class SqlRunner {
 
   columns(sql: string): SqlColumn[] {
     const { statement } = this.guarded(() => this.#compiled(sql));
-    return typeof statement === 'function' ? [] : statement.columns().map((column) => ({ ...column }));
+    return typeof statement === 'function' ? [] : statement.columns.map((column) => ({ ...column }));
   }
 
   exec(sql: string): void {
@@ -162,17 +154,13 @@ export class SqlRunner {
         this.#run(compiled, parameters);
         return [];
       }
+      const values = bind(compiled.parsed, parameters);
       // A write always runs to its end, because SQLite reports a violated foreign key only there.
-      const rows = this.#rows(
-        compiled,
-        statement,
-        bind(compiled.parsed, parameters),
-        isFirstEnough && kind !== 'write',
-      );
+      const rows = this.#around(compiled, () => statement.rows(values, isFirstEnough && kind !== 'write'));
       const read = (value: DriverValue = null): SqlValue =>
         shape.hasBigInts && typeof value === 'bigint' ? value : readValue(value);
       if (shape.isRaw) return convertCells(rows, read);
-      const columns = statement.columns();
+      const { columns } = statement;
       return rows.map((row) => objectOf(columns.map(({ name }, at) => [name, read(row[at])])));
     });
   }
@@ -195,7 +183,7 @@ export class SqlRunner {
     const values = bind(compiled.parsed, parameters);
     let counts: ReturnType<ArrayStatement['run']> | undefined;
     if (typeof statement === 'function') statement();
-    else if (returnsRows) this.#rows(compiled, statement, values, false);
+    else if (returnsRows) this.#around(compiled, () => statement.rows(values, false));
     else counts = this.#around(compiled, () => statement.run(values));
     if (kind !== 'write' || counts === undefined) {
       this.#counts ??= plainStatement(this.#connection, COUNTS, true);
@@ -206,45 +194,6 @@ export class SqlRunner {
       changes: kind === 'write' ? Number(counts.changes) : 0,
       lastInsertRowid: readValue(counts.lastInsertRowid) as number | bigint,
     };
-  }
-
-  #rows(
-    compiled: Compiled,
-    statement: ArrayStatement,
-    values: DriverValue[],
-    isFirstEnough: boolean,
-  ): DriverValue[][] {
-    const isWrite = compiled.kind === 'write';
-    return this.#around(compiled, () => {
-      try {
-        return statement.rows(values, isFirstEnough);
-      } catch (error) {
-        // A refusal under the first rules has no code, and must stay as it was.
-        const needsCode = this.#role.isExact || (isWrite && classifyError(error) !== 'statement');
-        if (needsCode && lacksCode(error)) this.#explain(statement, values, isWrite, error);
-        throw error;
-      }
-    });
-  }
-
-  /**
-   * Repeats a statement that has failed without a result code, and throws its error if that has the same message. The
-   * message alone does not distinguish a mistake with FTS5 from a damaged file, one with an R-tree from a lock, or
-   * a trigger's `RAISE(ABORT, 'disk I/O error')` from a failing disk. A failed write is undone unless its conflict resolution is FAIL, so it fails alike.
-   */
-  #explain(statement: ArrayStatement, values: DriverValue[], isWrite: boolean, error: unknown): void {
-    // Only a write can run a trigger, and only a local error can have ended the transaction.
-    const mayBeRaised = isWrite && Object(this.#connection).isTransaction === true;
-    if (!mayBeRaised && classifyError(error) === 'local' && messageOf(error) !== 'database table is locked')
-      return;
-    if (isWrite) this.#connection.exec('SAVEPOINT kontiki_repeat');
-    try {
-      statement.exhaust(values);
-    } catch (again) {
-      if (messageOf(again) === messageOf(error) || classifyError(again) !== 'statement') throw again;
-    } finally {
-      if (isWrite) this.#connection.exec('ROLLBACK TO kontiki_repeat; RELEASE kontiki_repeat');
-    }
   }
 
   #around<T>({ parsed, kind }: Compiled, run: () => T): T {
@@ -284,8 +233,8 @@ export class SqlRunner {
     const returnsRows =
       kind === 'write' ? outerWordsOf(parsed.tokens).includes('returning') : kind !== 'schema';
     const statement =
-      (kind === 'read' || kind === 'write') && this.#exact !== null
-        ? this.#exact.prepare(parsed, kind, returnsRows)
+      (kind === 'read' || kind === 'write') && this.#role.isExact
+        ? namedStatement(this.#connection, parsed, returnsRows)
         : plainStatement(this.#connection, parsed.sql, returnsRows);
     return { parsed, statement, kind, returnsRows };
   }
@@ -321,15 +270,11 @@ function writeValue(value: unknown, parameter: string | number): DriverValue {
   if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : value;
   if (typeof value === 'boolean') return BigInt(value);
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
-  if (typeof value === 'string' || value === null) return value;
-  if (types.isUint8Array(value)) return value.length === 0 ? EMPTY_BLOB : value;
+  if (typeof value === 'string' || value === null || types.isUint8Array(value)) return value;
   throw new CommandRefused(
     `parameter ${parameter} must be null, a boolean, a number, a 64-bit bigint, a string or bytes; found ${formatValue(value)}`,
   );
 }
-
-/** `node:sqlite` binds an empty array that has no memory as NULL. */
-export const EMPTY_BLOB: Uint8Array = Buffer.from(new ArrayBuffer(1), 0, 0);
 
 function readValue(value: DriverValue): SqlValue {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : value;

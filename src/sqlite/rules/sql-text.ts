@@ -20,7 +20,7 @@ export interface ParsedStatement {
 }
 
 /** Returns the text that replaces a parameter, given as it was written and with its position in the statement. */
-export type Placeholder = (written: string, position: number) => string;
+export type Placeholder = (written: string) => string;
 
 const plainMark: Placeholder = () => '?';
 
@@ -53,7 +53,7 @@ function statementAt(text: string, from: number, placeholder: Placeholder): Pars
       const source = text.slice(at, end);
       const key = source === '?' ? positions : keyOf(source);
       if (typeof key === 'number') positions = Math.max(positions, key + 1);
-      const replacement = placeholder(source, parameters.length);
+      const replacement = placeholder(source);
       if (replacement !== source) {
         sql += text.slice(copied, at) + replacement;
         copied = end;

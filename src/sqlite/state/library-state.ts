@@ -3,7 +3,6 @@ import type { StateCommit, StatePosition, StoredState } from '../../node/base/pe
 import { unsupportedFormat } from '../../node/persistence/unsupported-format.ts';
 import { crc32 } from '../../platform/bytes/checksum.ts';
 import { type DriverConnection, type DriverStatement, prepare } from '../base/driver.ts';
-import { EMPTY_BLOB } from '../rules/sql-runner.ts';
 
 /**
  * The version of the database's format. `PRAGMA user_version` is taken: it counts the user's migrations. A
@@ -93,7 +92,7 @@ export class LibraryState {
     );
     for (const [key, value] of records) {
       if (value === null) this.#delete.run(key);
-      else this.#put.run(key, value.length === 0 ? EMPTY_BLOB : value);
+      else this.#put.run(key, value);
     }
   }
 

@@ -87,17 +87,13 @@ it('a typo that its trial has missed does not stop the cluster', () =>
   }));
 
 it.each([
-  ['linux', [FIRST], []],
-  ['linux', [FIRST, () => {}], ['migration 2 is a function']],
-  ['win32', [FIRST], ['cannot install a snapshot']],
-] as const)('on %s with the steps %j, the start warns of %j', (platform, steps, warnings) =>
+  [[FIRST], []],
+  [[FIRST, () => {}], ['migration 2 is a function']],
+] as const)('with the steps %j, the start warns of %j', (steps, warnings) =>
   play(async (cluster) => {
-    Object.assign(cluster, { ids: ['n1'], options: { driver: '@photostructure/sqlite' } });
-    // The driver must load its native code for the real platform.
-    await cluster.deploy([FIRST]);
+    Object.assign(cluster, { ids: ['n1'] });
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
-    onTestFinished(() => void vi.restoreAllMocks());
+    onTestFinished(() => warn.mockRestore());
     await cluster.deploy([...steps]);
     expect(warn.mock.calls.map(([text]) => text)).toEqual(
       warnings.map((text) => expect.stringContaining(text)),

@@ -5,7 +5,7 @@ type Callback = (...values: unknown[]) => unknown;
 /**
  * The references from a driver's connections into a simulation. Native code holds a connection and its SQL functions
  * until its statements are garbage-collected, and the simulation holds those statements. The collector cannot see that
- * cycle, so every run would stay in memory, and with `@photostructure/sqlite` its files would stay open too.
+ * cycle, so every run would stay in memory.
  */
 export class NativeReferences {
   readonly #slots: { callback: Callback | null }[] = [];

@@ -1,6 +1,6 @@
 import { CommandRefused } from '../../../common/errors.ts';
 import type { SqlConnection, SqlParameters, SqlValue } from '../../base/connection.ts';
-import { convertCells } from '../../rules/exact-queries.ts';
+import { convertCells } from '../../rules/array-statement.ts';
 import { refusedStatements } from '../../rules/sql-runner.ts';
 import { type Failure, fromWire, toWire, type WireResult, type WireStatement } from './protocol.ts';
 
