@@ -12,8 +12,8 @@ const registries = new WeakMap<AbortSignal, Registry>();
  * Calls `listener` with the reason when `signal` is aborted, and returns a function that removes the listener. As
  * with `addEventListener`, a signal that has already been aborted does not call it.
  *
- * All listeners of a signal share one event listener, because Node.js warns about a possible leak when a signal has
- * more than ten. The event listener is removed with the last of them, because Node.js does not collect a signal from
+ * All listeners of a signal share one event listener, because `addEventListener` takes time in proportion to those that a signal
+ * already has. The event listener is removed with the last of them, because Node.js does not collect a signal from
  * `AbortSignal.any` or `AbortSignal.timeout` while it has one.
  */
 export function onAbort(signal: AbortSignal | undefined, listener: AbortListener): () => void {

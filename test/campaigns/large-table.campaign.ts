@@ -14,8 +14,8 @@ const ROWS = Number(process.env.KONTIKI_ROWS ?? 1_000_000);
 const OWNERS = ROWS / 1000;
 const REPORT_MEMORY = `data:text/javascript,process.on('exit', () => console.error(process.resourceUsage().maxRSS))`;
 /**
- * The default of Node.js 20. With enough memory on the machine, Node.js 24 lets any long command's young generation grow to
- * 128 MiB of garbage, which would hide the memory that the command keeps.
+ * With enough memory on the machine, Node.js lets any long command's young generation grow to over 100 MiB of garbage,
+ * which would hide the memory that the command keeps.
  */
 const YOUNG_GENERATION = '--max-semi-space-size=16';
 const PATIENTLY = { timeout: 1_800_000, interval: 200 };

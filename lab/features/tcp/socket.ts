@@ -291,6 +291,6 @@ export class SimulatedSocket extends EventEmitter {
 
 const isData = (segment: Segment): segment is Uint8Array => typeof segment !== 'string';
 
-/** The `writableHighWaterMark` of a socket in Node 20. */
+/** A quarter of a real socket's `writableHighWaterMark`, so that small workloads meet backpressure too. */
 const HIGH_WATER_BYTES = 16 * 1024;
 const SPLITS_PER_MILLE = 150;

@@ -15,8 +15,6 @@ export function regExpRefusal(value: RegExp): RegExpRefusal | null {
   if (refusal !== null) return refusal;
   // Once the escaped backslashes are gone, every backslash escapes the character after it.
   const source = value.source.replaceAll('\\\\', '_');
-  if (NEWER_SYNTAX.test(source) || ESCAPE_IN_GROUP_NAME.test(source)) return TOO_NEW;
-  if (/[uv]/.test(value.flags) && NEWER_SCRIPT.test(source)) return TOO_NEW;
   if (value.flags.includes('v') && classDepthOf(source) > CLASS_DEPTH_MAX)
     return {
       problem: `with classes nested more than ${CLASS_DEPTH_MAX} levels deep`,
@@ -61,13 +59,5 @@ const TOO_NEW: RegExpRefusal = {
 /** V8 parses nested classes recursively, so whether a deeper pattern compiles depends on the free stack. */
 const CLASS_DEPTH_MAX = 100;
 
-/**
- * Matches RegExp syntax that Node 20 lacks, on which a member of the previous release may run: modifiers such as
- * `(?i:x)`, and duplicate group names.
- */
+/** Matches modifiers such as `(?i:x)`, and duplicate group names. Old entries were refused for them, so their replay must be too. */
 const NEWER_SYNTAX = /(?<!\\)\(\?(?!:)[ims]*-?[ims]*:|\(\?<([^<=!>]+)>[\s\S]*\(\?<\1>/;
-/** An escape can hide that two groups have the same name. */
-const ESCAPE_IN_GROUP_NAME = /(?<!\\)\(\?<[^<=!>\\]*\\u/;
-/** Matches the names of the scripts that Unicode 16 and 17 added, which some builds of Node 20 to 24 lack. */
-const NEWER_SCRIPT =
-  /\\[pP]\{\w+=(?:Gara|Garay|Gukh|Gurung_Khema|Krai|Kirat_Rai|Onao|Ol_Onal|Sunu|Sunuwar|Todr|Todhri|Tutg|Tulu_Tigalari|Berf|Beria_Erfe|Sidt|Sidetic|Tayo|Tai_Yo|Tols|Tolong_Siki)\}/;

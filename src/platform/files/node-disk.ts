@@ -89,7 +89,7 @@ function systemDisk(): Disk {
       if (first === undefined) return;
       closeToOthers(directory);
       // Each new directory is an entry in its parent, and is durable only after that parent is synced.
-      // On Windows, some Node versions return the path with the prefix `\\?\`.
+      // On Windows, Node.js can return the path with the prefix `\\?\`.
       const lengthOf = (path: string): number => toNamespacedPath(resolve(path)).length;
       for (let made = resolve(directory); lengthOf(made) >= lengthOf(first); made = dirname(made)) {
         await syncDirectory(dirname(made), directory);

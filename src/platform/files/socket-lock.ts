@@ -47,8 +47,7 @@ export function listenOn(path: string): Promise<DirectoryLock | 'held' | null> {
 async function socketNameOf(file: string): Promise<string | null> {
   try {
     const { dev, ino, mtimeNs } = await stat(file, { bigint: true });
-    // Pad the abstract socket name to the full address length. Node 20 pads a shorter name with zeros, so it
-    // would not listen on the same name as other Node versions.
+    // The padding is part of the name, which must stay the same in every release, so that their processes exclude each other.
     return `\0kontiki-lock-${dev}-${ino}-${mtimeNs}`.padEnd(ADDRESS_BYTES, '.');
   } catch {
     return null;

@@ -68,7 +68,7 @@ const TIMEOUT_MAX_MS = 2 ** 31 - 1;
  * deadline, so a timeout that fires early is set again for the remaining time.
  */
 function arm(globals: TimeGlobals, pending: PendingTimer, due: number, callback: () => void): void {
-  // The due time may have passed already, and Node 24 prints a warning for a negative delay.
+  // The due time may have passed already, and Node.js prints a warning for a negative delay.
   const remainingMs = Math.min(Math.max(0, Math.ceil(due - globals.performance.now())), TIMEOUT_MAX_MS);
   pending.timeout = globals.setTimeout(() => {
     pending.watch?.onEnded(pending);

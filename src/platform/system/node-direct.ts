@@ -9,8 +9,6 @@ import { encodeMessage, MessageReader } from '../message-stream.ts';
 import type { DialChild, Parent } from '../processes.ts';
 
 const PREFIXES: Partial<Record<NodeJS.Platform, string>> = { linux: '\0', win32: '\\\\.\\pipe\\' };
-/** Node 20 pads a shorter abstract name with zeros. */
-const PATH_LENGTH = 108;
 const CONNECTIONS_MAX = 8;
 
 let closeEarlier = (): void => {};
@@ -75,5 +73,5 @@ function afterSecret(socket: Socket, secret: string, accept: () => MessageReader
 }
 
 function pathOf(name: string): string {
-  return `${PREFIXES[process.platform]}kontiki-query-${name}`.padEnd(PATH_LENGTH, '-');
+  return `${PREFIXES[process.platform]}kontiki-query-${name}`;
 }

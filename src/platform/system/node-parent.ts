@@ -2,7 +2,6 @@ import { statfsSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { blockBytesOf } from '../files/free-space.ts';
 import { encodeMessage, MessageReader } from '../message-stream.ts';
 import type { Parent } from '../processes.ts';
 import { acceptDirect } from './node-direct.ts';
@@ -97,7 +96,7 @@ export function nodeParent(): Parent {
 /** The writer creates its directory only after it has started, so this asks the nearest folder that exists. */
 function blockBytesIn(directory: string): number | null {
   try {
-    return blockBytesOf(statfsSync(directory));
+    return statfsSync(directory).frsize;
   } catch {
     return dirname(directory) === directory ? null : blockBytesIn(dirname(directory));
   }

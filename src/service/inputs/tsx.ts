@@ -18,9 +18,7 @@ export function withSourceFallback(module: string): string {
 export function loadersFor(module: string | null): string[] {
   const from = module !== null && /\.[cm]?tsx?$/.test(module) ? findTsx() : null;
   if (from === null) return [];
-  // `require` finds the CommonJS builds, one of which fails to register its hooks on Node.js 20.
-  const paths = ['tsx/cjs/api', 'tsx/esm/api'].map((name) => createRequire(from).resolve(name));
-  return paths.map((path) => pathToFileURL(path.replace(/\.cjs$/, '.mjs')).href);
+  return ['tsx/cjs/api', 'tsx/esm/api'].map((name) => pathToFileURL(createRequire(from).resolve(name)).href);
 }
 
 /** If tsx runs this program, returns a file from which it can be resolved. */

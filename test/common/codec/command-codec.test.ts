@@ -212,7 +212,7 @@ describe('a command that the default codec refuses', () => {
     ],
     ['an AggregateError', new AggregateError([], 'no'), '', /is an instance of AggregateError/],
     [
-      'a regular expression that Node 20 cannot parse',
+      'a regular expression with a modifier',
       [Object.defineProperty(/x/, 'source', { value: '(?i:x)' })],
       '[0]',
       /older Node versions cannot parse/,

@@ -61,29 +61,14 @@ it('a typed array whose class has the name of another type is refused', () => {
 describe('regular expressions that only some replicas could compile', () => {
   const classes = (levels: number): RegExp => new RegExp(`${'['.repeat(levels)}${']'.repeat(levels)}`, 'v');
 
-  /** Returns the pattern, or nothing if this version of Node cannot compile it. */
-  function ifSupported(source: string, flags = ''): RegExp[] {
-    try {
-      return [new RegExp(source, flags)];
-    } catch {
-      return [];
-    }
-  }
+  const pattern = classes(101);
 
-  const patterns = [
-    classes(101),
-    ...ifSupported(String.raw`(?<\u0061>x)`),
-    ...ifSupported(String.raw`\\(?i:x)`),
-    ...ifSupported(String.raw`\p{Script=Garay}`, 'u'),
-    ...ifSupported(String.raw`\P{scx=Tols}`, 'v'),
-  ];
-
-  it.each(patterns)('are refused in a command, a query or an answer: number %#', (pattern) => {
+  it('are refused in a command, a query or an answer', () => {
     for (const strict of [logCodec(), msgpackCodec(), codec])
       expect(() => strict.encode(pattern)).toThrow(ValueRefused);
   });
 
-  it.each(patterns)('stay accepted in what an old entry may have produced: number %#', (pattern) => {
+  it('stay accepted in what an old entry may have produced', () => {
     for (const applied of [eventCodec(), defaultResultCodec()])
       expect(applied.decode(applied.encode(pattern))).toEqual(pattern);
     expect(decodeRefusal(encodeRefusal(new CommandRefused('no', pattern))).details).toEqual(pattern);
@@ -93,7 +78,8 @@ describe('regular expressions that only some replicas could compile', () => {
     classes(100),
     new RegExp(`${'\\['.repeat(200)}${'[a]'.repeat(200)}`, 'v'),
     new RegExp(`${'['.repeat(200)}]`),
-    /\p{Script=Greek}\\p\{sc=Garay\}/u,
+    /\p{Script=Garay}\P{scx=Tols}/u,
+    /(?<\u0061>x)\\(?i:x)/,
     /(?<año>\u0061)(?<=\u0061)\\(?:x)/,
   ])('do not include similar ones that every replica can compile: number %#', (pattern) => {
     expect(codec.decode(codec.encode(pattern))).toEqual(pattern);

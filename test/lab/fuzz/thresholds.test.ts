@@ -81,7 +81,6 @@ const FIXED: Readonly<Record<string, readonly string[]>> = {
   ],
   'belongs to TLS, which the simulator does not run': [
     'authorities:CHAIN_LENGTH_MAX',
-    'authorities:FULL_READS_MAX',
     'certificate-writer:CONTEXT_SPECIFIC',
     'handshake-pacer:STARTS_PER_TURN_MAX',
     'secret:LENGTH_MIN',

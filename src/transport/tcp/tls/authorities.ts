@@ -23,7 +23,6 @@ export class Authorities {
   readonly #needsVerifying: boolean;
   /** Intermediates that `ca` has signed and that a peer presented out of order. */
   readonly #intermediates: X509Certificate[] = [];
-  #fullReadsLeft = FULL_READS_MAX;
 
   constructor(ca: unknown, { hasPfx }: { readonly hasPfx: boolean }) {
     const blocks = certificateBlocks(ca);
@@ -88,13 +87,11 @@ export class Authorities {
 
   /**
    * Returns every issuer that the peer presented, if `chain` may be incomplete. `getPeerCertificate` stops
-   * early when the intermediates are out of order. `getPeerX509Certificate` returns them all, but leaks their
-   * memory (Node 20), so it is called a limited number of times and `verify` remembers what it found.
+   * early when the intermediates are out of order. `getPeerX509Certificate` returns them all.
    */
   #unlistedCertificates(socket: TLSSocket, chain: readonly X509Certificate[]): X509Certificate[] {
     const last = chain.at(-1);
-    if (last === undefined || last.subject === last.issuer || this.#fullReadsLeft === 0) return [];
-    this.#fullReadsLeft -= 1;
+    if (last === undefined || last.subject === last.issuer) return [];
     const issuers: X509Certificate[] = [];
     let issuer = socket.getPeerX509Certificate()?.issuerCertificate;
     for (; issuer !== undefined && issuers.length < CHAIN_LENGTH_MAX; issuer = issuer.issuerCertificate)
@@ -106,7 +103,6 @@ export class Authorities {
 /** The code for a certificate that Node accepted only because of an authority in the `pfx` file. */
 const NOT_SIGNED_BY_CA = 'NOT_SIGNED_BY_CA';
 const CHAIN_LENGTH_MAX = 16;
-const FULL_READS_MAX = 64;
 
 /** Returns the certificate of the other side, followed by its issuers. Empty if it presented none. */
 export function peerChain(socket: TLSSocket): X509Certificate[] {
