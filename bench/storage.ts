@@ -1,7 +1,7 @@
 // Measures the log storage alone: its backends, shards and codecs, and how it compares with appending to a
 // plain file.
 import * as fs from 'node:fs';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { nodeClock } from '../src/platform/system/node-clock.ts';
@@ -40,15 +40,12 @@ const commands = orderCommands(4096);
  */
 export async function benchStorage(scratch: string): Promise<void> {
   await mkdir(scratch, { recursive: true });
-  const directory = await mkdtemp(join(scratch, 'storage-'));
-  try {
-    console.log(`\nThe log storage, commands of ${COMMAND_BYTES} bytes, on ${await fileSystemOf(directory)}`);
-    for (const batch of BATCHES) await benchPlain(join(directory, `plain-${batch}`), batch);
-    await benchShards(directory);
-    for (const commandsPerWrite of [1, 64]) await benchCodecs(directory, commandsPerWrite);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(scratch, 'storage-'));
+  const directory = folder.path;
+  console.log(`\nThe log storage, commands of ${COMMAND_BYTES} bytes, on ${await fileSystemOf(directory)}`);
+  for (const batch of BATCHES) await benchPlain(join(directory, `plain-${batch}`), batch);
+  await benchShards(directory);
+  for (const commandsPerWrite of [1, 64]) await benchCodecs(directory, commandsPerWrite);
 }
 
 /** Compares the log with a plain file, using one writer. Both write the same number of bytes per sync. */

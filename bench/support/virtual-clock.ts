@@ -25,9 +25,7 @@ export class VirtualClock implements Clock {
   setTimer(delayMs: number, callback: () => void): TimerHandle {
     const at = this.#now + Math.max(1, Math.ceil(delayMs / STEP_MS)) * STEP_MS;
     const timer: Timer = { callback };
-    const timers = this.#timers.get(at) ?? [];
-    timers.push(timer);
-    this.#timers.set(at, timers);
+    this.#timers.getOrInsert(at, []).push(timer);
     return { timer };
   }
 

@@ -49,7 +49,7 @@ export class GroupRouter {
   }
 
   hasOwnMachine(group: string): boolean {
-    return group === 'machine' || ![...this.#instances.values()].some(({ isService }) => isService);
+    return group === 'machine' || !this.#instances.values().some(({ isService }) => isService);
   }
 
   /** A host may remove a group at any time, and that is no outage. A service never does. */

@@ -6,9 +6,7 @@ export class RealWork {
   readonly #queue: (() => Promise<unknown>)[] = [];
 
   static of(simulation: Simulation): RealWork {
-    const work = RealWork.#ofSimulation.get(simulation) ?? new RealWork();
-    RealWork.#ofSimulation.set(simulation, work);
-    return work;
+    return RealWork.#ofSimulation.getOrInsertComputed(simulation, () => new RealWork());
   }
 
   /** True if the simulation must stop for `drain`. That does not depend on how fast the work is. */

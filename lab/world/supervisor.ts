@@ -93,8 +93,7 @@ export class Supervisor {
   }
 
   keepDown(id: NodeId): () => void {
-    const holds = this.#keptDown.get(id) ?? new Holds(() => this.start(id));
-    this.#keptDown.set(id, holds);
+    const holds = this.#keptDown.getOrInsertComputed(id, () => new Holds(() => this.start(id)));
     return holds.take();
   }
 

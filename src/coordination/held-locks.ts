@@ -25,7 +25,7 @@ export class HeldLocks {
     const rivals = isShared ? [...(this.#exclusive.get(name) ?? [])] : this.of(name);
     this.lose(rivals.filter((other) => other.token < token));
     const byName = this.#tableOf(hold);
-    byName.set(name, (byName.get(name) ?? new Set()).add(hold));
+    byName.getOrInsert(name, new Set()).add(hold);
   }
 
   /** Call it before the release is sent. Returns false if the hold was already deleted. */

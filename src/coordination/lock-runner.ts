@@ -305,9 +305,7 @@ export class LockRunner {
   }
 
   #sessionOf(lease: HeldLease): LockSession {
-    const session = this.#sessions.get(lease) ?? new LockSession(this.#keeper.connection, lease);
-    this.#sessions.set(lease, session);
-    return session;
+    return this.#sessions.getOrInsertComputed(lease, () => new LockSession(this.#keeper.connection, lease));
   }
 
   #share(ttlMs: number): SharedLease {

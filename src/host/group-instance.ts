@@ -25,10 +25,8 @@ export interface GroupInstanceActions {
 
 /** One group's view of an open shared storage. */
 export class GroupInstance implements StorageInstance {
-  #resolveFailed: (failure: StorageFailed) => void = () => {};
-  readonly failed = new Promise<StorageFailed>((resolve) => {
-    this.#resolveFailed = resolve;
-  });
+  readonly #failing = Promise.withResolvers<StorageFailed>();
+  readonly failed = this.#failing.promise;
   readonly localFiles: LocalFiles | undefined;
   readonly #shared: SharedInstance;
   readonly #quarantine: Quarantine | undefined;
@@ -58,9 +56,9 @@ export class GroupInstance implements StorageInstance {
     this.#actions = actions;
     this.#boot = shared.storage.identity.boot;
     this.#statsBefore = shared.storage.stats();
-    this.#stopWatchingLog = watchFailure(log, this.#resolveFailed);
-    if (shared.failure === null) shared.failureListeners.add(this.#resolveFailed);
-    else this.#resolveFailed(shared.failure);
+    this.#stopWatchingLog = watchFailure(log, this.#failing.resolve);
+    if (shared.failure === null) shared.failureListeners.add(this.#failing.resolve);
+    else this.#failing.resolve(shared.failure);
   }
 
   get identity(): StorageIdentity {
@@ -119,7 +117,7 @@ export class GroupInstance implements StorageInstance {
     this.#actions.closed();
     if (this.localFiles !== undefined) this.#shared.files?.release(this.localFiles);
     this.#stopWatchingLog();
-    this.#shared.failureListeners.delete(this.#resolveFailed);
+    this.#shared.failureListeners.delete(this.#failing.resolve);
     if (this.#shared.failure === null) await this.#shared.storage.closeLog?.(this.#record.log);
   }
 }

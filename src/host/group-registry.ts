@@ -60,11 +60,9 @@ export class GroupRegistry {
   #lastIndex: number;
   #writes = 0;
   #lastWrite: Promise<void> = Promise.resolve();
-  #resolveFailed: (failure: StorageFailed) => void = () => {};
+  readonly #failing = Promise.withResolvers<StorageFailed>();
   /** Resolves when a write fails. The records in memory may then be ahead of the disk, so it must be reopened. */
-  readonly failed = new Promise<StorageFailed>((resolve) => {
-    this.#resolveFailed = resolve;
-  });
+  readonly failed = this.#failing.promise;
 
   private constructor(
     instance: StorageInstance,
@@ -165,8 +163,7 @@ export class GroupRegistry {
    */
   claimName(group: GroupId): boolean {
     const key = foldName(group);
-    const owner = this.#plainNames.get(key) ?? group;
-    this.#plainNames.set(key, owner);
+    const owner = this.#plainNames.getOrInsert(key, group);
     return owner === group && !group.endsWith('.');
   }
 
@@ -230,7 +227,7 @@ export class GroupRegistry {
     try {
       await this.#log.write({ writeId: { boot: this.#boot, sequence: this.#writes }, ...request });
     } catch (cause) {
-      this.#resolveFailed(
+      this.#failing.resolve(
         cause instanceof StorageFailed
           ? cause
           : new StorageFailed('the group registry could not be written', { cause }),

@@ -33,7 +33,6 @@ export function logFailure(
 /** Writes equal lines only once a minute, because one cause can end thousands of streams. */
 export function logRepeatedFailure(given: PlainLogger | undefined, level: Level, message: string): void {
   const logger = given ?? standardError;
-  const throttled = throttledLogs.get(logger) ?? new ThrottledLog(logger, nodeClock());
-  throttledLogs.set(logger, throttled);
+  const throttled = throttledLogs.getOrInsertComputed(logger, () => new ThrottledLog(logger, nodeClock()));
   throttled.write(message, level, () => [{}, message]);
 }

@@ -44,8 +44,7 @@ export function resultErrorOf(error: unknown): TypeError | null {
  * @throws TypeError if JSON would lose or refuse a part of the result.
  */
 export function eventOf(result: () => unknown): Uint8Array {
-  const event = events.get(result) ?? serialize(result());
-  events.set(result, event);
+  const event = events.getOrInsertComputed(result, () => serialize(result()));
   if (event instanceof TypeError) throw event;
   return event;
 }

@@ -103,8 +103,7 @@ export class Cluster {
     const { id } = member;
     const build = this.#buildAt(this.#workload.members.indexOf(member));
     const random = this.#randomOf(id);
-    const storage = this.#storages.get(id) ?? build.memoryStorage({ random });
-    this.#storages.set(id, storage);
+    const storage = this.#storages.getOrInsertComputed(id, () => build.memoryStorage({ random }));
     const node = await build.RaftNode.open({
       id,
       bootstrap: { members: this.#addresses },
@@ -128,8 +127,7 @@ export class Cluster {
 
   #stateMachineOf({ id, slowdown }: Member, { hooks }: Build): StateMachine<Command, void, number, void> {
     const { commitMs, paysInCommit, hasTimers, hasStamps } = this.#workload;
-    const applied = this.#applied.get(id) ?? new Set();
-    this.#applied.set(id, applied);
+    const applied = this.#applied.getOrInsertComputed(id, () => new Set());
     let busyUntil = 0;
     /** Occupies the member's one processor. */
     const work = (costMs: number): Promise<void> | undefined => {

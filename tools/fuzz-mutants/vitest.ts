@@ -35,8 +35,7 @@ export function vitestIn(folder: string, signal: AbortSignal): RunTests {
     signal.throwIfAborted();
     const options = ['--bail=1', '--maxWorkers=1', `--testTimeout=${TEST_MS_MAX}`, `--reporter=${reporter}`];
     options.push('--no-cache', '--dangerouslyIgnoreUnhandledErrors');
-    if (name !== undefined)
-      options.push(`--testNamePattern=^${name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`);
+    if (name !== undefined) options.push(`--testNamePattern=^${RegExp.escape(name)}$`);
     const reachedFile = join(folder, `${randomUUID()}.reached`);
     writeFileSync(reachedFile, '');
     // Vitest gets a process group of its own, so that its workers and their children can be killed with it.

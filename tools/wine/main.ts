@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { SetupError } from './setup-error.ts';
 import { updateWindowsCheckout } from './windows-checkout.ts';
 
@@ -22,7 +21,7 @@ the working tree with the packages for Windows.
   WINEPREFIX         Wine's directory (default: one in node_modules/.cache)
 `;
 
-const here = dirname(fileURLToPath(import.meta.url));
+const here = import.meta.dirname;
 const root = resolve(here, '../../..');
 const cache = join(root, 'node_modules/.cache/kontiki-wine');
 /** This folder is not in the cache, because vitest treats everything below `node_modules` as a dependency. */

@@ -73,16 +73,12 @@ const placeOf = (directory: string) => ({
 async function checkGroupNames(): Promise<void> {
   const directory = await newFolder();
   for (const isRestart of [false, true]) {
-    const host = await RaftHost.open(placeOf(directory));
-    try {
-      for (const group of ['Orders', 'orders', 'orders.', 'con', 'x'.repeat(64)]) {
-        const node = await host.open(group, { stateMachine: register(), bootstrap: { members } });
-        await node.waitForLeader();
-        if (!isRestart) await node.propose(group).then(() => node.snapshot());
-        deepStrictEqual(await node.read(), group);
-      }
-    } finally {
-      await host.close();
+    await using host = await RaftHost.open(placeOf(directory));
+    for (const group of ['Orders', 'orders', 'orders.', 'con', 'x'.repeat(64)]) {
+      const node = await host.open(group, { stateMachine: register(), bootstrap: { members } });
+      await node.waitForLeader();
+      if (!isRestart) await node.propose(group).then(() => node.snapshot());
+      deepStrictEqual(await node.read(), group);
     }
   }
 }

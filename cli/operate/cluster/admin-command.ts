@@ -20,12 +20,8 @@ export function adminCommand(
     args,
     env,
     async (context) => {
-      const admin = connectAdmin(context.connection);
-      try {
-        return await work(admin, context);
-      } finally {
-        await admin.close();
-      }
+      await using admin = connectAdmin(context.connection);
+      return await work(admin, context);
     },
     { api: 'admin', problems },
   );

@@ -74,8 +74,7 @@ export async function checkTarget(
   const [target] = targets.filter(({ clusters }) => clusterId === undefined || clusters.has(clusterId));
   if (target !== undefined && overridden !== undefined) {
     const { targets: inFile } = await askOnce({ ...shared, ...overridden.settings }, check);
-    const isSame = ({ clusters }: Target): boolean =>
-      [...clusters.keys()].some((id) => target.clusters.has(id));
+    const isSame = ({ clusters }: Target): boolean => clusters.keys().some((id) => target.clusters.has(id));
     // An operator may override a file because its endpoints are down, or can be reached only through tunnels.
     const { members, group } = adminSettings({ ...shared, ...overridden.settings });
     const isListed = members.every(({ address }) => target.listed.some((one) => one.address === address));

@@ -67,8 +67,7 @@ export function crashStates(model: DiskModel, random: SimulatedRandom, statesMax
     const happened = names.flatMap((decision) => decision.happened(choiceOf.get(decision) ?? 0));
     for (const { steps } of happened.sort((a, b) => a.number - b.number)) {
       for (const { folder, name, node } of steps) {
-        const entries = overlay.get(folder) ?? new Map(folder.durable);
-        overlay.set(folder, entries);
+        const entries = overlay.getOrInsertComputed(folder, () => new Map(folder.durable));
         if (node === null) entries.delete(name);
         else entries.set(name, node);
       }

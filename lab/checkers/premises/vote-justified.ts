@@ -50,11 +50,7 @@ export class VoteJustified extends ShadowStateChecker implements Checker {
     if (world.kind === 'wiped' || world.kind === 'rolled-back') this.#voters.delete(replica);
     if (world.kind !== 'replica') return null;
     const { observation: seen } = world;
-    let voter = this.#voters.get(replica);
-    if (voter === undefined) {
-      voter = new Voter();
-      this.#voters.set(replica, voter);
-    }
+    const voter = this.#voters.getOrInsertComputed(replica, () => new Voter());
     if (seen.kind === 'step') voter.state = seen.state;
     if (seen.kind === 'received') this.#onReceived(replica, voter, seen.envelope, atMs);
     return seen.kind === 'sent' ? this.#onSent(replica, voter, seen.envelope, atMs) : null;

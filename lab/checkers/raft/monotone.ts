@@ -120,8 +120,7 @@ export class Monotone implements Checker {
     const sent = this.#recordTerm(replica, voter, term);
     if (!sent.votes.has(term)) sent.votes.set(term, vote);
     const key = `${voter.id}/${voter.incarnation}`;
-    const votes = this.#votes.get(key) ?? new Map<Term, MemberId>();
-    this.#votes.set(key, votes);
+    const votes = this.#votes.getOrInsertComputed(key, () => new Map<Term, MemberId>());
     const earlier = votes.get(term);
     if (!earlier) votes.set(term, vote);
     if (!earlier || sameMember(earlier, candidate)) return null;
@@ -135,17 +134,8 @@ export class Monotone implements Checker {
   }
 
   #sentStateOf(replica: NodeId, { incarnation }: Pick<MemberId, 'incarnation'>): SentState {
-    let byIncarnation = this.#sentStates.get(replica);
-    if (!byIncarnation) {
-      byIncarnation = new Map();
-      this.#sentStates.set(replica, byIncarnation);
-    }
-    let sent = byIncarnation.get(incarnation);
-    if (!sent) {
-      sent = { boot: 0, term: 0, votes: new Map() };
-      byIncarnation.set(incarnation, sent);
-    }
-    return sent;
+    const byIncarnation = this.#sentStates.getOrInsertComputed(replica, () => new Map());
+    return byIncarnation.getOrInsertComputed(incarnation, () => ({ boot: 0, term: 0, votes: new Map() }));
   }
 
   #checkStep(replica: NodeId, { hardState, commitIndex, appliedIndex }: RaftState): string | null {

@@ -46,8 +46,7 @@ export class SideCluster {
     isHosted = false,
   ): Promise<KvNode> {
     const { clock, random } = this.#caller.options;
-    const storage = this.#storages.get(id) ?? memoryStorage({ random });
-    this.#storages.set(id, storage);
+    const storage = this.#storages.getOrInsertComputed(id, () => memoryStorage({ random }));
     const transport = this.#network.transport(this.members.find((one) => one.id === id)?.address ?? id);
     const shared = { id, storage, transport, platform: { clock, random } };
     const options = {

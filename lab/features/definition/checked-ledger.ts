@@ -59,8 +59,7 @@ export class LedgerChecker implements Checker {
 
   /** Only a session retries a request without an idempotency key, so it may run at one entry only. */
   onAppliedWithoutKey(request: number, index: Index): void {
-    const first = this.#indexes.get(request) ?? index;
-    this.#indexes.set(request, first);
+    const first = this.#indexes.getOrInsert(request, index);
     if (first !== index) this.report(`request ${request} ran at entry ${first}, and again at entry ${index}`);
   }
 

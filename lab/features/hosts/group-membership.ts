@@ -80,10 +80,7 @@ export class GroupMembership<Command, Result, Query, Answer> {
     if (this.#isChanging || !hasCommitted || voters.length < MIN_VOTERS)
       return skipped('the group could not spare a voter');
     this.#isChanging = true;
-    let heal = (): void => {};
-    const healed = new Promise<void>((resolve) => {
-      heal = resolve;
-    });
+    const { promise: healed, resolve: heal } = Promise.withResolvers<void>();
     void (action === 'leave' ? this.#leave(id, healed) : this.#demote(id, healed)).then(() => {
       this.#isChanging = false;
     });

@@ -35,9 +35,7 @@ export class HostChecks {
 
   /** Returns the host checkers of one group, which follow it through all its generations. */
   checkersOf(group: GroupId): readonly Checker[] {
-    const checkers = this.#checkers.get(group) ?? this.#newCheckers(group);
-    this.#checkers.set(group, checkers);
-    return checkers;
+    return this.#checkers.getOrInsertComputed(group, () => this.#newCheckers(group));
   }
 
   #newCheckers(group: GroupId): readonly Checker[] {

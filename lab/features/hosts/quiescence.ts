@@ -58,8 +58,7 @@ export class Quiescence implements Checker {
       const peer = this.#lostPeerOf(machine);
       if (peer === null) continue;
       this.hasExamined = true;
-      const sinceMs = this.#abandonedAtMs.get(machine) ?? nowMs;
-      this.#abandonedAtMs.set(machine, sinceMs);
+      const sinceMs = this.#abandonedAtMs.getOrInsert(machine, nowMs);
       if (nowMs - sinceMs > wakesWithinMs)
         return `${machine} is still quiescent ${wakesWithinMs} ms after it lost its ${this.#followers.has(machine) ? 'follower' : 'leader'}, ${peer}`;
     }

@@ -43,7 +43,7 @@ export class PlacementChecker {
   }
 
   get hasSeenMove(): boolean {
-    return [...this.#groups.values()].some(({ deleted }) => deleted.length > 0);
+    return this.#groups.values().some(({ deleted }) => deleted.length > 0);
   }
 
   committedConfiguration(group: GroupId): Configuration {

@@ -30,8 +30,7 @@ export class MigrationsOnce implements Checker {
 
   onStart(member: NodeId, migrations: readonly number[]): void {
     this.#starts += 1;
-    for (const number of migrations)
-      this.#holders.set(number, (this.#holders.get(number) ?? new Set<NodeId>()).add(member));
+    for (const number of migrations) this.#holders.getOrInsert(number, new Set()).add(member);
   }
 
   /** Detects activations without end, which follow if an activation leaves the journal different from the members' files. */

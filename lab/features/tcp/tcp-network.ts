@@ -136,8 +136,7 @@ export class TcpNetwork implements Wiring {
   clientPlatform({ number, name, machine, breaksPerMille }: ClientPlacement): ClientPlatform {
     const resetsPerMille = Math.max(this.spec.resetsPerMille, breaksPerMille);
     const placement = `on ${machine} with ${resetsPerMille} resets`;
-    const first = this.#placements.get(number) ?? placement;
-    this.#placements.set(number, first);
+    const first = this.#placements.getOrInsert(number, placement);
     const process = placement === first ? `client ${number}` : `client ${number} ${placement}`;
     const { clock, dial } = this.client(process, { machine, resetsPerMille });
     return { clock, random: this.#network.simulation.random.stream(name), dial };

@@ -120,8 +120,7 @@ export class Telemetry implements Checker {
   }
 
   #noteCommitted(id: NodeId, index: Index, term: Term): void {
-    const known = this.#committedTerms.get(index) ?? term;
-    this.#committedTerms.set(index, known);
+    const known = this.#committedTerms.getOrInsert(index, term);
     if (known !== term)
       this.#problem ??= `${id} traced entry ${index} as committed in term ${term}, but it was traced in term ${known}`;
   }

@@ -36,11 +36,7 @@ export function countLooksAtSignals(patches: Patches<SimulatedThread>): void {
 function countStep(thread: SimulatedThread | undefined, what: string, advice: string): Error | null {
   if (thread === undefined || loadingThreads.has(thread)) return null;
   const { simulation } = thread;
-  let limit = limits.get(simulation);
-  if (limit === undefined) {
-    limit = new StepLimit(simulation, exitWith);
-    limits.set(simulation, limit);
-  }
+  const limit = limits.getOrInsertComputed(simulation, () => new StepLimit(simulation, exitWith));
   return limit.count(() => refuse(thread, what, advice));
 }
 

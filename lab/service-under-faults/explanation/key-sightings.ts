@@ -63,6 +63,6 @@ export class KeySightings {
 /** The key `seats/1` is not named by a message about `seats/12` or `all-seats/1`. */
 function names(message: string, key: string): boolean {
   if (key === '' || !message.includes(key)) return false;
-  const escaped = key.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  const escaped = RegExp.escape(key);
   return new RegExp(`(?<![\\w/-])${escaped}(?![\\w/-])`).test(message);
 }

@@ -53,7 +53,7 @@ export class OutsideWorld {
    */
   get hasFailedRecently(): boolean {
     const { nowMs, outlastMs } = this.#run;
-    return [...this.#failedAtMs.values()].some((atMs) => nowMs - atMs <= 2 * outlastMs);
+    return this.#failedAtMs.values().some((atMs) => nowMs - atMs <= 2 * outlastMs);
   }
 
   #send(call: Call, effect: () => unknown, signal?: AbortSignal): Promise<unknown> {

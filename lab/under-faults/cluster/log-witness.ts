@@ -131,7 +131,7 @@ export class LogWitness {
   }
 
   onTimer(index: Index, name: string): void {
-    this.#timers.set(index, (this.#timers.get(index) ?? new Set<string>()).add(name));
+    this.#timers.getOrInsert(index, new Set()).add(name);
   }
 
   /** The number of commands that were applied under `version` or a later one. */

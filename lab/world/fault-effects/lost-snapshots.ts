@@ -31,8 +31,7 @@ export class LostSnapshots {
 
   observe(machine: NodeId, group: string, observation: Observation): void {
     if (observation.kind !== 'opened' && observation.kind !== 'snapshot-stored') return;
-    const storages = this.#storages.get(machine) ?? new Map<string, StorageRecord>();
-    this.#storages.set(machine, storages);
+    const storages = this.#storages.getOrInsertComputed(machine, () => new Map<string, StorageRecord>());
     const storage = storages.get(group);
     if (observation.kind === 'snapshot-stored') {
       if (storage && observation.origin === 'received') storage.receivedIndex = observation.meta.index;

@@ -29,9 +29,7 @@ export class MachineGroups {
   }
 
   faultsOf(group: GroupId): GroupFaults {
-    const faults = this.#faults.get(group) ?? new GroupFaults();
-    this.#faults.set(group, faults);
-    return faults;
+    return this.#faults.getOrInsertComputed(group, () => new GroupFaults());
   }
 
   /** Returns the group whose `failSnapshots` has caused a failure, if any. */

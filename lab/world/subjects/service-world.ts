@@ -73,8 +73,7 @@ export class ServiceWorld implements World, ProbedCluster {
     }
     const { replica, observation } = event;
     this.#viewOf(group).observe(replica, observation);
-    if (observation.kind === 'opened')
-      this.#open.set(group, (this.#open.get(group) ?? new Set()).add(replica));
+    if (observation.kind === 'opened') this.#open.getOrInsert(group, new Set()).add(replica);
     else if (observation.kind === 'stopped') this.#open.get(group)?.delete(replica);
     else if (observation.kind === 'step' && observation.state.stall.diskNearlyFull)
       this.machine(replica).effects.note('disk-full');

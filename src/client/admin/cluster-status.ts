@@ -38,7 +38,7 @@ export function clusterStatusOf(survey: Survey, unanswered: Error | null): Clust
     ...(latest?.status.leader ? [] : replies.filter(({ status }) => status === null)),
   ];
   for (const { id, address } of expected) {
-    if (id === '' ? [...listed.values()].some((one) => one.address === address) : listed.has(id)) continue;
+    if (id === '' ? listed.values().some((one) => one.address === address) : listed.has(id)) continue;
     const error =
       replies.find((reply) => reply.id === id && reply.address === address)?.error ??
       new AdminFailed(`no answer: ${unanswered?.message}`, { reason: 'timed-out' });

@@ -42,9 +42,7 @@ const STATIC_FIELD = /(?<=\bstatic\s*)#[\p{ID_Continue}$]+/gu;
 const known = new WeakMap<object, Members>();
 
 function membersOf(prototype: object): Members {
-  const members = known.get(prototype) ?? findMembers(prototype);
-  known.set(prototype, members);
-  return members;
+  return known.getOrInsertComputed(prototype, () => findMembers(prototype));
 }
 
 function findMembers(prototype: object): Members {

@@ -236,8 +236,7 @@ export class KeyStore {
     if (oldLease === newLease) return;
     const oldKeys = this.#keysByLease.get(oldLease);
     if (oldKeys?.delete(key) && oldKeys.size === 0) this.#keysByLease.delete(oldLease);
-    if (newLease !== 0)
-      this.#keysByLease.set(newLease, (this.#keysByLease.get(newLease) ?? new Set()).add(key));
+    if (newLease !== 0) this.#keysByLease.getOrInsert(newLease, new Set()).add(key);
   }
 }
 

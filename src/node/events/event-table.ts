@@ -48,12 +48,7 @@ export class EventTable implements LibraryTable {
 
   /** Like `history`, for a stream that only the leader's code may declare. An event must follow. */
   historyOrUndeclared(stream: string): EventHistory {
-    let history = this.#stored.get(stream);
-    if (history === undefined) {
-      history = this.#declared.get(stream) ?? new EventHistory();
-      this.#stored.set(stream, history);
-    }
-    return history;
+    return this.#stored.getOrInsertComputed(stream, () => this.#declared.get(stream) ?? new EventHistory());
   }
 
   /** The size of the retained events in all streams. */

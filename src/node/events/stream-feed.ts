@@ -48,8 +48,7 @@ export class StreamFeed {
     if (range === null) this.#unfiltered.add(subscriber);
     else {
       const name = nameOf(range);
-      const entry = this.#filtered.get(name) ?? this.#index.add(range, new Set());
-      this.#filtered.set(name, entry);
+      const entry = this.#filtered.getOrInsertComputed(name, () => this.#index.add(range, new Set()));
       entry.value.add(subscriber);
     }
   }

@@ -123,7 +123,5 @@ const threads = new WeakMap<Heap, ThreadMemory>();
 
 /** Returns the one `ThreadMemory` of a heap. Each simulated process has its own heap, so runs do not affect each other. */
 export function threadMemoryOf(heap: Heap): ThreadMemory {
-  const thread = threads.get(heap) ?? new ThreadMemory(() => heap.limit());
-  threads.set(heap, thread);
-  return thread;
+  return threads.getOrInsertComputed(heap, () => new ThreadMemory(() => heap.limit()));
 }

@@ -27,7 +27,6 @@ export function weightOfProposal({ kind, payload }: CommandProposal, limit?: Wei
  */
 export function refusalOfWeight(proposal: CommandProposal, limit: WeightLimit | null): Error | null {
   if (!limit?.mayExceed('command', proposal.payload.length)) return null;
-  const weight = weights.get(proposal) ?? weightOfProposal(proposal, limit);
-  weights.set(proposal, weight);
+  const weight = weights.getOrInsertComputed(proposal, () => weightOfProposal(proposal, limit));
   return limit.refusalOf('command', weight);
 }

@@ -40,8 +40,7 @@ export function pinDirectory(given: string, earlier: Link | null = null): Pin {
   const directory = resolve(given);
   const link = pinned.get(directory)?.link ?? missingLinkOf(directory, earlier) ?? lastLinkIn(directory);
   if (link === null) return { link, isRedirected: () => false, release() {} };
-  const entry = pinned.get(directory) ?? { link, holders: 0 };
-  pinned.set(directory, entry);
+  const entry = pinned.getOrInsertComputed(directory, () => ({ link, holders: 0 }));
   entry.holders += 1;
   let isReleased = false;
   return {

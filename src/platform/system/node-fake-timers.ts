@@ -25,9 +25,7 @@ export class FakeTimerWatch {
   static of(setTimeout: object, timeout: unknown): FakeTimerWatch | undefined {
     // The fake timers of Vitest and Jest have a `clock`, and those of `node:test` have a `runAt`.
     if (!('clock' in setTimeout || 'runAt' in Object(timeout))) return undefined;
-    const watch = FakeTimerWatch.#watches.get(setTimeout) ?? new FakeTimerWatch(setTimeout);
-    FakeTimerWatch.#watches.set(setTimeout, watch);
-    return watch;
+    return FakeTimerWatch.#watches.getOrInsertComputed(setTimeout, () => new FakeTimerWatch(setTimeout));
   }
 
   private constructor(setTimeout: object) {

@@ -61,7 +61,7 @@ export async function replayCoordination(
       { cause },
     );
   };
-  const node = await RaftNode.open({
+  await using node = await RaftNode.open({
     id: ID,
     group: state.group,
     storage,
@@ -69,26 +69,22 @@ export async function replayCoordination(
     stateMachine,
     platform,
   }).catch(refuse);
-  try {
-    // The read waits until the log has been replayed, and fails if the replica stops.
-    await node.read(['revision'], { consistency: 'local', timeoutMs: 2 ** 30, signal }).catch(refuse);
-    const { appliedIndex, versions } = node.status();
-    if (appliedIndex !== last.index)
-      throw new Error(`the replay ended at entry ${appliedIndex} of ${last.index}`);
-    const { locks, keys, leases, settings } = await countersOf(stateMachine);
-    const requests = [...locks.rows()].filter(([, , name]) => !name.startsWith(READING_PREFIX));
-    return {
-      lastIndex: last.index,
-      lastToken: locks.lastToken,
-      revision: keys.revision,
-      restoreJump: settings.restoreJump,
-      ttlMaxMs: leases.rows().reduce((longest, [, ttlMs]) => Math.max(longest, ttlMs), 0),
-      lockTtlMaxMs: requests.reduce((longest, [id]) => Math.max(longest, leases.get(id)?.ttlMs ?? 0), 0),
-      isTimed: versions.active.format >= TIME_FORMAT,
-    };
-  } finally {
-    await node.close();
-  }
+  // The read waits until the log has been replayed, and fails if the replica stops.
+  await node.read(['revision'], { consistency: 'local', timeoutMs: 2 ** 30, signal }).catch(refuse);
+  const { appliedIndex, versions } = node.status();
+  if (appliedIndex !== last.index)
+    throw new Error(`the replay ended at entry ${appliedIndex} of ${last.index}`);
+  const { locks, keys, leases, settings } = await countersOf(stateMachine);
+  const requests = [...locks.rows()].filter(([, , name]) => !name.startsWith(READING_PREFIX));
+  return {
+    lastIndex: last.index,
+    lastToken: locks.lastToken,
+    revision: keys.revision,
+    restoreJump: settings.restoreJump,
+    ttlMaxMs: leases.rows().reduce((longest, [, ttlMs]) => Math.max(longest, ttlMs), 0),
+    lockTtlMaxMs: requests.reduce((longest, [id]) => Math.max(longest, leases.get(id)?.ttlMs ?? 0), 0),
+    isTimed: versions.active.format >= TIME_FORMAT,
+  };
 }
 
 /** No query reveals the last token, but a snapshot begins with all counters, settings, leases and lock requests. */

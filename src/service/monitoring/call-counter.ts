@@ -117,9 +117,7 @@ export class CallCounter {
   }
 
   #tallyOf(api: string): Tally {
-    const tally = this.#tallies.get(api) ?? new Tally();
-    this.#tallies.set(api, tally);
-    return tally;
+    return this.#tallies.getOrInsertComputed(api, () => new Tally());
   }
 }
 

@@ -119,8 +119,7 @@ export class StoppedGroups {
 
   #after(delayMs: number, group: string, action: () => unknown): void {
     if (this.#isClosed) return;
-    const timer = this.#timers.get(group) ?? new Timer(this.#host.clock);
-    this.#timers.set(group, timer);
+    const timer = this.#timers.getOrInsertComputed(group, () => new Timer(this.#host.clock));
     timer.start(delayMs, action);
   }
 }

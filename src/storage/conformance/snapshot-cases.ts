@@ -88,10 +88,7 @@ export function snapshotCases(it: InPlace): void {
     const meta = await snapshots.write(positionAt(4), [stateBytes]);
     await writer.write({ floor: positionAt(4) });
     deepStrictEqual(await snapshots.latest(), meta);
-    let openLatch = (): void => {};
-    const latch = new Promise<void>((resolve) => {
-      openLatch = resolve;
-    });
+    const { promise: latch, resolve: openLatch } = Promise.withResolvers<void>();
     const pendingWrite = snapshots.write(positionAt(6), halves(latch));
     const failed = rejects(pendingWrite, StorageFailed);
     await instance.close();

@@ -73,10 +73,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   /** The removals of snapshot folders that are in progress. */
   readonly #removals = new Set<Promise<void>>();
   #failure: StorageFailed | null = null;
-  #resolveFailed: (failure: StorageFailed) => void = () => {};
-  readonly failed = new Promise<StorageFailed>((resolve) => {
-    this.#resolveFailed = resolve;
-  });
+  readonly #failing = Promise.withResolvers<StorageFailed>();
+  readonly failed = this.#failing.promise;
   #closing: Promise<void> | null = null;
   readonly #counts = { writes: 0, blocks: 0, syncs: 0, bytesWritten: 0, rawBytes: 0 };
   readonly #syncLatency = new Histogram();
@@ -218,10 +216,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
         .then(erase)
         .finally(() => this.#opened.delete(group));
     }
-    let onGone = (): void => {};
-    const blocksGone = new Promise<void>((resolve) => {
-      onGone = resolve;
-    });
+    const { promise: blocksGone, resolve: onGone } = Promise.withResolvers<void>();
     await shard.dropLog(group, onGone);
     await this.#removeSnapshots(group);
     blocksGone.then(erase);
@@ -355,7 +350,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       if (isDamagedDatabase(cause) && !mayBeFailedSync(cause)) this.#reportDamage(cause, backend);
       this.#failure = this.#failureOf(what, cause);
       for (const { shard } of this.#shards) shard.rejectQueued(this.#failure);
-      if (this.#closing === null) this.#resolveFailed(this.#failure);
+      if (this.#closing === null) this.#failing.resolve(this.#failure);
     }
     return this.#failure;
   }

@@ -11,8 +11,7 @@ import { credentialsKey } from './tls/credentials-key.ts';
  * share one connection per replica, provided that they have the same clock, timeouts and TLS credentials.
  */
 export function tcpDial(settings: TcpDialSettings): Dial {
-  const pool = pools.get(settings.clock) ?? new ConnectionPool(settings.clock);
-  pools.set(settings.clock, pool);
+  const pool = pools.getOrInsertComputed(settings.clock, () => new ConnectionPool(settings.clock));
   const timeouts = new Map<string, number>();
   return ({ id, address: text }, hello, owner) => {
     const address = parseAddress(text);

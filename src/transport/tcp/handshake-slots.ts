@@ -31,7 +31,7 @@ export class HandshakeSlots<Holder extends { readonly host: string }> {
     }
     const evicted = this.#evictableCount < this.#half ? null : this.#oldestOfBusiestHost();
     if (evicted !== null) this.release(evicted);
-    this.#evictable.set(holder.host, (this.#evictable.get(holder.host) ?? new Set<Holder>()).add(holder));
+    this.#evictable.getOrInsert(holder.host, new Set()).add(holder);
     this.#evictableCount += 1;
     return evicted;
   }

@@ -30,18 +30,14 @@ export async function viewService(
 ): Promise<ServiceView> {
   const { secret, tls, platform } = connection;
   const options = { members: service.members, secret, tls, platform };
-  const admin = connectAdmin(options);
-  try {
-    const groups = await Promise.all(
-      service.groups.map(async ({ group }) => ({
-        group,
-        ...(await (group === 'default' ? first : viewGroup(admin.group(group), first, limits))),
-      })),
-    );
-    return { groups, jobs: (await first).leader === null ? [] : await readJobs(options, limits) };
-  } finally {
-    await admin.close();
-  }
+  await using admin = connectAdmin(options);
+  const groups = await Promise.all(
+    service.groups.map(async ({ group }) => ({
+      group,
+      ...(await (group === 'default' ? first : viewGroup(admin.group(group), first, limits))),
+    })),
+  );
+  return { groups, jobs: (await first).leader === null ? [] : await readJobs(options, limits) };
 }
 
 /** If the group has stopped on every member, they all refuse the call, which must not hide the other groups. */

@@ -208,7 +208,7 @@ class SmallDisks implements ServiceDriver {
       return (await db.execute(DELETE)).rowsAffected;
     } catch (error) {
       // A leader with a smaller disk may have no room at all until it has handed over, which `refusals-have-causes` requires.
-      const areAllLarge = [...this.#sizes.keys()].every((id) => this.#isLarge(id));
+      const areAllLarge = this.#sizes.keys().every((id) => this.#isLarge(id));
       if (codeOf(error) === 'SQLITE_FULL' && areAllLarge)
         this.#report(`a delete of ten rows was refused for lack of space: ${messageOf(error)}`);
       throw error;

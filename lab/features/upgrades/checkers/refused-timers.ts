@@ -62,8 +62,7 @@ export class RefusedTimers implements Checker {
     if (firings.some(({ isRefused }) => isRefused) !== (result.isRefused === true))
       return `${replica} ${result.isRefused ? 'counts' : 'does not count'} entry ${index} as refused, unlike its timers`;
     const fired = firings.map(({ timer }) => timer).join(', ');
-    const known = this.#records.get(index) ?? fired;
-    this.#records.set(index, known);
+    const known = this.#records.getOrInsert(index, fired);
     return known === fired
       ? null
       : `at entry ${index}, ${replica} fired [${fired}], but another replica [${known}]`;

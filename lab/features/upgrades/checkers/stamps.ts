@@ -22,16 +22,14 @@ export class Stamps implements Checker {
   /** Returns the violation, or null. */
   onApply({ index, stamp }: ApplyMeta): string | null {
     const text = stamp === undefined ? 'none' : `${stamp.time} ${stamp.seed}`;
-    const first = this.#stamps.get(index) ?? text;
-    this.#stamps.set(index, first);
+    const first = this.#stamps.getOrInsert(index, text);
     if (text !== first) return `entry ${index} has the stamp ${text}, but it had ${first} before`;
     if (stamp === undefined)
       return index > this.#firstIndex
         ? `entry ${index} has no stamp, but entry ${this.#firstIndex} had one`
         : null;
     this.#firstIndex = Math.min(this.#firstIndex, index);
-    const owner = this.#seeds.get(stamp.seed) ?? index;
-    this.#seeds.set(stamp.seed, owner);
+    const owner = this.#seeds.getOrInsert(stamp.seed, index);
     return owner === index ? null : `entry ${index} has the seed of entry ${owner}`;
   }
 }

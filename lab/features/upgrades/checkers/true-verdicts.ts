@@ -135,7 +135,7 @@ export class TrueVerdicts implements Checker {
     const past = this.#pastOf(replica);
     const corruption = this.#options.corruptionOf(replica);
     past.appliedIndex = index;
-    past.heldAt.set(index, (past.heldAt.get(index) ?? new Set<number>()).add(corruption));
+    past.heldAt.getOrInsert(index, new Set()).add(corruption);
     if (corruption === 0) return;
     past.held.add(corruption);
     // Once all members have had a corruption, it is the state of the cluster, and each of them is a witness.

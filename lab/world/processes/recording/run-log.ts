@@ -69,9 +69,7 @@ export class RunLog {
   }
 
   #sectionsOf(machine: NodeId): Section[] {
-    const sections = this.#sections.get(machine) ?? [];
-    this.#sections.set(machine, sections);
-    return sections;
+    return this.#sections.getOrInsert(machine, []);
   }
 }
 

@@ -208,7 +208,7 @@ export class SimulatedNetwork {
 
   /** Whether any TCP connection waits for a retransmission timeout. */
   get hasStall(): boolean {
-    return [...this.#links.values()].some((from) => [...from.values()].some(({ stalls }) => stalls > 0));
+    return this.#links.values().some((from) => from.values().some(({ stalls }) => stalls > 0));
   }
 
   /** The time at which the last frame that waits on a bandwidth-limited link will have been sent. */
@@ -370,11 +370,7 @@ export class SimulatedNetwork {
   }
 
   #link({ from, to }: Link): LinkState {
-    let outgoing = this.#links.get(from);
-    if (outgoing === undefined) {
-      outgoing = new Map();
-      this.#links.set(from, outgoing);
-    }
+    const outgoing = this.#links.getOrInsertComputed(from, () => new Map());
     let state = outgoing.get(to);
     if (state === undefined) {
       const baseline = this.#baselineOf({ from, to });

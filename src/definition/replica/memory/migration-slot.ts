@@ -66,10 +66,7 @@ export class MigrationSlot implements MigrationPermit {
     this.#claim = { bytes, isUrgent, onGranted: () => this.#onGranted() };
     this.#timer.start(this.#replica.electionTimeoutMs, this.#check);
     if (this.#queue.request(this.#claim)) return void this.#onGranted();
-    let end = (): void => {};
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     this.#waiting = { ended, end };
     return ended;
   }

@@ -89,7 +89,5 @@ export class SlotQueue {
 const queues = sharedByCopies('slotQueues', new WeakMap<SlotHeap, SlotQueue>());
 
 export function slotQueueOf(thread: SlotHeap): SlotQueue {
-  const queue = queues.get(thread) ?? new SlotQueue(thread);
-  queues.set(thread, queue);
-  return queue;
+  return queues.getOrInsertComputed(thread, () => new SlotQueue(thread));
 }

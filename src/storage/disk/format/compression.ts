@@ -67,11 +67,6 @@ export class Compression {
   }
 
   #backoffOf(group: GroupId): Backoff {
-    let backoff = this.#backoffs.get(group);
-    if (backoff === undefined) {
-      backoff = { skipBytes: 0, skipFactor: 1 };
-      this.#backoffs.set(group, backoff);
-    }
-    return backoff;
+    return this.#backoffs.getOrInsertComputed(group, () => ({ skipBytes: 0, skipFactor: 1 }));
   }
 }

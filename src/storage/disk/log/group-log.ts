@@ -98,10 +98,8 @@ export class GroupLog implements LogStorage {
   tooLong: (() => void) | null = null;
   /** The error that failed this log but not the rest of the storage, or null if there is none. */
   #ownFailure: StorageFailed | null = null;
-  #resolveFailed: (failure: StorageFailed) => void = () => {};
-  readonly failed = new Promise<StorageFailed>((resolve) => {
-    this.#resolveFailed = resolve;
-  });
+  readonly #failing = Promise.withResolvers<StorageFailed>();
+  readonly failed = this.#failing.promise;
   /**
    * The promise of the log's most recently submitted operation. Operations finish in order, so once it
    * settles, all of them have.
@@ -169,7 +167,7 @@ export class GroupLog implements LogStorage {
 
   failWith(failure: StorageFailed): StorageFailed {
     this.#ownFailure ??= failure;
-    this.#resolveFailed(this.#ownFailure);
+    this.#failing.resolve(this.#ownFailure);
     return this.#ownFailure;
   }
 

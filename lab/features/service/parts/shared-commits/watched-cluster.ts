@@ -93,8 +93,7 @@ export class WatchedCluster implements SqlCluster {
 
   #onBegun(ticket: Ticket, predecessor: number | null): Hold {
     const now = this.#clock.now();
-    const hold = this.#holds.get(ticket) ?? { beganAt: now, commits: new Map() };
-    this.#holds.set(ticket, hold);
+    const hold = this.#holds.getOrInsertComputed(ticket, () => ({ beganAt: now, commits: new Map() }));
     if (now - hold.beganAt > HOLD_MS + 1)
       this.#report(`a client began another transaction after it had held the lock for ${HOLD_MS} ms`);
     if (predecessor !== null) this.#lastPredecessor = `${ticket} ${predecessor}`;
