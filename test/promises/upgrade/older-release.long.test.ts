@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { PREVIOUS_RELEASE } from '../../../src/platform/release.ts';
 import { type ReleaseName, releaseNames } from '../../../tools/releases.ts';
@@ -19,8 +18,11 @@ it.for([
     await Promise.all(groups.map((group) => cluster.node('n1', group).ready()));
     await cluster.stop('n1');
     await cluster.start('n1', current, 1);
-    const [{ message }] = await once(cluster.node('n1', 'coordination') as never, 'peer-refused');
-    expect(message).toMatch(new RegExp(`^n[23] runs Kontiki ${older}.* to ${PREVIOUS_RELEASE} first$`));
+    const refusal = new RegExp(`n[23] runs Kontiki ${older}.* to ${PREVIOUS_RELEASE} first`);
+    for (const group of groups)
+      await expect
+        .poll(() => cluster.node('n1', group).status().notReady, { timeout: 30_000 })
+        .toMatch(refusal);
     for (const id of ['n2', 'n3']) {
       await cluster.stop(id);
       await cluster.start(id, current, 1);
