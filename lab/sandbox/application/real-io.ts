@@ -141,7 +141,7 @@ export function checkResource(
     refuse(thread, `real asynchronous work (${type})`, `${USE_OUTSIDE}, or call the synchronous function`);
 }
 
-/** Moves the callback of a real immediate into the simulation. Node 24 yields with one between the chunks of a `Blob`. */
+/** Moves the callback of a real immediate into the simulation. Node.js yields with one between the chunks of a `Blob`. */
 function adoptImmediate(computer: Computer, immediate: { _onImmediate(): void }): void {
   continueAfter(computer, null, immediate._onImmediate);
   immediate._onImmediate = () => {};
