@@ -1,9 +1,9 @@
-import { inspect } from 'node:util';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../src/service/options.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
 import { ownLineOf } from '../sandbox/call-site.ts';
+import { inspectContent } from '../support/revealed.ts';
 import { mayHaveArrived } from './outside/network-errors.ts';
 
 /** A call as the application wrote it. */
@@ -101,6 +101,6 @@ export const describeCall = (call: Call): string =>
 
 export function brief(value: unknown, lengthMax = TEXT_LENGTH_MAX): string {
   const limits = { depth: 1, maxArrayLength: 8, maxStringLength: lengthMax };
-  const text = inspect(value, { ...limits, breakLength: Number.POSITIVE_INFINITY, compact: true });
+  const text = inspectContent(value, { ...limits, breakLength: Number.POSITIVE_INFINITY, compact: true });
   return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
 }

@@ -1,6 +1,6 @@
-import { inspect } from 'node:util';
 import { formatCounted } from '../../src/tooling/quantities.ts';
 import { lineOf } from '../sandbox/call-site.ts';
+import { inspectContent } from '../support/revealed.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
 import { type Call, describeCall } from './calls.ts';
@@ -233,7 +233,7 @@ export function differenceBetween(one: RunContext, other: RunContext): string | 
   const call = one.calls.find(
     (call, position) => !areEqualButForIds(summaryOf(call), summaryOf(other.calls[position])),
   );
-  const [world = '', otherWorld = ''] = [one, other].map((run) => inspect(run.world, { depth: 4 }));
+  const [world = '', otherWorld = ''] = [one, other].map((run) => inspectContent(run.world, { depth: 4 }));
   // The digests cannot be compared, because they cover the bytes of the ids.
   const isSame = one.simulation.events === other.simulation.events && signatureOf(one) === signatureOf(other);
   if (call === undefined && isSame && areEqualButForIds(world, otherWorld)) return null;

@@ -1,7 +1,8 @@
-import { inspect, types } from 'node:util';
-import { closureVariables, type Variable } from './hidden-state.ts';
+import { types } from 'node:util';
+import { closureVariables, type Variable } from '../../support/hidden-state.ts';
+import { inspectContent } from '../../support/revealed.ts';
 import { EXTERNAL_DEPTH, LargeConstants } from './large-constants.ts';
-import { print } from './print.ts';
+import { print, printField } from './print.ts';
 import { internalsOf, type UntypedStateMachine } from './untyped-machine.ts';
 
 /** Reading the variables is slow, and shrinking meets hundreds of faults. */
@@ -45,7 +46,7 @@ export class ExternalState {
   capture(): ReadonlyMap<string, string> {
     const watched = this.#objects.filter(({ value }) => !this.constants.has(value));
     return new Map(
-      watched.map(({ name, value }) => [name, print(contentOf(value), { depth: EXTERNAL_DEPTH })]),
+      watched.map(({ name, value }) => [name, printField(contentOf(value), { depth: EXTERNAL_DEPTH })]),
     );
   }
 
@@ -80,7 +81,9 @@ export class ExternalState {
     const variables = this.#functions.length === 0 ? [] : closureVariables(this.#functions);
     const data = variables.filter(({ value }) => !isObjectLike(value) || isPlain(value));
     const byName = new Map(data.map(({ name, value }) => [name, value]));
-    return new Map([...byName].map(([name, value]) => [name, inspect(value, { customInspect: false })]));
+    return new Map(
+      [...byName].map(([name, value]) => [name, inspectContent(value, { customInspect: false })]),
+    );
   }
 }
 

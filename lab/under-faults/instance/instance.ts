@@ -397,6 +397,11 @@ export class Instance {
     return outcome;
   }
 
+  #outcomeOf(kind: 'result' | 'refusal', text: string, value: unknown): Outcome {
+    this.#subject.noteUnreadable('apply()', value, text);
+    return { kind, text, value: copyPlain(value) };
+  }
+
   async #applyCommand(command: unknown, position: Position): Promise<Outcome> {
     this.uses.phase = 'apply';
     try {
@@ -405,11 +410,11 @@ export class Instance {
       const value = isPromiseLike(outcome)
         ? await this.#call(`apply(${printBriefly(command)})`, () => outcome)
         : outcome;
-      return { kind: 'result', text: this.#subject.textOf(value), value: copyPlain(value) };
+      return this.#outcomeOf('result', this.#subject.textOf(value), value);
     } catch (error) {
       const refusal = asRefusal(error);
       if (refusal === null) throw error;
-      return { kind: 'refusal', text: this.#subject.textOf(refusal), value: copyPlain(refusal.details) };
+      return this.#outcomeOf('refusal', this.#subject.textOf(refusal), refusal.details);
     } finally {
       this.time.endCommand();
       this.uses.phase = 'setup';

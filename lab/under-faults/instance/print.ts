@@ -1,12 +1,17 @@
-import { inspect } from 'node:util';
+import { inspectContent } from '../../support/revealed.ts';
 
 /**
  * Formats a value as canonical text, so that equivalent values give equal strings. The text includes all
- * nested content and does not depend on the order of object keys or of Map and Set entries. Getters are not
- * called.
+ * nested content, also that of private fields and getters, and does not depend on the order of object keys or of
+ * Map and Set entries.
  */
-export function print(value: unknown, { depth = Number.POSITIVE_INFINITY } = {}): string {
-  return normalize(inspect(value, { ...fullDepth, depth, sorted: true }));
+export function print(value: unknown): string {
+  return normalize(inspectContent(value, { ...fullDepth, sorted: true }, true));
+}
+
+/** Like `print`, for what a state machine or its module keeps. It reads no private field, and calls no getter. */
+export function printField(value: unknown, { depth = Number.POSITIVE_INFINITY } = {}): string {
+  return normalize(inspectContent(value, { ...fullDepth, depth, sorted: true }));
 }
 
 /**
@@ -17,9 +22,9 @@ export function printResult(value: unknown): string {
   return print(value ?? null);
 }
 
-/** Like `print`, but keeps keys and entries in iteration order. */
+/** Like `printField`, but keeps keys and entries in iteration order. */
 export function printInOrder(value: unknown): string {
-  return normalize(inspect(value, fullDepth));
+  return normalize(inspectContent(value, fullDepth));
 }
 
 /**
@@ -46,7 +51,7 @@ export function printBriefly(value: unknown): string {
   if (Array.isArray(value) && calls.has(value))
     return `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})${calls.get(value)}`;
   const options = { ...fullDepth, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
-  const text = inspect(value, options).replaceAll(NO_PROTOTYPE, '');
+  const text = inspectContent(value, options).replaceAll(NO_PROTOTYPE, '');
   return text.length <= BRIEF_LENGTH ? text : `${text.slice(0, BRIEF_LENGTH)}…`;
 }
 

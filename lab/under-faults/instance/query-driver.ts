@@ -71,6 +71,11 @@ export class QueryDriver {
     const environment = this.#created.isPersistent
       ? this.#environment
       : { ...this.#environment, onYield: limitedYields(this.#subject.queriesWait, resumeSoon) };
+    const resultOf = (value: unknown): Outcome => {
+      const text = textOf(value);
+      this.#subject.noteUnreadable('query()', value, text);
+      return { kind: 'result', text, value };
+    };
     try {
       const answer = withEnvironment(environment, () =>
         this.#created.machine.query(copyQuery(query), ...context),
@@ -85,10 +90,6 @@ export class QueryDriver {
 /** No command runs during a query here, so it need not wait for the event loop. */
 function resumeSoon(resume: () => void): void {
   void Promise.resolve().then(resume);
-}
-
-function resultOf(value: unknown): Outcome {
-  return { kind: 'result', text: textOf(value), value };
 }
 
 function refusalOf(error: unknown): Outcome {

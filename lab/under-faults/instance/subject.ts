@@ -8,6 +8,7 @@ import { validateVersioning } from '../../../src/node/versions/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
+import { unreadablePartOf } from '../../support/revealed.ts';
 import { AnswerTexts } from '../calls/answer-texts.ts';
 import type { QueryErrors } from '../calls/query-errors.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
@@ -23,8 +24,9 @@ import { CreatedMachine } from './created-machine.ts';
 import { ExternalState } from './external-state.ts';
 import { atDate, type DatedMachine, describeInvariantDate } from './handler-date.ts';
 import { PreviousTables } from './previous-tables.ts';
-import { print, printedAsCall } from './print.ts';
+import { print, printedAsCall, printField } from './print.ts';
 import { settled } from './settle.ts';
+import { failUnreadable, type UnreadableResult } from './unreadable-result.ts';
 import { hasTimers, internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 import { UseLog } from './uses.ts';
 
@@ -59,6 +61,7 @@ export class Subject {
   readonly previousTables: PreviousTables | null;
   /** The likely mistakes of a definition's handlers in the current case, by the name of their timer or table. */
   readonly #slips = new Map<string, string>();
+  #unreadable: UnreadableResult | null = null;
   readonly coverage: Coverage = {
     accepted: 0,
     refused: 0,
@@ -172,11 +175,13 @@ export class Subject {
   beginCase(): void {
     this.uses.clear();
     this.#slips.clear();
+    this.#unreadable = null;
   }
 
-  /** @throws FaultFound if the case has used something that can differ between servers, or has made a slip. */
+  /** @throws FaultFound if the case has used something that can differ between servers, has returned what cannot be compared, or has made a slip. */
   endCase(): void {
     this.uses.check();
+    if (this.#unreadable !== null) failUnreadable(this.#unreadable);
     if (this.#slips.size === 0) return;
     throw new FaultFound({
       kind: 'mistake',
@@ -275,6 +280,12 @@ export class Subject {
     return this.isDefined ? this.#answerTexts.of(answer) : textOf(answer);
   }
 
+  /** Makes the case fail if a result has a part that cannot be read, because any two such parts have the same `text`. */
+  noteUnreadable(source: string, result: unknown, text: string): void {
+    const name = unreadablePartOf(result, text);
+    if (name !== null && !this.gaps.includes(name)) this.#unreadable ??= { source, name };
+  }
+
   /** Counts the outcome of a command in `coverage`. */
   count(bytes: Uint8Array, { kind, text, value }: Outcome): void {
     const { coverage } = this;
@@ -338,11 +349,15 @@ export class Subject {
    */
   stateOf(
     machine: UntypedStateMachine,
-    toText: (value: unknown) => string = print,
+    toText: (value: unknown) => string = this.#options.state === undefined ? printField : print,
   ): ReadonlyMap<string, string> {
     const { state } = this.#options;
-    if (state !== undefined)
-      return new Map([['the result of `state`', toText(state(machine as AnyStateMachine))]]);
+    if (state !== undefined) {
+      const selected = state(machine as AnyStateMachine);
+      const text = toText(selected);
+      this.noteUnreadable('`state`', selected, text);
+      return new Map([['the result of `state`', text]]);
+    }
     if (machine[hooks]?.persistence !== undefined) return new Map();
     const tables = internalsOf(machine)?.database.filled();
     if (tables !== undefined)

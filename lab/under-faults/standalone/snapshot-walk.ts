@@ -1,7 +1,7 @@
-import { inspect } from 'node:util';
+import { closureVariables, privateFields } from '../../support/hidden-state.ts';
+import { inspectContent } from '../../support/revealed.ts';
 import type { Arbitraries } from '../draws.ts';
 import { FaultFound } from '../fault.ts';
-import { closureVariables, privateFields } from '../instance/hidden-state.ts';
 import { Instance } from '../instance/instance.ts';
 import { findQueryDifference, haveDifferentDigests } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
@@ -125,5 +125,5 @@ function isOfClass(value: unknown): value is object {
 
 /** The depth is limited, because a private field may reference the entire program. */
 function printed(value: unknown): string {
-  return inspect(value, { depth: 3, customInspect: false, breakLength: Number.POSITIVE_INFINITY });
+  return inspectContent(value, { depth: 3, customInspect: false, breakLength: Number.POSITIVE_INFINITY });
 }

@@ -16,10 +16,14 @@ export function closureVariables(functions: readonly object[]): Variable[] {
     return (propertiesOf(scopes?.value).result ?? [])
       .filter(({ value }) => /^(Closure|Module|Block|Script)/.test(value?.description ?? ''))
       .flatMap(({ value }) => propertiesOf(value).result ?? []);
-  });
+  }).flat();
 }
 
 export function privateFields(objects: readonly object[]): Variable[] {
+  return privateFieldsOfEach(objects).flat();
+}
+
+export function privateFieldsOfEach(objects: readonly object[]): Variable[][] {
   return inspected(objects, ({ privateProperties = [] }) => privateProperties);
 }
 
@@ -45,7 +49,7 @@ type Selection = (own: Properties, propertiesOf: (value?: Remote) => Properties)
 const BRIDGE = 'kontiki inspects';
 
 /** Returns the selected properties of each object, or none if the inspector is unavailable. */
-function inspected(objects: readonly object[], select: Selection): Variable[] {
+function inspected(objects: readonly object[], select: Selection): Variable[][] {
   const session = new Session();
   const values: unknown[] = [];
   const post = <T>(method: string, params: object): T => {
@@ -63,17 +67,22 @@ function inspected(objects: readonly object[], select: Selection): Variable[] {
   try {
     session.connect();
     Reflect.set(globalThis, BRIDGE, { objects, values });
-    const selected = objects.flatMap((_, at) => select(propertiesOf(remote(`objects[${at}]`)), propertiesOf));
+    const selected = (propertiesOf(remote('objects')).result ?? [])
+      .slice(0, objects.length)
+      .map(({ value }) => select(propertiesOf(value), propertiesOf));
     post('Runtime.callFunctionOn', {
       objectId: remote('values')?.objectId,
       functionDeclaration: 'function (...values) { this.push(...values); }',
-      arguments: selected.map(({ value: { objectId, value, unserializableValue } = {} }) => ({
+      arguments: selected.flat().map(({ value: { objectId, value, unserializableValue } = {} }) => ({
         objectId,
         value,
         unserializableValue,
       })),
     });
-    return selected.map(({ name }, at) => ({ name, value: values[at] }));
+    const inOrder = values.values();
+    return selected.map((properties) =>
+      properties.map(({ name }) => ({ name, value: inOrder.next().value })),
+    );
   } catch {
     return [];
   } finally {
