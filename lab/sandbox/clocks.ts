@@ -1,8 +1,10 @@
-import { type Environment, reportUse, type SeededSources } from './environment.ts';
+import os from 'node:os';
+import { TEMPORAL_CLOCKS, temporalNow } from '../support/temporal-now.ts';
+import { type Environment, monotonicNowOf, reportUse, type SeededSources } from './environment.ts';
 import type { Patches } from './patches.ts';
 import { isLocalDate } from './state-machine/sources.ts';
 
-/** Makes `Date`, `performance.now`, `process.hrtime` and `process.uptime` read the clocks of the environment. */
+/** Makes `Date`, `Temporal.Now`, `performance.now`, `process.hrtime` and the uptimes read the clocks of the environment. */
 export function simulateClocks(patches: Patches<Environment>): void {
   const RealDate = Date;
   patches.substitute(Date, 'now', (environment, { self, real, callee }) => {
@@ -20,9 +22,22 @@ export function simulateClocks(patches: Patches<Environment>): void {
     return hasNew ? real([dateMs]) : new RealDate(dateMs).toString();
   });
   patches.set(Date.prototype, 'constructor', Date);
+  for (const name of TEMPORAL_CLOCKS) {
+    patches.substitute<[Temporal.TimeZoneLike?]>(
+      Temporal.Now,
+      name,
+      (environment, { given: [zone], callee }) => {
+        const what = `Temporal.Now.${name}()`;
+        // A constructor may read the time, but not the zone. Elsewhere the second report replaces the first.
+        if (name !== 'instant' && zone === undefined) reportUse(environment, what, 'the time zone', callee);
+        reportUse(environment, what, 'time or chance', callee);
+        return temporalNow(name, environment.now(), zone);
+      },
+    );
+  }
   patches.substitute(performance, 'now', (environment, { callee }) => {
     reportUse(environment, 'performance.now()', 'time or chance', callee);
-    return (environment.monotonicNow ?? environment.now)();
+    return monotonicNowOf(environment);
   });
 
   function simulate(
@@ -44,6 +59,7 @@ export function simulateClocks(patches: Patches<Environment>): void {
   }
 
   simulate(process, 'process.uptime', ({ uptime }) => uptime());
+  simulate(os, 'os.uptime', ({ uptime }) => uptime());
   simulate(process.hrtime, 'process.hrtime.bigint', ({ uptimeNs }) => BigInt(uptimeNs()));
   simulate(process, 'process.hrtime', ({ uptimeNs }, [seconds, nanoseconds] = [0, 0]) => {
     const elapsed = uptimeNs() - seconds * 1e9 - nanoseconds;

@@ -1,5 +1,5 @@
 /**
- * Web Crypto, key derivation and compression use Node's thread pool, but only to compute. The simulation does not advance
+ * Web Crypto, key derivation, compression and the compiler of WebAssembly use other threads, but only to compute. The simulation does not advance
  * until the result is ready, and delivers it after a fixed simulated time, so the machine's speed does not change a run.
  */
 
@@ -26,8 +26,14 @@ const zlibCallbacks = new WeakMap<object, Callback>();
 export function watchResources(patches: Patches<Environment>): void {
   const subtle: object = Object.getPrototypeOf(crypto.subtle);
   const computations = patches.for(() => currentEnvironment()?.computer?.() ?? undefined);
-  for (const name of Object.getOwnPropertyNames(subtle).filter((one) => one !== 'constructor')) {
-    computations.substitute(subtle, name, (computer, { real }) => {
+  const promising = [
+    ...Object.getOwnPropertyNames(subtle).flatMap((name) =>
+      name === 'constructor' ? [] : { owner: subtle, name },
+    ),
+    ...['compile', 'instantiate'].map((name) => ({ owner: Reflect.get(globalThis, 'WebAssembly'), name })),
+  ];
+  for (const { owner, name } of promising) {
+    computations.substitute(owner, name, (computer, { real }) => {
       const result = withEnvironment(undefined, real) as Promise<unknown>;
       return new Promise((resolve) =>
         continueAfter(computer, Promise.allSettled([result]), () => resolve(result)),

@@ -20,6 +20,8 @@ export interface Environment {
   /** Answers the global `crypto.randomUUID`. Default: each digit is drawn with `random`. */
   readonly uuid?: () => string;
   readonly seeded?: SeededSources;
+  /** Identifies the simulated process, which has its own `navigator.locks` and `sessionStorage`. */
+  readonly process?: object;
   /** Called on each use of something that can differ between two servers. */
   readonly onUse?: (use: Use) => void;
   /** Returns the clock for one new timer, or null if it stays real. `isImported` is set for a call through a named import. */
@@ -98,6 +100,11 @@ export function withEnvironment<T>(environment: Environment | undefined, call: (
 export function currentEnvironment(): Environment | undefined {
   const environment = context.getStore();
   return environment === undefined || isReporting || ended.has(environment) ? undefined : environment;
+}
+
+/** Returns the time of `performance.now` in an environment. */
+export function monotonicNowOf({ now, monotonicNow = now }: Environment): number {
+  return monotonicNow();
 }
 
 /** Gives the real globals to the code that outlives its test. */

@@ -66,6 +66,13 @@ export class Patches<Context> {
     this.set(object, name, replacement);
   }
 
+  /** Replaces the getter of a property, which may be inherited. Does nothing if the property has none, as with a test runner's fake. */
+  substituteGetter(object: object, name: string, substitute: Substitute<Context, []>): void {
+    const property = propertyOf(object, name);
+    if (property?.get === undefined) return;
+    this.define(object, name, { ...property, get: this.wrap(property.get, substitute) as () => unknown });
+  }
+
   wrap<Arguments>(original: Callee, substitute: Substitute<Context, Arguments>, isImported = false): Callee {
     const apply = (target: Callee, self: unknown, given: unknown[]): unknown => {
       const context = this.#currentContext();
@@ -120,4 +127,10 @@ export function importSyncer(): () => void {
 
 function importFormOf(property: object, imported: Callee): Callee {
   return importWrappers.get(property)?.(imported) ?? imported;
+}
+
+/** Returns the descriptor of an own or inherited property. */
+export function propertyOf(object: object | null, name: string): PropertyDescriptor | undefined {
+  if (object === null) return undefined;
+  return Object.getOwnPropertyDescriptor(object, name) ?? propertyOf(Object.getPrototypeOf(object), name);
 }

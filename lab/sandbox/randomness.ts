@@ -20,6 +20,11 @@ export function simulateRandomness(patches: Patches<Environment>): void {
     reportUse(environment, 'crypto.randomUUID()', 'time or chance', callee);
     return environment.uuid?.() ?? uuidByDigits(environment);
   });
+  patches.substitute(nodeCrypto, 'randomUUIDv7', (environment, { real, callee }) => {
+    reportUse(environment, 'crypto.randomUUIDv7()', 'time or chance', callee);
+    if (environment.seeded?.checksArguments) real();
+    return timedUuid(environment.now(), environment.uuid?.() ?? uuidByDigits(environment));
+  });
 
   function simulate(object: object, name: string, draw: Draw): void {
     patches.substitute(object, name, (environment, call) => {
@@ -32,7 +37,8 @@ export function simulateRandomness(patches: Patches<Environment>): void {
   simulate(nodeCrypto, 'randomUUID', uuid);
   simulate(nodeCrypto, 'randomFill', fill);
   simulate(nodeCrypto, 'randomFillSync', fill);
-  simulate(nodeCrypto, 'randomBytes', randomBytes);
+  for (const name of ['randomBytes', 'pseudoRandomBytes', 'prng', 'rng'])
+    simulate(nodeCrypto, name, randomBytes);
   simulate(nodeCrypto, 'randomInt', (random, first: number, second?: number) =>
     second === undefined ? random.integer(0, first) : random.integer(first, second),
   );
@@ -59,6 +65,12 @@ export function randomFraction(random: Random): number {
 export function uuid(random: Random): string {
   const digits = Buffer.from(random.bytes(15)).toString('hex');
   return digits.replace(/(.{8})(.{4})(.{3})(.{3})/, '$1-$2-4$3-8$4-');
+}
+
+/** Returns a UUID of version 7, which begins with the time in 48 bits, and takes the rest from a random UUID (RFC 9562, 5.7). */
+function timedUuid(dateMs: number, randomUuid: string): string {
+  const time = Math.floor(dateMs).toString(16).padStart(12, '0');
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUuid.slice(15)}`;
 }
 
 function randomBytes(random: Random, size: number): Buffer {

@@ -4,13 +4,25 @@
 import { simulateClocks } from './clocks.ts';
 import { currentEnvironment, type Environment } from './environment.ts';
 import { importSyncer, Patches } from './patches.ts';
+import { simulateLocks } from './process/locks.ts';
+import { simulateSessionStorage } from './process/session-storage.ts';
 import { simulateRandomness } from './randomness.ts';
+import { simulateRateLimits } from './rate-limits.ts';
 import { simulateTimers } from './timers.ts';
+import { simulateTimestamps } from './timestamps.ts';
 
 /** A set of replacements. An entry point installs only the layers that it needs, because each slows some functions down. */
 export type Layer = (patches: Patches<Environment>) => void;
 
-const COMMON_LAYERS: readonly Layer[] = [simulateClocks, simulateRandomness, simulateTimers];
+const COMMON_LAYERS: readonly Layer[] = [
+  simulateClocks,
+  simulateTimestamps,
+  simulateRandomness,
+  simulateTimers,
+  simulateRateLimits,
+  simulateLocks,
+  simulateSessionStorage,
+];
 
 /** The layers in the order of their installation. */
 const installed = new Map<Layer, { users: number; readonly patches: Patches<Environment> }>();

@@ -119,8 +119,7 @@ function wait(
     const timer = new Timer(clock);
     const abort = (): void => {
       timer.stop();
-      const error = new Error('The operation was aborted', { cause: signal?.reason });
-      reject(Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' }));
+      reject(abortError(signal?.reason));
     };
     if (signal?.aborted) return abort();
     const stopListening = onAbort(signal, abort);
@@ -129,6 +128,12 @@ function wait(
       resolve(value);
     });
   });
+}
+
+/** Returns the error with which Node rejects a wait that was aborted. */
+export function abortError(cause: unknown, message = 'The operation was aborted'): Error {
+  const error = new Error(message, cause === undefined ? {} : { cause });
+  return Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' });
 }
 
 /** The simulated counterpart of Node's `Timeout`. */

@@ -1,8 +1,9 @@
+import { TEMPORAL_CLOCKS, temporalNow } from '../../support/temporal-now.ts';
 import { ClockFile } from '../../world/processes/faults/machine-clock.ts';
 
 const REREAD_AFTER_MS = 2;
 
-/** Adds the machine's offsets to this thread's `Date` and `performance.now`, for the application and Kontiki alike. */
+/** Adds the machine's offsets to this thread's `Date`, `Temporal.Now` and `performance.now`, for the application and Kontiki alike. */
 export function skewClocks(path: string): void {
   const file = new ClockFile(path, 'r');
   const [realNow, realDate] = [performance.now.bind(performance), Date.now];
@@ -25,4 +26,6 @@ export function skewClocks(path: string): void {
   });
   // Serializers compare a value's constructor with `Date`.
   Date.prototype.constructor = Date;
+  for (const name of TEMPORAL_CLOCKS)
+    Reflect.set(Temporal.Now, name, (zone?: Temporal.TimeZoneLike) => temporalNow(name, Date.now(), zone));
 }

@@ -9,7 +9,9 @@ import { RealWork } from '../real-work.ts';
 import { type Layer, withSandbox } from '../sandbox.ts';
 import { countContinuation, countLooksAtSignals, throwIfBusy } from './busy-loops.ts';
 import { routeFetch } from './fetch.ts';
-import { allowOutput, checkResource, ignoreProcessListeners, refuseRealEffects } from './real-io.ts';
+import { confineListeners } from './listeners.ts';
+import { refuseRealEffects } from './real-effects.ts';
+import { allowOutput, checkResource } from './real-io.ts';
 import { currentThread, loadingThreads } from './threads.ts';
 
 /** The call of the lock's or job's callback in which the code is executing. */
@@ -28,13 +30,7 @@ export function enterThread<Result>(thread: SimulatedThread, callback: () => Res
 }
 
 const guardThreads: Layer = (patches) => {
-  for (const guard of [
-    routeFetch,
-    refuseRealEffects,
-    ignoreProcessListeners,
-    allowOutput,
-    countLooksAtSignals,
-  ])
+  for (const guard of [routeFetch, refuseRealEffects, confineListeners, allowOutput, countLooksAtSignals])
     guard(patches.for(currentThread));
 };
 
@@ -52,6 +48,7 @@ function environmentOf(thread: SimulatedThread): Environment & { readonly thread
     );
   return {
     thread,
+    process: thread,
     now: () => clock().wall(),
     reachesSavedDate: true,
     monotonicNow: () => clock().now(),

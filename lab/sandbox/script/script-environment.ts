@@ -62,6 +62,7 @@ export class ScriptEnvironment {
     this.#environment = {
       now,
       random: () => randomFraction(random),
+      process: {},
       seeded: {
         // With a stream of its own, `node:crypto` does not change the values that a seed gives to `Math.random`.
         ...seededSources(random.stream('crypto'), () => now() - startedAt),

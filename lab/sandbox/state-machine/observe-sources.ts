@@ -1,6 +1,6 @@
 import { type Callee, forgetCallers } from '../call-site.ts';
 import { currentEnvironment, type Environment, reportUse, type Use } from '../environment.ts';
-import type { Patches, Substitute } from '../patches.ts';
+import { type Patches, propertyOf, type Substitute } from '../patches.ts';
 import { observedSources, type Source } from './sources.ts';
 
 /** Reports each use of the observed sources and of `process.env` to the environment. */
@@ -12,31 +12,25 @@ export function observeSources(patches: Patches<Environment>): void {
 }
 
 function observe(patches: Patches<Environment>, { owner, prefix, dependsOn }: Source, name: string): void {
-  const onCall: Substitute<Environment, unknown[]> = (environment, { given, real, callee }) => {
-    const source = dependsOn(given);
-    if (source !== null) reportUse(environment, `${prefix}${name}()`, source, callee);
-    return real();
-  };
-  // The getter of a prototype, such as `format`, returns a function that is bound to each instance.
-  const bind = prefix.endsWith('#') ? getterOf(owner, name) : undefined;
-  let value: unknown = bind ?? Reflect.get(owner, name);
-  function get(this: unknown): unknown {
-    if (bind !== undefined) return patches.wrap(bind.call(this), onCall);
+  const reporting =
+    (what: string): Substitute<Environment, unknown[]> =>
+    (environment, { given, real, callee }) => {
+      const source = dependsOn(given);
+      if (source !== null) reportUse(environment, what, source, callee);
+      return real();
+    };
+  const property = propertyOf(owner, name);
+  let value: unknown = property?.value;
+  function get(): unknown {
     reportRead(prefix + name, dependsOn([]), get);
     return value;
   }
   const set = (next: unknown): void => {
     value = next;
   };
-  if (bind !== undefined) patches.define(owner, name, { get });
-  else if (typeof value === 'function') patches.substitute(owner, name, onCall);
+  if (property?.get !== undefined) patches.substituteGetter(owner, name, reporting(prefix + name));
+  else if (typeof value === 'function') patches.substitute(owner, name, reporting(`${prefix}${name}()`));
   else patches.define(owner, name, { get, set });
-}
-
-/** The getter is inherited if fake timers have replaced the class. */
-function getterOf(owner: object, name: string): PropertyDescriptor['get'] {
-  const own = Object.getOwnPropertyDescriptor(owner, name);
-  return own === undefined ? getterOf(Object.getPrototypeOf(owner), name) : own.get;
 }
 
 function observedEnv(): object {

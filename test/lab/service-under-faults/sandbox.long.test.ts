@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import fs, { readdirSync, writeFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import nodeModule from 'node:module';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import timers, { setTimeout as sleep } from 'node:timers/promises';
@@ -233,18 +232,6 @@ it("the application's listeners do not reach the real process", async () => {
   expect([...process.listeners('SIGINT'), ...process.listeners('unhandledRejection')]).not.toContain(
     listener,
   );
-});
-
-// With `registerHooks`, Node may load the module synchronously, which is repeatable.
-it.skipIf('registerHooks' in nodeModule)('a dynamic import does not race with simulated time', async () => {
-  const folder = temporaryFolder();
-  const app = join(folder, 'app.mjs');
-  writeFileSync(join(folder, 'late.mjs'), '');
-  writeFileSync(
-    app,
-    "export default ({ kv }) => import('./late.mjs').then(() => kv.put('key', 1), () => {});",
-  );
-  await expect(serviceUnderFaults({ ...SMALL, app })).rejects.toThrow('a dynamic import()');
 });
 
 it('the files of SQLite are removed if the process exits during a run', async () => {

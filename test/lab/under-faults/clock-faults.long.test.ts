@@ -9,6 +9,7 @@ const NOTE = /The clock went back by [\d.]+ s on n\d.*, and the state machine re
 
 const clocks = () => ({
   date: Date.now(),
+  temporal: Temporal.Now.instant().epochMilliseconds,
   monotonic: [performance.now(), process.uptime() * 1000, Number(process.hrtime.bigint()) / 1e6],
 });
 
@@ -50,12 +51,13 @@ describe('a clock fault of a script', () => {
           const expectOffset = async (expectedMs) => {
             await cluster.sleep(1000);
             for (const name of ['write', 'clocks']) {
-              const { date, monotonic, stamp = date } = await calls[name]();
+              const { date, temporal, monotonic, stamp = date } = await calls[name]();
               assert(
                 Math.abs(date - Date.now() - expectedMs) < 100,
                 `${name}: the date is off by ${date - Date.now()}`,
               );
               assert(Math.abs(date - stamp) < 100);
+              assert(Math.abs(date - temporal) <= 1, `${name}: Temporal.Now is off by ${temporal - date}`);
               // A query gets the real values from `process`.
               seen[name].push(name === 'write' ? monotonic : monotonic.slice(0, 1));
             }
