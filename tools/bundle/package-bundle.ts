@@ -35,7 +35,7 @@ export const packageBundle: BuildOptions = {
   ]),
   platform: 'node',
   external: PACKAGES,
-  transform: { target: 'es2025' },
+  transform: { target: 'node26' },
   checks: { bundlerTimings: false },
   plugins: [separateUrls(), separateMemberScript(), staleChunks],
   output: {
