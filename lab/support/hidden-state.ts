@@ -1,5 +1,6 @@
 // Reads the variables of closures and the private fields of objects, which Node.js shows only to debuggers.
 import { Session } from 'node:inspector';
+import { runInThisContext } from 'node:vm';
 
 export interface Variable<Value = unknown> {
   readonly name: string;
@@ -47,6 +48,8 @@ type Selection = (own: Properties, propertiesOf: (value?: Remote) => Properties)
 
 /** The global variable through which values pass to and from the inspector. */
 const BRIDGE = 'kontiki inspects';
+/** The inspector evaluates in the thread's main context, while Jest runs this module in a context with other globals. */
+const mainGlobal: object = runInThisContext('globalThis');
 
 /** Returns the selected properties of each object, or none if the inspector is unavailable. */
 function inspected(objects: readonly object[], select: Selection): Variable[][] {
@@ -66,7 +69,7 @@ function inspected(objects: readonly object[], select: Selection): Variable[][] 
     post('Runtime.getProperties', { objectId: value?.objectId, ownProperties: true });
   try {
     session.connect();
-    Reflect.set(globalThis, BRIDGE, { objects, values });
+    Reflect.set(mainGlobal, BRIDGE, { objects, values });
     const selected = (propertiesOf(remote('objects')).result ?? [])
       .slice(0, objects.length)
       .map(({ value }) => select(propertiesOf(value), propertiesOf));
@@ -86,7 +89,7 @@ function inspected(objects: readonly object[], select: Selection): Variable[][] 
   } catch {
     return [];
   } finally {
-    Reflect.deleteProperty(globalThis, BRIDGE);
+    Reflect.deleteProperty(mainGlobal, BRIDGE);
     session.disconnect();
   }
 }

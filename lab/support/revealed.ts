@@ -16,10 +16,13 @@ export function inspectContent(value: unknown, options: InspectOptions, readsPri
   return shown === value ? text : inspect(shown, options);
 }
 
-/** Returns the class of the first part of a value whose content cannot be read, or null. `text` is the value as it was printed. */
+/** Returns the class of the first part of a value whose content cannot be read, or null. `text` is the value as printed with `readsPrivate`. */
 export function unreadablePartOf(value: unknown, text: string): string | null {
-  return MAY_HIDE_CONTENT.test(text) ? revealed(value, { readsPrivate: true }).unreadable : null;
+  return text.includes(UNREADABLE) ? revealed(value, { readsPrivate: true }).unreadable : null;
 }
+
+/** The key that marks the stand-in of a part whose content cannot be read. */
+const UNREADABLE = '<unreadable>';
 
 /** Matches the text of an instance or of a getter. Most values have neither, and need no second reading. */
 const MAY_HIDE_CONTENT = /[^\s:,>)[{](?<!null prototype\]) \{|\[Getter/;
@@ -106,8 +109,8 @@ class Revealer {
     // The trap of a proxy is the user's code, like a getter.
     if (types.isProxy(value) && !this.#readsPrivate) return value;
     if (IS_SHOWN_ONLY.some((is) => is(value))) {
-      this.#unreadable ??= /([\w.]+) \{\}/.exec(inspect(value, { customInspect: false }))?.[1] ?? null;
-      return value;
+      const hidden = /([\w.]+) \{\}/.exec(inspect(value, { customInspect: false }))?.[1];
+      return hidden === undefined || !this.#readsPrivate ? value : this.#markUnreadable({}, hidden);
     }
     return this.#copies.getOrInsertComputed(value, () => {
       const copy = emptyCopyOf(value);
@@ -155,7 +158,7 @@ class Revealer {
     if (read !== undefined) return { value: read(original as never) };
     if (typeof toJSON === 'function') return { value: toJSON.call(original) };
     if (this.#readsPrivate && !isPlatformObject(original)) this.#withPrivateData.push(part);
-    else this.#noteUnreadable(part);
+    else this.#markUnreadable(part.copy);
     return null;
   }
 
@@ -180,12 +183,16 @@ class Revealer {
     try {
       read();
     } catch {
-      this.#noteUnreadable(part);
+      this.#markUnreadable(part.copy);
     }
   }
 
-  #noteUnreadable({ copy }: Part): void {
-    this.#unreadable ??= nameOf(Object.getPrototypeOf(copy));
+  #markUnreadable(copy: object, name = nameOf(Object.getPrototypeOf(copy))): object {
+    if (!this.#readsPrivate) return copy;
+    this.#unreadable ??= name;
+    this.#hasStandIn = true;
+    setField(copy, UNREADABLE, true);
+    return copy;
   }
 }
 

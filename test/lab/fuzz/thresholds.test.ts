@@ -88,6 +88,7 @@ const FIXED: Readonly<Record<string, readonly string[]>> = {
     'secret:SECRETS_MAX',
     'tls:AWAITED_BYTES_MAX',
     'tls:TLS_FIRST_BYTE',
+    'x509:KEY_BITS_MIN',
   ],
 };
 
