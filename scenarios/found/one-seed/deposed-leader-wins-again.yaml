@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The leader's links are saturated. Each time it lost its quorum, it once campaigned before the others, and won again.
-# Seed 25 has that timing.
+# Seed 335 has that timing.
 name: deposed-leader-wins-again
 cluster:
   failover: {crashes-reported: 0%}
