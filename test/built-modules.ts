@@ -8,8 +8,8 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 /**
  * A Vite plugin that, with `KONTIKI_BUILT=1`, redirects imports of source files to their compiled files in
  * `dist`. Node loads those directly, so they run at full speed, whereas in modules that vitest loads, every use
- * of an import costs a function call. They are the separate modules, and not the CommonJS build that Node.js
- * loads for a user. Redirected modules cannot be replaced with `vi.mock`.
+ * of an import costs a function call. They are the separate modules, and not the bundle that a user
+ * gets. Redirected modules cannot be replaced with `vi.mock`.
  */
 export function builtModules(): Plugin {
   return {

@@ -17,23 +17,31 @@ function record(...args: string[]): { output: string; loaded: string[] } {
 const ofLab = (loaded: string[]): string[] =>
   loaded.filter((path) => /^(cli\/)?lab\//.test(path) && !/^cli\/lab\/\w+\/commands\.js$/.test(path));
 
-it('`kontiki status` loads nothing of the lab', () => {
-  const { output, loaded } = record(pathOf('cli/main.js'), 'status');
+it.each([
+  ['status', 'cli/operate/cluster/status.js'],
+  ['kv put key value', 'cli/operate/coordination/kv.js'],
+])('`kontiki %s` loads no replica, and nothing of the lab', (command, module) => {
+  const { output, loaded } = record(pathOf('cli/main.js'), ...command.split(' '));
   expect(output).toContain('--endpoints');
-  expect(loaded).toContain('cli/operate/cluster/status.js');
+  expect(loaded).toContain(module);
+  expect(loaded).not.toContain('src/node/raft-node.js');
   expect(ofLab(loaded)).toEqual([]);
 });
 
-it("no module of the operators' commands loads anything of the lab", () => {
-  const modules = readdirSync(pathOf('cli/operate'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.js'))
-    .map((name) => `cli/operate/${name.replaceAll('\\', '/')}`);
-  const imports = modules.map((path) => `import '${new URL(path, dist)}';`).join('');
-  const { output, loaded } = record('--input-type=module', '--eval', imports);
-  expect(output).toBe('');
-  expect(loaded).toEqual(expect.arrayContaining([...modules, 'cli/operate/offline/verify.js']));
-  expect(ofLab(loaded)).toEqual([]);
-});
+it.each(['cli/operate', 'bundle'])(
+  "no file of the operators' commands in %s loads anything of the lab",
+  (folder) => {
+    const files = readdirSync(pathOf(folder), { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.js'))
+      .map((name) => `${folder}/${name.replaceAll('\\', '/')}`)
+      .filter((file) => modulesIn(pathOf('.'), file).some((module) => module.startsWith('cli/operate/')));
+    const imports = files.map((path) => `import '${new URL(path, dist)}';`).join('');
+    const { output, loaded } = record('--input-type=module', '--eval', imports);
+    expect(output).toBe('');
+    expect(loaded).toContain('cli/operate/offline/verify.js');
+    expect(ofLab(loaded)).toEqual([]);
+  },
+);
 
 it('a command of the lab loads the V8 tuning before its own code', () => {
   const { loaded } = record(pathOf('cli/main.js'), 'list');

@@ -32,9 +32,7 @@ console.log(JSON.stringify({ results, subclass: describe(new SoldOut('sold out')
 async function exportedErrors() {
   const { exports } = JSON.parse(readFileSync(join(DIST, '../package.json'), 'utf8'));
   const errors = new Map<string, { type: ErrorConstructor; entry: string }>();
-  for (const path of Object.keys(exports).filter((path) =>
-    exports[path].default?.startsWith('./dist/src/'),
-  )) {
+  for (const path of Object.keys(exports).filter((path) => exports[path].types?.startsWith('./dist/src/'))) {
     const entry = path.replace('.', 'kontiki');
     for (const [name, type] of Object.entries<ErrorConstructor>(
       await import(join(DIST, '..', exports[path].default)),

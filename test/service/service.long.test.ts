@@ -241,11 +241,11 @@ it.each(['esm', 'cjs'] as const)('a service with SQL and a module runs from a bu
   const app = await bundle(
     'app',
     `import { start } from 'kontiki/service';
-    const module = process.argv[2];
-    start(module ? { module, directory: 'own' } : { sql: { driver: ${JSON.stringify(driver)} } }).then(async (service) => {
+    const module = process.argv[2] === 'imported' ? { machine: () => ({ stateMachine: { apply: () => ({ name: 'applied' }), query() {} } }) } : process.argv[2];
+    start({ temporary: true, module, sql: { driver: ${JSON.stringify(driver)} } }).then(async (service) => {
       await service.kv.put('key', 1);
+      console.log((await service.sql.execute('SELECT 6 * 7 AS n')).rows[0].n);
       if (module) console.log((await service.machine().propose('refuse').catch((error) => error)).name);
-      else console.log((await service.sql.execute('SELECT 6 * 7 AS n')).rows[0].n);
       await service.close();
     });`,
   );
@@ -255,12 +255,13 @@ it.each(['esm', 'cjs'] as const)('a service with SQL and a module runs from a bu
       ({ stderr }) => stderr.slice(-2000),
     );
   expect(await output()).toBe('42\n');
+  expect(await output('imported')).toBe('42\napplied\n');
   if (format === 'cjs') return;
   expect(await output(await bundle('other', COUNTER))).toContain(
     "export { serveMember } from 'kontiki/service'",
   );
   const module = await bundle('module', `${COUNTER}\nexport { serveMember } from 'kontiki/service';`);
-  expect(await output(module)).toBe('CommandRefused\n');
+  expect(await output(module)).toBe('42\nCommandRefused\n');
 });
 
 it('with handleSignals, SIGTERM closes the member and ends the process, even if it is repeated', async () => {

@@ -3,6 +3,9 @@ import { build, type Plugin, rolldown } from 'rolldown';
 import { packageBundle } from './package-bundle.ts';
 import { ignoreUnreachableDeclarations } from './unreachable-declarations.ts';
 
+/** The code for Node.js keeps its syntax, but not every browser knows `using`. */
+const FOR_BROWSERS = { target: 'es2025' };
+
 ignoreUnreachableDeclarations();
 
 await build([
@@ -16,7 +19,7 @@ await build([
     plugins: [
       {
         name: 'embedded-member',
-        load: async () => `export const memberScript = ${JSON.stringify(await memberScript())};`,
+        load: embeddedScripts,
       },
     ],
   },
@@ -25,7 +28,6 @@ await build([
     input: 'lab/commands/preload/main.ts',
     platform: 'node',
     external: /^node:/,
-    transform: { target: 'es2025' },
     output: {
       file: 'dist/lab/commands/preload/main.cjs',
       format: 'cjs',
@@ -37,11 +39,13 @@ await build([
   {
     input: 'lab/report/viewer/main.ts',
     platform: 'browser',
+    transform: FOR_BROWSERS,
     output: { file: 'dist/lab/report/viewer.js', format: 'esm', minify: true },
   },
   {
     input: 'lab/playground/page/main.tsx',
     platform: 'browser',
+    transform: FOR_BROWSERS,
     tsconfig: 'lab/playground/page/tsconfig.json',
     moduleTypes: { '.css': 'text' },
     output: { dir: 'docs', format: 'iife', minify: true },
@@ -49,23 +53,26 @@ await build([
   },
 ]);
 
-async function memberScript(): Promise<string> {
-  const modules = {
-    'dist/src/sqlite/database/query-process.js': await scriptOf('src/sqlite/database/query-process.ts', {}),
-    'dist/src/sqlite/database/writer-process.js': await scriptOf('src/sqlite/database/writer-process.ts', {}),
+async function embeddedScripts(): Promise<string> {
+  const memberScript = await scriptOf('src/service/member.ts');
+  const sqlScripts = {
+    'dist/src/sqlite/database/query-process.js': await scriptOf('src/sqlite/database/query-process.ts'),
+    'dist/src/sqlite/database/writer-process.js': await scriptOf('src/sqlite/database/writer-process.ts'),
   };
-  return scriptOf('src/service/member.ts', modules);
+  return Object.entries({ memberScript, sqlScripts })
+    .map(([name, value]) => `export const ${name} = ${JSON.stringify(value)};`)
+    .join('\n');
 }
 
-/** Bundles a module and its dependencies into CommonJS text, in which `spawnProcess` finds `modules`. */
-async function scriptOf(input: string, modules: Record<string, string>): Promise<string> {
-  const define = { 'import.meta.url': 'process.execPath', EMBEDDED_MODULES: JSON.stringify(modules) };
+/** Bundles a module and its dependencies into CommonJS text. */
+async function scriptOf(input: string): Promise<string> {
+  const define = { 'import.meta.url': 'process.execPath' };
   const external = [/^node:/, 'level'];
   const bundle = await rolldown({
     input,
     platform: 'node',
     external,
-    transform: { target: 'es2025', define },
+    transform: { define },
   });
   // Names stay, for stack traces and because an error is named after its class.
   const minify = { compress: false, mangle: false };

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { posix, relative } from 'node:path';
 import type { BuildOptions, Plugin } from 'rolldown';
+import { chunksByLoad } from './chunks.ts';
 import { separateModuleOf, targetsOf } from './entry-points.ts';
 import { staleChunks } from './stale-chunks.ts';
 
@@ -35,7 +36,7 @@ export const packageBundle: BuildOptions = {
   ]),
   platform: 'node',
   external: PACKAGES,
-  transform: { target: 'node26' },
+  preserveEntrySignatures: 'allow-extension',
   checks: { bundlerTimings: false },
   plugins: [separateUrls(), separateMemberScript(), staleChunks],
   output: {
@@ -43,6 +44,7 @@ export const packageBundle: BuildOptions = {
     format: 'esm',
     entryFileNames: '[name].js',
     chunkFileNames: 'bundle/shared/[name].js',
+    codeSplitting: { groups: [chunksByLoad()] },
     // A stack trace leads to the source through the names, and through the comment that marks each module. The default
     // minification removes that comment together with an unused first statement.
     keepNames: true,

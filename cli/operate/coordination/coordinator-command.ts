@@ -1,6 +1,7 @@
 import { connect } from '../../../src/client/index.ts';
 import { ReadFailed } from '../../../src/common/errors.ts';
-import { Coordinator, type KeySelector } from '../../../src/coordination/index.ts';
+import { Coordinator } from '../../../src/coordination/coordinator.ts';
+import type { KeySelector } from '../../../src/coordination/index.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import type { ExitCode } from '../../exit-code.ts';
 import { type ClusterContext, clusterCommand } from '../cluster/cluster-command.ts';

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
-import { CoordinationRefused, type Coordinator, type Entry } from '../../../src/coordination/index.ts';
+import { CoordinationRefused } from '../../../src/coordination/errors.ts';
+import type { Coordinator, Entry } from '../../../src/coordination/index.ts';
 import { prefixEnd, successor } from '../../../src/coordination/key-order.ts';
 import { table } from '../../../src/tooling/table.ts';
 import type { ArgumentsOf } from '../../command.ts';

@@ -245,7 +245,7 @@ export function table(key: unknown, indexes?: object): object {
   return { kind: 'table', key, indexes: indexes ?? {} };
 }
 
-/** This symbol is registered, because a program can load both the CommonJS and the ES module of the library. */
+/** This symbol is registered, because a program can hold two copies of the library. */
 const UNIQUE = Symbol.for('kontiki.unique');
 
 /**

@@ -1,4 +1,6 @@
 import * as fs from 'node:fs';
+// `next build --webpack` crashes on `fs.constants` if the same file of the bundle imports the `constants` of another module.
+import { constants } from 'node:fs';
 import { dirname, resolve, toNamespacedPath } from 'node:path';
 import { promisify } from 'node:util';
 import type { Disk, DiskFile } from '../disk.ts';
@@ -17,7 +19,7 @@ const fstat = promisify(fs.fstat);
 const ftruncate = promisify(fs.ftruncate);
 const fsync = promisify(fs.fsync);
 
-const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
+const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = constants;
 
 const isWindows = process.platform === 'win32';
 

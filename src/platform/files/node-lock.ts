@@ -1,4 +1,6 @@
 import * as fs from 'node:fs';
+// `next build --webpack` crashes on `fs.constants` if the same file of the bundle imports the `constants` of another module.
+import { constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -117,7 +119,7 @@ async function lockFile(request: LockRequest): Promise<DirectoryLock> {
 
 async function lockByOpening({ directory, file }: LockRequest, flags: number): Promise<DirectoryLock> {
   try {
-    const fd = await promisify(fs.open)(file, fs.constants.O_RDWR | flags);
+    const fd = await promisify(fs.open)(file, constants.O_RDWR | flags);
     return { release: () => promisify(fs.close)(fd) };
   } catch (error) {
     throw codeOf(error) === 'EBUSY' || codeOf(error) === 'EAGAIN' ? locked(directory, error) : error;

@@ -1,5 +1,5 @@
-// The package holds its code in two forms: the separate ES modules in `dist`, and their bundle in `dist/bundle`, which
-// Node.js loads much faster (docs/internals/decisions/0034-node-loads-a-bundle.md).
+// Users load the bundle in `dist/bundle`, which is much faster to load than the separate modules from which it is made
+// (docs/internals/decisions/0034-node-loads-a-bundle.md).
 
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -8,6 +8,16 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 
 export function packageRoot(): string {
   return dirname(createRequire(import.meta.url).resolve('kontiki/package.json'));
+}
+
+/** Returns the folder of the package, or null if this code has been bundled into an application. */
+export function installedRoot(): string | null {
+  try {
+    const [root, own] = [packageRoot(), fileURLToPath(import.meta.url)];
+    return ['dist/src', 'src'].some((folder) => own.startsWith(join(root, folder) + sep)) ? root : null;
+  } catch {
+    return null;
+  }
 }
 
 /**

@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { encodeMessage, MessageReader } from '../message-stream.ts';
 import type { Parent } from '../processes.ts';
+import { flushCompileCache } from './node-compile-cache.ts';
 import { acceptDirect } from './node-direct.ts';
 
 /**
@@ -69,6 +70,8 @@ export function nodeParent(): Parent {
   const workerData = { shared, directory, blockBytes: blockBytesIn(directory ?? '') };
   new Worker(WATCHDOG, { eval: true, workerData, env: {}, execArgv: [] }).unref();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
+  // The process ends with SIGKILL, so Node.js would never write its compile cache.
+  flushCompileCache();
   const die = (): void => void process.kill(process.pid, 'SIGKILL');
   const input = new Socket({ fd: PIPES.toChild, readable: true, writable: false })
     .on('error', die)

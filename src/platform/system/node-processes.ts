@@ -1,27 +1,32 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { encodeMessage, MessageReader } from '../message-stream.ts';
 import type { Child, ChildExit, ChildOwner, Program, Spawn } from '../processes.ts';
 import { messageOf } from '../thrown-value.ts';
-import { packageRoot, programUrl } from './node-bundle.ts';
+import { installedRoot, packageRoot, programUrl } from './node-bundle.ts';
+import { compileCacheFolder } from './node-compile-cache.ts';
 import { LIFELINE_MARKS, PIPES, TEMPORARY_DIRECTORY } from './node-parent.ts';
 
-/** The scripts of the modules that can be forked. It exists only in the copy of Kontiki that `src/service` embeds. */
-declare const EMBEDDED_MODULES: Readonly<Record<string, string>> | undefined;
-const embedded = typeof EMBEDDED_MODULES === 'undefined' ? null : EMBEDDED_MODULES;
+/** The scripts that run in place of Kontiki's modules, by their paths. */
+let embedded: Readonly<Record<string, string>> = {};
 /**
  * A child gets none of its parent's flags, which could make it open the same inspector port, or run the parent's script
  * again. It keeps few objects, but under load V8 would grow its young generation to as much as 128 MiB.
  */
 const CHILD_FLAGS = ['--no-warnings', '--max-semi-space-size=2'];
 
+/** Makes `spawnProcess` work in an application's bundle, which has none of Kontiki's files. */
+export function embedModules(scripts: Readonly<Record<string, string>>): void {
+  embedded = scripts;
+}
+
 /** Loads a module as a program in the working directory would, or else as Kontiki would. */
 export function requireModule(specifier: string): unknown {
-  const paths = embedded === null ? [process.cwd(), packageRoot()] : [process.cwd()];
-  const require = createRequire(import.meta.url);
+  const paths = [process.cwd(), installedRoot() ?? process.cwd()];
+  // webpack would rewrite the calls of an imported `createRequire`.
+  const require = process.getBuiltinModule('node:module').createRequire(process.execPath);
   return require(require.resolve(specifier, { paths }));
 }
 
@@ -74,12 +79,16 @@ function startProcess(
   const pipe = (descriptor: number): Duplex | undefined => child?.stdio?.[descriptor] as Duplex | undefined;
   const send = (message: readonly unknown[]): void => void pipe(PIPES.toChild)?.write(encodeMessage(message));
   try {
-    const script = embedded?.[module];
+    const script = embedded[module];
     const program = script === undefined ? [fileOf(module)] : ['--input-type=commonjs', '-', module];
     const input = script === undefined ? 'ignore' : 'pipe';
     child = spawn(process.execPath, [...CHILD_FLAGS, ...program], {
       stdio: [input, 'ignore', 'inherit', 'overlapped', 'overlapped', 'overlapped'],
-      env: { ...variables, [TEMPORARY_DIRECTORY]: directory },
+      env: {
+        NODE_COMPILE_CACHE: compileCacheFolder(),
+        ...variables,
+        [TEMPORARY_DIRECTORY]: directory,
+      },
       windowsHide: true,
     });
     child.on('error', (error) => child?.pid === undefined && onExit(error.message));

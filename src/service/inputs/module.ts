@@ -27,7 +27,7 @@ export async function loadModule(settings: MemberSettings, options: ServiceOptio
 
 async function load(url: string): Promise<MemberModule & { readonly default?: MemberModule }> {
   try {
-    // Jest refuses `import()`, so only a module that needs it gets it.
+    // The transforms of ts-node apply only to `require`, which fails for a module with a top-level `await`.
     return createRequire(url)(fileURLToPath(url));
   } catch (error) {
     if (codeOf(error) !== 'ERR_REQUIRE_ASYNC_MODULE' && !/top-level await/i.test(messageOf(error)))

@@ -2,6 +2,7 @@ import { type MessagePort, Worker } from 'node:worker_threads';
 import { clientSettings } from '../../client/options.ts';
 import { Closed } from '../../common/errors.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { compileCacheFolder } from '../../platform/system/node-compile-cache.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import { Timer } from '../../platform/timer.ts';
 import { StorageRefused } from '../../storage/errors.ts';
@@ -62,19 +63,7 @@ export class MemberThread implements Role {
   async open(settings: MemberSettings, options: ServiceOptions): Promise<Opened> {
     const port = this.#ports.port2;
     if (this.#platform.startMember) this.#platform.startMember(port, settings);
-    else if (runsOnMain(options)) {
-      const module = await loadModule(settings, options);
-      if (this.#isClosed) throw new Closed();
-      serveMember(port as MessagePort, settings, module);
-    } else {
-      const entry = installedEntry();
-      const script = entry === null ? (await import('../embedded.ts')).memberScript : null;
-      if (this.#isClosed) throw new Closed();
-      this.#startWorker(
-        { port, settings, entry, script, loaders: loadersFor(settings.module) },
-        options.resourceLimits,
-      );
-    }
+    else await this.#start(port as MessagePort, settings, options);
     this.#ended = new Promise((resolve) => {
       this.#onEnded = resolve;
     });
@@ -140,6 +129,18 @@ export class MemberThread implements Role {
     // A worker that is stuck in native code never ends.
     const terminated = this.#worker?.terminate();
     if (hasEnded) await terminated;
+  }
+
+  async #start(port: MessagePort, given: MemberSettings, options: ServiceOptions): Promise<void> {
+    const [entry, isOnMain] = [installedEntry(), runsOnMain(options)];
+    const needsScripts = entry === null && (!isOnMain || given.sql !== null);
+    const { memberScript: script, sqlScripts } = needsScripts ? await import('../embedded.ts') : {};
+    const settings = { ...given, sqlScripts };
+    const module = isOnMain ? await loadModule(settings, options) : null;
+    if (this.#isClosed) throw new Closed();
+    if (module !== null) return serveMember(port, settings, module);
+    const [cache, loaders] = [compileCacheFolder(), loadersFor(settings.module)];
+    this.#startWorker({ port, settings, entry, script, cache, loaders }, options.resourceLimits);
   }
 
   #startWorker(workerData: object, limits: ServiceOptions['resourceLimits']): void {

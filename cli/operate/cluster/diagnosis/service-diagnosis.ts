@@ -1,6 +1,7 @@
 import { type Admin, AdminRefused, connect, connectAdmin } from '../../../../src/client/index.ts';
 import { KontikiError } from '../../../../src/common/errors.ts';
-import { Coordinator, type JobStatus } from '../../../../src/coordination/index.ts';
+import { Coordinator } from '../../../../src/coordination/coordinator.ts';
+import type { JobStatus } from '../../../../src/coordination/index.ts';
 import { formatCounted } from '../../../../src/tooling/quantities.ts';
 import type { ClusterContext } from '../cluster-command.ts';
 import { type ClusterView, clusterViewOf, type GroupView } from '../cluster-view.ts';

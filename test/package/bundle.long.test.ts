@@ -1,12 +1,12 @@
-// The package holds separate modules and their bundle. These tests run users' programs against the packed package, and
-// check which form each gets (docs/reference/platforms.md#commonjs-nestjs-and-jest).
+// These tests run users' programs against the packed package. Most others import the separate modules, and not the bundle.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 import { beforeAll, describe, expect, it } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
+import { separateModuleOf } from '../../tools/bundle/entry-points.ts';
 import { temporaryFolder, temporaryFolderForFile } from '../support/folders.ts';
 import { modulesIn, runRecordingLoads } from '../support/loaded-files.ts';
 import { projectWithPackage } from '../support/packed-package.ts';
@@ -37,26 +37,25 @@ function resultOf(...args: string[]): unknown {
 /** Returns the forms in which a program has loaded a module, in any of its threads and child processes. */
 function formsOf(module: string, files: readonly string[]): Form[] {
   const holders = [...new Set(files)].filter((file) => modulesIn(dist, file).includes(module));
-  return holders.map((file) => (file.startsWith('cjs/') ? 'bundle' : 'separate'));
+  return holders.map((file) => (file.startsWith('bundle/') ? 'bundle' : 'separate'));
 }
 
 const RAFT_NODE = 'src/node/raft-node.js';
 const separateUrl = (file: string): string => pathToFileURL(join(dist, file)).href;
-const mainOf = (form: Form): string => (form === 'bundle' ? 'kontiki' : separateUrl('src/index.js'));
 
 /** Sets `opened` to the form of the `RaftNode` in scope, if a replica is opened through that very class. */
 const WATCH_OPEN = `let opened = null;
 const { open } = RaftNode;
 RaftNode.open = function (...given) {
-  opened = /dist.cjs/.test(new Error().stack) ? 'bundle' : 'separate';
+  opened = /dist.bundle/.test(new Error().stack) ? 'bundle' : 'separate';
   return open.apply(this, given);
 };`;
 const MACHINE = `() => ({ stateMachine: { apply() { throw new CommandRefused('no'); }, query: () => opened } })`;
 
-const moduleOn = (form: Form): string =>
+const esModule = (): string =>
   write(
-    `${form}-module.mjs`,
-    `import { CommandRefused, RaftNode } from '${mainOf(form)}';\n${WATCH_OPEN}\nexport const machine = ${MACHINE};`,
+    'module.mjs',
+    `import { CommandRefused, RaftNode } from 'kontiki';\n${WATCH_OPEN}\nexport const machine = ${MACHINE};`,
   );
 
 /** Sets `seen` to what the worker's module has watched, and to whether its refusal has the application's class. */
@@ -66,30 +65,25 @@ const isRefused = await cluster.machine().propose(1).catch((error) => error inst
 const seen = { opened: await cluster.machine().read(null), isRefused };
 await cluster.close();`;
 
-function starterOn(form: Form, module: string): string {
-  const service = form === 'bundle' ? 'kontiki/service' : separateUrl('src/service/index.js');
-  const imports = `import { CommandRefused } from '${mainOf(form)}';\nimport { start } from '${service}';`;
+function starterOf(module: string): string {
+  const imports = "import { CommandRefused } from 'kontiki';\nimport { start } from 'kontiki/service';";
   return write('starter.mjs', `${imports}${askWorker(module)}\nconsole.log(JSON.stringify(seen));`);
 }
 
 describe('`import` and `require`', () => {
-  it.each([
-    [[], 'bundle'],
-    [['--no-experimental-require-module'], 'bundle'],
-    [['--no-addons'], 'separate'],
-  ])('with the flags %j, return one RaftNode, in the form %s', (flags, form) => {
+  it('return one RaftNode', () => {
     const program = write(
       'both.cjs',
       `const { RaftNode } = require('kontiki');
       import('kontiki').then((imported) => console.log(imported.RaftNode === RaftNode));`,
     );
-    const { output, files } = runRecordingLoads([...flags, program], cwd, dist);
+    const { output, files } = runRecordingLoads([program], cwd, dist);
     expect(output).toMatch(/^true$/m);
-    expect(formsOf(RAFT_NODE, files)).toEqual([form]);
+    expect(formsOf(RAFT_NODE, files)).toEqual(['bundle']);
   });
 
   it('give the lab the fast-check that an application imports and configures', () => {
-    const program = `import own from 'fast-check';
+    const program = `import * as own from 'fast-check';
       import { fc } from 'kontiki/lab';
       own.configureGlobal({ seed: 7 });
       console.log(JSON.stringify([fc === own, fc.readConfigureGlobal()]));`;
@@ -98,7 +92,9 @@ describe('`import` and `require`', () => {
 
   it('give every entry point the exports of its separate module, under their names', () => {
     const entries = Object.entries(manifest.exports).flatMap(([path, target]) =>
-      typeof target === 'string' ? [] : [[`kontiki${path.slice(1)}`, separateUrl(`../${target.default}`)]],
+      typeof target === 'string'
+        ? []
+        : [[`kontiki${path.slice(1)}`, separateUrl(`../${separateModuleOf(target)}`)]],
     );
     const surfaceOf = (load: string): unknown =>
       resultOf(
@@ -120,18 +116,6 @@ describe('`import` and `require`', () => {
     expect(surfaceOf('createRequire(import.meta.url)(name)')).toEqual(separate);
   });
 
-  it('resolve `kontiki/browser` to CommonJS under the conditions of Jest with jsdom', () => {
-    const program = write('jsdom.cjs', "console.log(JSON.stringify(require.resolve('kontiki/browser')));");
-    expect(resultOf('--no-addons', '--conditions=browser', program)).toMatch(/browser\.cjs$/);
-  });
-
-  it('end every set of conditions with `default`, because Vite 7 does not leave a set that it has entered', () => {
-    const setsIn = (target: unknown): object[] =>
-      typeof target === 'string' ? [] : [target, ...Object.values(target).flatMap(setsIn)];
-    const sets = Object.values(manifest.exports).flatMap(setsIn);
-    expect(sets.filter((conditions) => Object.keys(conditions).at(-1) !== 'default')).toEqual([]);
-  });
-
   it('resolve `kontiki/browser` to a module that a page can load alone', () => {
     const program = `import { readFileSync } from 'node:fs';
       const text = readFileSync(new URL(import.meta.resolve('kontiki/browser')), 'base64');
@@ -151,13 +135,8 @@ describe('`import` and `require`', () => {
 });
 
 describe("a service's worker", () => {
-  it.each<[Form, Form]>([
-    ['bundle', 'bundle'],
-    ['bundle', 'separate'],
-    ['separate', 'bundle'],
-    ['separate', 'separate'],
-  ])('that was started from the form %s runs the RaftNode of a module on the form %s', (starter, module) => {
-    expect(resultOf(starterOn(starter, moduleOn(module)))).toEqual({ opened: module, isRefused: true });
+  it('runs the RaftNode of an ES module', () => {
+    expect(resultOf(starterOf(esModule()))).toEqual({ opened: 'bundle', isRefused: true });
   });
 
   it('runs the RaftNode of a CommonJS module', () => {
@@ -165,13 +144,10 @@ describe("a service's worker", () => {
       'module.cjs',
       `const { CommandRefused, RaftNode } = require('kontiki');\n${WATCH_OPEN}\nexports.machine = ${MACHINE};`,
     );
-    expect(resultOf(starterOn('bundle', module))).toEqual({ opened: 'bundle', isRefused: true });
+    expect(resultOf(starterOf(module))).toEqual({ opened: 'bundle', isRefused: true });
   });
 
-  it.each([
-    [[], 'bundle'],
-    [['--no-addons'], 'separate'],
-  ])('with the flags %j, runs the RaftNode that a module imports only later', (flags, form) => {
+  it('runs the RaftNode that a module imports only later', () => {
     const module = write(
       'later.mjs',
       `export async function machine() {
@@ -180,18 +156,12 @@ describe("a service's worker", () => {
         return (${MACHINE})();
       }`,
     );
-    expect(resultOf(...flags, starterOn('bundle', module))).toEqual({ opened: form, isRefused: true });
-  });
-
-  it("runs the module's RaftNode after a preload has imported the other form", () => {
-    const preload = write('preload.cjs', "require('kontiki');");
-    const starter = starterOn('bundle', moduleOn('separate'));
-    expect(resultOf('--require', `./${preload}`, starter)).toEqual({ opened: 'separate', isRefused: true });
+    expect(resultOf(starterOf(module))).toEqual({ opened: 'bundle', isRefused: true });
   });
 
   it.each([
     ['hands the package to Node.js', {}, true],
-    ['transforms the separate modules', { server: { deps: { inline: ['kontiki'] } } }, false],
+    ['transforms the package', { server: { deps: { inline: ['kontiki'] } } }, false],
   ])("runs the module's RaftNode if Vitest %s", (_, test, isShared) => {
     write('vitest.config.mjs', `export default ${JSON.stringify({ test: { ...test, testTimeout: 0 } })};`);
     write(
@@ -201,7 +171,7 @@ describe("a service's worker", () => {
       import { start } from 'kontiki/service';
       import { expect, test } from 'vitest';
       test('the worker', async () => {
-        ${askWorker(moduleOn('bundle'))}
+        ${askWorker(esModule())}
         expect(seen).toEqual({ opened: 'bundle', isRefused: true });
         expect(createRequire(import.meta.url)('kontiki').RaftNode === RaftNode).toBe(${isShared});
       });`,
@@ -248,18 +218,20 @@ describe('the command line', () => {
     () => {
       const module = write(
         'agent.cjs',
-        `const { writeFileSync } = require('node:fs');
-      exports.machine = () => ({ stateMachine: { apply() {}, query() {} } });
-      setInterval(() => {
-        const agent = Object.keys(require.cache).find((file) => /preload.agent/.test(file));
-        if (agent !== undefined) writeFileSync(agent.replace(/.*dist./, '').replaceAll('/', ' '), '');
-      }, 20).unref();`,
+        `const { appendFileSync } = require('node:fs');
+        exports.machine = () => ({ stateMachine: { apply() {}, query() {} } });
+        require('node:module').registerHooks({
+          load(url, context, next) {
+            if (url.includes('preload/agent')) appendFileSync(__filename + '.log', url + '\\n');
+            return next(url, context);
+          },
+        });`,
       );
       write('server.mjs', `import { start } from 'kontiki/service';\nawait start({ module: '${module}' });`);
       const args = [CLI, 'run', scenario(), '--command', `"${process.execPath}" server.mjs`];
       const { status, stdout } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
       expect(PASSED, stdout).toContain(status);
-      expect(readdirSync(cwd)).toContain('cjs lab commands preload agent.cjs');
+      expect(readFileSync(join(cwd, `${module}.log`), 'utf8')).toMatch(/^(.*dist\/bundle\/.*\n)+$/);
     },
   );
 
@@ -276,82 +248,71 @@ describe('the command line', () => {
   it('`kontiki run --world processes` runs its replicas in the bundle', () => {
     // The replicas are killed in the end, so they write no coverage.
     const preload = write(
-      'forms.cjs',
-      `const forms = [];
-      Object.defineProperty(globalThis, Symbol.for('kontiki.loadedForms'), { value: forms });
-      if (process.argv[1].includes('replica-program'))
-        forms.push = (form) => require('node:fs').appendFileSync(__filename + '.log', form + ' ');`,
+      'programs.cjs',
+      `if (process.argv[1].includes('replica-program'))
+        require('node:fs').appendFileSync(__filename + '.log', process.argv[1] + '\\n');`,
     );
     const env = { ...process.env, NODE_OPTIONS: `--require ${JSON.stringify(join(cwd, preload))}` };
     const args = [CLI, 'run', scenario(), '--world', 'processes'];
     const { status, stdout } = spawnSync(process.execPath, args, { cwd, env, encoding: 'utf8' });
     expect(PASSED, stdout).toContain(status);
-    expect(readFileSync(join(cwd, `${preload}.log`), 'utf8')).toMatch(/^(bundle ){3,}$/);
+    expect(readFileSync(join(cwd, `${preload}.log`), 'utf8')).toMatch(/^(.*dist.bundle.*\n){3,}$/);
   });
 
   it.each(['zoo', 'explore'])('`kontiki %s` loads nothing of the bundle', (command) => {
     const { output, files } = runRecordingLoads([CLI, command, 'unknown'], cwd, dist);
     expect(output).toContain('unknown');
     expect(files).toContain('lab/zoo/plant.js');
-    expect(files.filter((file) => file.startsWith('cjs/'))).toEqual([]);
+    expect(files.filter((file) => file.startsWith('bundle/'))).toEqual([]);
   });
 });
 
-describe('a bundler', () => {
-  async function bundled(conditionNames?: string[]): Promise<{ modules: string; output: string }> {
+it.each(['esm', 'cjs'] as const)(
+  'a bundler writes a service that runs without the package: %s',
+  async (format) => {
     const input = write(
       'application.mjs',
       `import { start } from 'kontiki/service';
-      start({ temporary: true }).then(async (cluster) => {
-        await cluster.kv.put('key', 'value');
-        console.log((await cluster.kv.get('key')).value);
-        await cluster.close();
-      });`,
+    start({ temporary: true }).then(async (cluster) => {
+      await cluster.kv.put('key', 'value');
+      console.log((await cluster.kv.get('key')).value);
+      await cluster.close();
+    });`,
     );
-    const file = join(temporaryFolder(), 'application.cjs');
-    const { output } = await build({
+    const file = join(temporaryFolder(), format === 'esm' ? 'application.mjs' : 'application.cjs');
+    await build({
       input,
       cwd,
       platform: 'node',
       logLevel: 'silent',
-      resolve: conditionNames === undefined ? {} : { conditionNames },
-      output: { file, format: 'cjs', codeSplitting: false },
+      output: { file, format, codeSplitting: false },
     });
-    return {
-      modules: output[0].moduleIds.join().replaceAll('\\', '/'),
-      output: execFileSync(process.execPath, [file], { cwd: join(file, '..'), encoding: 'utf8' }),
-    };
-  }
-
-  it('gets the separate modules', async () => {
-    const { modules, output } = await bundled();
-    expect(modules).toContain(`dist/${RAFT_NODE}`);
-    expect(modules).not.toContain('dist/cjs/');
-    expect(output).toMatch(/^value$/m);
-  });
-
-  it("that resolves as Node.js does, like Bun's, gets a service that runs without the package", async () => {
-    const { modules, output } = await bundled(['node', 'node-addons', 'module-sync', 'default']);
-    expect(modules).toContain('dist/cjs/service.cjs');
-    expect(output).toMatch(/^value$/m);
-  });
-});
+    expect(execFileSync(process.execPath, [file], { cwd: join(file, '..'), encoding: 'utf8' })).toMatch(
+      /^value$/m,
+    );
+  },
+);
 
 describe('the bundle', () => {
-  it('is strict code, like the modules that it was made from', () => {
-    const files = readdirSync(join(dist, 'cjs'), { recursive: true, encoding: 'utf8' })
-      .filter((name) => name.endsWith('.cjs'))
-      .map((name) => join(dist, 'cjs', name));
-    expect(files.length).toBeGreaterThan(14);
-    expect(files.filter((file) => !readFileSync(file, 'utf8').startsWith('"use strict";'))).toEqual([]);
+  it('gives a service with a module few files to load, because Node.js pays for each', () => {
+    const { files } = runRecordingLoads([starterOf(esModule())], cwd, dist);
+    expect(formsOf(RAFT_NODE, files)).toEqual(['bundle']);
+    expect(new Set(files).size).toBeLessThan(45);
+  });
+
+  it('gives `kontiki` nothing of the lab or the command line', () => {
+    const { files } = runRecordingLoads([write('entry.mjs', "import 'kontiki';")], cwd, dist);
+    const modules = files.flatMap((file) => modulesIn(dist, file));
+    expect(modules).toContain(RAFT_NODE);
+    expect(modules.filter((module) => /^(lab|cli|src.adapters)\//.test(module))).toEqual([]);
   });
 
   it('has stack traces with the name of each function, and a comment above its line that names the source', () => {
     const program = `import { RaftNode } from 'kontiki';
       console.log(JSON.stringify(await RaftNode.open({}).catch((error) => error.stack)));`;
     const stack = String(resultOf(write('stack.mjs', program)));
-    const [, file = '', line] = /at (?:RaftNode|Function)\.open \((.*\.cjs):(\d+):/.exec(stack) ?? [];
-    const above = readFileSync(file, 'utf8').split('\n', Number(line));
+    const [, file = '', line] = /at (?:RaftNode|Function)\.open \((.*\.js):(\d+):/.exec(stack) ?? [];
+    const above = readFileSync(new URL(file), 'utf8').split('\n', Number(line));
     expect(above.findLast((text) => text.startsWith('// '))).toBe('// src/node/raft-node.ts');
   });
 
