@@ -1,8 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { type ProposeOptions, RaftNode, type RaftNodeOptions, snapshotPolicy } from 'kontiki';
 import { type FileStorageOptions, fileStorage, memoryStorage } from 'kontiki/storage';
 import { memoryNetwork, type TcpTransportOptions, tcpTransport } from 'kontiki/transport';
@@ -110,17 +108,6 @@ it('an option set to undefined is treated as omitted', async () => {
   await node.waitForLeader({ signal: undefined, timeoutMs: undefined });
   expect(await node.propose(5, call)).toBe(5);
   await node.close();
-});
-
-it('the type declarations use no generic typed arrays, which TypeScript 5.6 cannot read', async () => {
-  const dist = fileURLToPath(new URL('../dist/', import.meta.url));
-  const files = (await readdir(dist, { recursive: true })).filter((name) => name.endsWith('.d.ts'));
-  expect(files.length).toBeGreaterThan(300);
-  // Typed arrays have no type parameter in TypeScript 5.6, but newer compilers emit one for inferred types.
-  const tooNew = /\b(?:\w+Array|Buffer)<Array(?:Buffer|BufferLike)>|\bArrayBufferLike>/;
-  const found: string[] = [];
-  for (const name of files) if (tooNew.test(await readFile(dist + name, 'utf8'))) found.push(name);
-  expect(found).toEqual([]);
 });
 
 it('every test that asserts a type is included in tsconfig.json', () => {

@@ -35,3 +35,27 @@ it('the packed declarations compile for every entry point, and none of them is u
     expect(packed.filter((file) => !read.has(file))).toEqual([]);
   }
 });
+
+it("a user's declarations can name the types that Kontiki infers", () => {
+  const cwd = projectWithPackage(temporaryFolder());
+  symlinkSync(join(modules, '@types'), join(cwd, 'node_modules/@types'), 'junction');
+  writeFileSync(
+    join(cwd, 'program.ts'),
+    `import { cell, defineStateMachine, RaftNode } from 'kontiki';
+    import { connect } from 'kontiki/client';
+    import { start } from 'kontiki/service';
+    const stateMachine = { apply: (n: number) => n, query: () => 1 };
+    export const node = RaftNode.open({ id: 'a', storage: null!, transport: null!, stateMachine });
+    export const client = connect({ members: [] });
+    export const machine = defineStateMachine({ tables: { total: cell(0) }, commands: {}, queries: {} });
+    export const service = start({ module: { machine } });
+    export const untyped = start().then((cluster) => cluster.machine());`,
+  );
+  const flags =
+    '--declaration --strict --skipLibCheck --types node --module commonjs --moduleResolution bundler';
+  const command = [join(modules, 'typescript/bin/tsc'), ...flags.split(' '), 'program.ts'];
+  expect(spawnSync(process.execPath, command, { cwd, encoding: 'utf8' })).toMatchObject({
+    status: 0,
+    stdout: '',
+  });
+});

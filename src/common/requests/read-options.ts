@@ -4,10 +4,10 @@ import type { RequestOptions } from './request.ts';
 
 /**
  * The query type of a state machine whose `query` takes no argument. It includes `void` so that the argument
- * of `read` can be omitted.
+ * of `read` can be omitted. The tuple makes the compiler forget this name, which a user's declarations could not import.
  */
 // biome-ignore lint/suspicious/noConfusingVoidType: see above.
-export type Anything = NonNullable<unknown> | null | undefined | void;
+export type Anything = [NonNullable<unknown> | null | undefined | void][0];
 
 /** The consistency level of a read; see `ReadOptions.consistency`. */
 export type ReadConsistency = 'linearizable' | 'lease' | 'local';
