@@ -13,6 +13,8 @@ const work = mkdtempSync(join(tmpdir(), 'kontiki-first-hour-'));
 const checkout = join(work, 'kontiki');
 const first = join(work, 'first');
 const readme = join(checkout, 'README.md');
+const FIRST_SECTIONS = ['Replicate a state machine', 'Open the nodes yourself'];
+const PNPM = 'npx --yes pnpm@12.31.0';
 
 function installAndRunPrograms() {
   runShell(`git clone --quiet ${root} kontiki`, work);
@@ -28,23 +30,27 @@ function installAndRunPrograms() {
   const startedAt = performance.now();
   const { stderr } = runShell(last, first);
   if (/warn/i.test(stderr)) throw new Error(`npm install printed a warning:\n${stderr}`);
-  runPrograms('Replicate a state machine', 'Open the nodes yourself');
+  runPrograms(first, ...FIRST_SECTIONS);
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   console.log(`${seconds} s from npm install to the first replicated value`);
-  expectIn(runPrograms('Run a fault scenario'), 'PASSED');
-  expectIn(runPrograms('Test a property'), 'pass 1');
-  runPrograms('Use locks, keys, jobs and SQL');
+  runFurtherPrograms(first);
+}
+
+function runFurtherPrograms(folder) {
+  expectIn(runPrograms(folder, 'Run a fault scenario'), 'PASSED');
+  expectIn(runPrograms(folder, 'Test a property'), 'pass 1');
+  runPrograms(folder, 'Use locks, keys, jobs and SQL');
 }
 
 /** Saves the files of some sections of the README, runs the commands that it gives for them, and returns their output. */
-function runPrograms(...sections) {
+function runPrograms(folder, ...sections) {
   const files = /[Ss]ave\s(?:this|it)\sas\s`(\S+)`(?:,\sand\srun\s`([^`]+)`)?:\n\n```\w+\n([\s\S]*?)```/g;
   let output = '';
   const text = sections.map((section) => sectionOf(readme, section)).join('\n');
   for (const [, name, command, code] of text.matchAll(files)) {
-    writeFileSync(join(first, name), code);
+    writeFileSync(join(folder, name), code);
     if (command === undefined) continue;
-    output += runShell(command, first).stdout;
+    output += runShell(command, folder).stdout;
     for (const [, line] of code.matchAll(/console\.log\(.*\); \/\/ (.*)/g)) expectIn(output, line);
   }
   if (output === '') throw new Error(`the README has no program under "${sections}"`);
@@ -94,7 +100,7 @@ function compileAndLint() {
   runShell('npm init -y', folder);
   runShell(
     'npm install --ignore-scripts ../kontiki/kontiki-*.tgz @types/node@26 prom-client@15 @opentelemetry/api@1 ' +
-      'oldest@npm:typescript@5.6.3 newest@npm:typescript@7.1.2 publint@0.3.25 @arethetypeswrong/cli@0.18.5',
+      'oldest@npm:typescript@5.8.3 newest@npm:typescript@7.1.2 publint@0.3.25 @arethetypeswrong/cli@0.18.6',
     folder,
   );
   for (const compiler of ['oldest', 'newest']) {
@@ -116,14 +122,14 @@ function compileAndLint() {
 }
 
 /**
- * Compiles, tests and runs a CommonJS project that has the configuration of NestJS and none for Kontiki. Then
- * bundles its program into one file, and runs that in a folder without `node_modules`.
+ * Compiles, tests and runs a CommonJS project that is configured like one of NestJS, with the guide's step for Jest.
+ * Then bundles its program into one file, and runs that in a folder without `node_modules`.
  */
 function tryCommonJsAndBundle() {
   const folder = join(work, 'commonjs');
   cpSync(join(checkout, '.ci', 'commonjs-project'), folder, { recursive: true });
   runShell('npm install --ignore-scripts --prefer-offline --no-audit ../kontiki/kontiki-*.tgz', folder);
-  runShell('npx tsc && npx jest', folder);
+  runShell('npx tsc && npm test', folder);
   expectIn(runShell('node dist/main.js', folder).stdout, 'total: 21');
   runShell('node one-copy.cjs', folder);
 
@@ -137,12 +143,13 @@ function tryCommonJsAndBundle() {
   runShell('node one-copy.js', deployed);
 }
 
-function installFromGit() {
-  const folder = join(work, 'from-git');
+/** Runs the README's programs in a new project, in which a command has installed Kontiki. */
+function tryInstallation(name, install) {
+  const folder = join(work, name);
   mkdirSync(folder);
-  runShell('npm init -y', folder);
-  runShell(`npm install git+file://${checkout}`, folder);
-  expectIn(runShell('npx kontiki list', folder).stdout, 'partition-leader');
+  runShell(`npm init -y && ${install}`, folder);
+  runPrograms(folder, ...FIRST_SECTIONS);
+  runFurtherPrograms(folder);
 }
 
 try {
@@ -153,7 +160,9 @@ try {
   await tryOperations(join(checkout, 'docs'), project);
   compileAndLint();
   tryCommonJsAndBundle();
-  installFromGit();
+  tryInstallation('npm-git', `npm install git+file://${checkout}`);
+  tryInstallation('pnpm-tarball', `${PNPM} add --ignore-scripts ../kontiki/kontiki-*.tgz zod`);
+  tryInstallation('pnpm-git', `${PNPM} add git+file://${checkout} zod`);
   console.log('all steps in the README and the guides work as documented');
 } finally {
   rmSync(work, { recursive: true, force: true });

@@ -6,7 +6,7 @@ import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { frameworkProject, NEXT, next, VITE } from './frameworks/project.ts';
@@ -185,16 +185,35 @@ it('a service runs from the files that @vercel/nft has traced', async () => {
   expect((await run(process.execPath, ['one-copy.mjs'], { cwd: deployed })).stdout).toBe('true\n');
 });
 
-it.each([
+describe.each([
   ['bun@1', []],
   ['deno@2', ['run', '--allow-all']],
-])('a service and its module share one copy of Kontiki in %s', async (runtime, args) => {
-  writeOneCopyProgram();
-  const { stdout } = await run('npx', ['--yes', runtime, ...args, 'one-copy.mjs'], {
-    cwd,
-    env: { ...process.env, DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1' },
+])('in %s', (runtime, flags) => {
+  async function outputOf(...args: string[]): Promise<string> {
+    const env = { ...process.env, DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1' };
+    return (await run('npx', ['--yes', runtime, ...flags, ...args], { cwd, env })).stdout;
+  }
+
+  it('a service and its module share one copy of Kontiki', async () => {
+    writeOneCopyProgram();
+    expect(await outputOf('one-copy.mjs')).toBe('true\n');
   });
-  expect(stdout).toBe('true\n');
+
+  it('three members with a secret keep a key over a restart', async () => {
+    write(
+      'three.mjs',
+      `import { start } from 'kontiki/service';
+      const [directory, secret, ...endpoints] = process.argv.slice(2);
+      const members = await Promise.all(['a', 'b', 'c'].map((id) => start({ id, endpoints, secret, directory: directory + '/' + id })));
+      await members[0].kv.put('starts', ((await members[1].kv.get('starts'))?.value ?? 0) + 1);
+      console.log(String((await members[2].kv.get('starts')).value));
+      await Promise.all(members.map((member) => member.close()));`,
+    );
+    const secret = (await outputOf('node_modules/kontiki/dist/cli/main.js', 'secret')).trim();
+    const endpoints = (await freePorts(3)).map((port, at) => `${'abc'[at]}=127.0.0.1:${port}`);
+    const args = ['three.mjs', temporaryFolder(), secret, ...endpoints];
+    expect([await outputOf(...args), await outputOf(...args)]).toEqual(['1\n', '2\n']);
+  });
 });
 
 it.each([

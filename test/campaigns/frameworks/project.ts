@@ -15,11 +15,11 @@ export const next = (...args: string[]) => [NEXT, ...args, '--hostname', '127.0.
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const DEPENDENCIES = ['next@16', 'react@19', 'react-dom@19', 'zod@4'];
 const DEV_DEPENDENCIES = [
-  'vite@7',
+  'vite@8',
   'svelte@5',
-  '@sveltejs/kit@2',
-  '@sveltejs/adapter-node@5',
-  '@sveltejs/vite-plugin-svelte@6',
+  '@sveltejs/kit@3',
+  '@sveltejs/adapter-node@6',
+  '@sveltejs/vite-plugin-svelte@7',
 ];
 
 /** The files that the frameworks' own generators write, and that the guide therefore omits. */
@@ -28,10 +28,9 @@ const SCAFFOLD = {
   'app/layout.js': 'export default ({ children }) => <html><body>{children}</body></html>;',
   'app/page.js': "import LiveTotal from './live-total.js'; export default () => <LiveTotal />;",
   'src/app.html': '<!doctype html><meta charset="utf-8">%sveltekit.head%<div>%sveltekit.body%</div>',
-  'svelte.config.js':
-    "import adapter from '@sveltejs/adapter-node'; export default { kit: { adapter: adapter() } };",
-  'vite.config.js': `import { sveltekit } from '@sveltejs/kit/vite';
-    export default { plugins: [sveltekit()], server: { host: '127.0.0.1', port: Number(process.env.PORT) } };`,
+  'vite.config.js': `import adapter from '@sveltejs/adapter-node';
+    import { sveltekit } from '@sveltejs/kit/vite';
+    export default { plugins: [sveltekit({ adapter: adapter() })], server: { host: '127.0.0.1', port: Number(process.env.PORT) } };`,
 };
 
 // The development server of Next.js asks the npm registry for its latest version, which the tests do not need.
