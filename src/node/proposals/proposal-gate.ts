@@ -11,7 +11,9 @@ import type { Versions } from '../../storage/library-format.ts';
 import type { BootActions } from '../base/boot.ts';
 import { leaderOf } from '../base/leader.ts';
 import { type BootService, Change } from '../base/service.ts';
+import type { Negotiation } from '../negotiation/negotiation.ts';
 import { ApplyPace, type PacedApplier } from './apply-pace.ts';
+import { FollowerLag } from './follower-lag.ts';
 import {
   type CanFinish,
   type Demand,
@@ -83,6 +85,7 @@ export class ProposalGate implements BootService {
   readonly #actions: BootActions;
   readonly #timer: Timer;
   readonly #lateCalls: LateCalls;
+  readonly #lag: FollowerLag;
   /** The batches that have passed the closed gate, each with the member that proposed it. */
   #passed: (PassedBatch & { readonly source: NodeId })[] = [];
   #leaderBehindAt = Number.NEGATIVE_INFINITY;
@@ -92,7 +95,13 @@ export class ProposalGate implements BootService {
   /** The last term in which this member has appended commands of its own. */
   #appendedTerm: Term = 0;
 
-  constructor(state: RaftState, clock: Clock, parts: GateParts, actions: BootActions) {
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    parts: GateParts,
+    actions: BootActions,
+    negotiation: Negotiation,
+  ) {
     this.#state = state;
     this.#clock = clock;
     this.#parts = parts;
@@ -100,6 +109,7 @@ export class ProposalGate implements BootService {
     this.#timer = new Timer(clock);
     this.#lateCalls = new LateCalls(state.options.electionTimeoutMaxMs / DROP_MARGINS_PER_TIMEOUT);
     this.pace = new ApplyPace(state, clock, parts.applier, this.#wake);
+    this.#lag = new FollowerLag(state, clock, this.pace, negotiation);
     parts.queue.batcher.applyLagMs = () => this.pace.msUntil(state.commitIndex);
   }
 
@@ -143,6 +153,7 @@ export class ProposalGate implements BootService {
     else this.#release(queue.held.length);
     const { isClosed } = this;
     if (isClosed && role !== 'leader') this.#closedAsFollowerAt = this.#clock.now();
+    if (isClosed && role === 'leader') this.#lag.report();
     queue.hold = isClosed ? this.#hold : null;
     if (isClosed) this.#timer.startIfIdle(options.electionTimeoutMaxMs / POLLS_PER_TIMEOUT, this.#wake);
     else if (this.#passed.length > 0) this.#passed = [];
@@ -213,10 +224,15 @@ export class ProposalGate implements BootService {
     return this.#state.log.lastIndex + queued.length + outgoing.unanswered;
   }
 
+  /** The index at which the backlog begins, for which the members compete. It is the leader's applied index, as far as that is known. */
+  get #appliedIndex(): Index {
+    return Math.min(this.pace.appliedIndex + this.#lag.entries, this.#lastIndex);
+  }
+
   get #load(): LogLoad {
-    const { appliedIndex, msPerEntry, entriesMin } = this.pace;
+    const { msPerEntry, entriesMin } = this.pace;
     return {
-      backlog: this.#lastIndex - appliedIndex,
+      backlog: this.#lastIndex - this.#appliedIndex,
       msPerEntry,
       entriesMin,
       linksMs: this.#linksMs,
@@ -284,7 +300,7 @@ export class ProposalGate implements BootService {
   /** Returns how many more of a member's commands may enter the log. Call `#forgetApplied` first. */
   #roomOf(source: NodeId, demand: Demand): number {
     const batches = this.#passed.filter((batch) => batch.source === source);
-    const pending = pendingEntries(batches, this.pace.appliedIndex, this.#parts.versions.active);
+    const pending = pendingEntries(batches, this.#appliedIndex, this.#parts.versions.active);
     return roomInLog(this.#load, demand, pending);
   }
 
@@ -293,7 +309,7 @@ export class ProposalGate implements BootService {
    * nothing is applied, but batches keep passing in place of those whose callers have left.
    */
   #forgetApplied(): void {
-    const { appliedIndex } = this.pace;
+    const appliedIndex = this.#appliedIndex;
     const backlog = this.#lastIndex - appliedIndex;
     this.#passed = this.#passed.filter(({ lastIndex }) => lastIndex > appliedIndex).slice(-1 - backlog);
   }

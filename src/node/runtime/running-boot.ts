@@ -99,7 +99,7 @@ export class RunningBoot {
     });
     this.quarantines = new QuarantineList(boot, persistent, clock);
     this.boots = new SharedBoots(state, clock, negotiation, actions);
-    this.gate = new ProposalGate(state, clock, parts, actions);
+    this.gate = new ProposalGate(state, clock, parts, actions, negotiation);
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
     const shared = { core: boot.core, clock, actions, agreement };
     this.plugin = parts.plugin?.start?.({

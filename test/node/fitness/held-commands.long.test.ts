@@ -74,6 +74,25 @@ describe('members that hold their commands', () => {
       }),
   );
 
+  it.each([0, 300])("let a follower's calls pass an import, although it once fell %i ms behind", (lagMs) =>
+    amongSlowMembers(async (cluster) => {
+      void cluster.offer(cluster.leader, { perSecond: 150, seconds: 8, timeoutMs: 600_000 });
+      await cluster.sleep(3000);
+      cluster.applyMs.n2 += lagMs / 5;
+      await cluster.sleep(5 * cluster.applyMs.n2);
+      cluster.setApplyMs(20);
+      const load = { perSecond: 15, seconds: 10, timeoutMs: 10_000 };
+      const timesMs: number[] = [];
+      const propose = async (...call) => {
+        const begunAt = cluster.clock.now();
+        await cluster.node('n2').propose(...call);
+        return timesMs.push(cluster.clock.now() - begunAt);
+      };
+      expect(countOf(await (await cluster.offer({ propose }, load)).outcomes, 'ok')).toBe(150);
+      expect(Math.max(...timesMs)).toBeLessThan(1000);
+    }),
+  );
+
   it('do not flood the log when a leader that held many returns from a partition', () =>
     amongSlowMembers(async (cluster) => {
       const { leader } = cluster;
