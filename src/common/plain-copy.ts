@@ -3,15 +3,20 @@ import { shallowCopyOf } from '../platform/index-keys.ts';
 
 /**
  * Returns a deep copy of plain objects, arrays, maps, sets, dates and bytes. It keeps cycles and shared parts. Any other object,
- * such as an instance of a class, is not copied, because only its class knows how to do that. It never throws.
+ * such as an instance of a class, is not copied, because only its class knows how to do that. It throws only what `onCopy` throws.
+ *
+ * @param onCopy - Gets each shallow copy, or the original of a map or a set.
  */
-export function copyPlain<Value>(value: Value): Value {
+export function copyPlain<Value>(value: Value, onCopy?: (object: object) => void): Value {
   if (typeof value !== 'object' || value === null) return value;
   const copies = new Map<object, object>();
   const copyOf = (part: unknown): unknown => {
     if (typeof part !== 'object' || part === null) return part;
-    const copy = copies.get(part) ?? readableCopy(part);
-    if (copy !== part) copies.set(part, copy);
+    const known = copies.get(part);
+    const copy = known ?? readableCopy(part);
+    if (copy === known || copy === part) return copy;
+    copies.set(part, copy);
+    onCopy?.(copy instanceof Map || copy instanceof Set ? part : copy);
     return copy;
   };
   const root = copyOf(value);

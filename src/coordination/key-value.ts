@@ -19,6 +19,7 @@ import { CoordinationRefused } from './errors.ts';
 import type { HeldLocks } from './held-locks.ts';
 import { successor } from './key-order.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
+import { ListWeight } from './list-weight.ts';
 import { ASSUMED, foreignRevision, identifiers } from './origins.ts';
 import { type ErrorOf, PendingWrites } from './pending-writes.ts';
 import { type Condition, LIMITS, type Row, type Step } from './protocol.ts';
@@ -134,17 +135,18 @@ export class KeyValueStore<Value> {
    */
   async range(options: RangeOptions = {}): Promise<Page<Value>> {
     checkOptions(options, RANGE_OPTIONS);
-    return this.#range(options, unpinned());
+    return this.#range(options, unpinned(), new ListWeight(this.#connection.cluster));
   }
 
   /**
    * Reads all pages of a range at one revision, which the replica keeps readable meanwhile.
    *
    * @throws Compacted if `revision` is no longer in the history, or the cluster changes before the last page is read.
+   * @throws ReadFailed on a member, if the entries weigh more than `requestWeightMax`. Read them with `range` then.
    */
   async list(options: KeySelector & GetOptions = {}): Promise<Listing<Value>> {
     checkOptions(options, LIST_OPTIONS);
-    return this.#list(options, unpinned());
+    return this.#list(options, unpinned(), new ListWeight(this.#connection.cluster));
   }
 
   /** Sets a key. `previous` is null unless the option of that name is set and the key existed. */
@@ -258,7 +260,12 @@ export class KeyValueStore<Value> {
   }
 
   /** @param pin - Is set to the cluster that the page comes from. */
-  async #range(options: RangeOptions, pin: Pin, mayReadNearby = false): Promise<Page<Value>> {
+  async #range(
+    options: RangeOptions,
+    pin: Pin,
+    weight?: ListWeight,
+    mayReadNearby = false,
+  ): Promise<Page<Value>> {
     const connection = this.#connection;
     const [from, to] = boundsOf(options);
     connection.refuseWhenClosed();
@@ -278,7 +285,11 @@ export class KeyValueStore<Value> {
     const [count, rows] = page;
     const revision = at || current;
     const { clusterId } = pin;
-    const entries = rows.map((row) => this.#entryOf(row, pin));
+    const entries = rows.map((row) => {
+      const entry = this.#entryOf(row, pin);
+      weight?.add(entry, row);
+      return entry;
+    });
     connection.origins.note(revision, clusterId);
     const last = rows.at(-1);
     const { key: _key, prefix: _prefix, ...rest } = options;
@@ -289,15 +300,17 @@ export class KeyValueStore<Value> {
     return { entries, revision, count, next };
   }
 
-  async #list(options: KeySelector & GetOptions, pin: Pin): Promise<Listing<Value>> {
+  /** @param weight - A mirror or a watch has none. It would stop for good if a later load were refused. */
+  async #list(options: KeySelector & GetOptions, pin: Pin, weight?: ListWeight): Promise<Listing<Value>> {
     for (let attempt = 1; ; attempt += 1) {
       // A client may change its nearby member between two pages, so only a listing that can start again uses one.
       const mayReadNearby = attempt === 1 && !options.revision;
-      let page = await this.#range(options, pin, mayReadNearby);
+      weight?.reset();
+      let page = await this.#range(options, pin, weight, mayReadNearby);
       const entries = [...page.entries];
       try {
         while (page.next !== null) {
-          page = await this.#range(page.next, pin, mayReadNearby);
+          page = await this.#range(page.next, pin, weight, mayReadNearby);
           entries.push(...page.entries);
         }
         return { entries, revision: page.revision };

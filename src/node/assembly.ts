@@ -88,7 +88,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly leaderTasks: LeaderTasks;
   readonly lone: LoneVoter;
   /** Returns a result or an answer as a local caller gets it. */
-  readonly forCaller: <Value>(value: Value) => Value;
+  readonly forCaller: typeof copyPlain;
   readonly #blocking: BlockingWatch;
 
   constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {

@@ -3,7 +3,7 @@
 // takes 208. Every decoder and copy of users' data builds its objects with these functions, because a value's weight relies on it.
 
 const HIGH_INDEX = 2 ** 30;
-const isIndex = (key: string): boolean => key.charCodeAt(0) <= 0x39 && /^\d+$/.test(key);
+export const isIndex = (key: string): boolean => key.charCodeAt(0) <= 0x39 && /^\d+$/.test(key);
 
 /**
  * Prepares an object for a field with this key. Call it before each assignment, until it has returned true: the object then takes

@@ -1,6 +1,7 @@
 import type { EventMessage } from '../node/base/channels.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { writeIgnoreFile } from '../platform/files/own-folder.ts';
+import type { Heap } from '../platform/heap.ts';
 import type { DialChild } from '../platform/processes.ts';
 import type { Random } from '../platform/random.ts';
 import type { sqlDatabase } from '../sqlite/index.ts';
@@ -39,6 +40,8 @@ export interface ServicePlatform {
   /** Absent in a simulation, which has no real directory. */
   readonly writeIgnoreFile?: typeof writeIgnoreFile;
   readonly protectDirectory?: typeof protectDirectory;
+  /** The heap of the application's thread. A simulation has none. */
+  readonly heap?: Heap;
   /** Connects a client instance to the members, in place of TCP. */
   readonly dial?: Dial;
   /** Connects to a query process of the member. */

@@ -9,6 +9,7 @@ import { Client, ROUTE_READER, type Route, STREAMS_READER } from '../client/clie
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import { guardedLogger, type PlainLogger } from '../common/plain-logger.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
+import { WeightLimit, weightLimits } from '../common/requests/weight-limit.ts';
 import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -16,6 +17,7 @@ import { writeIgnoreFile } from '../platform/files/own-folder.ts';
 import { labHooks } from '../platform/lab-hooks.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { dialChild } from '../platform/system/node-direct.ts';
+import { nodeHeap } from '../platform/system/node-heap.ts';
 import { processName } from '../platform/system/node-machine.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import { messageOf } from '../platform/thrown-value.ts';
@@ -217,7 +219,11 @@ export class Service<Value = unknown, Module = unknown>
     this.#monitor = new HealthMonitor(this.id, this.#clock, this.#logger, () => this.#observe());
     this.#stopLogging = platform.logProcessWarnings?.(this.#logger);
     try {
-      const coordinator = new Coordinator<Value>(this.#connect('default'), {
+      const keys = this.#connect('default');
+      // This thread decodes the values of keys, and would end its member with it.
+      if (settings.role !== 'client')
+        weightLimits.set(keys, new WeightLimit(platform.heap ?? null, options.node?.requestWeightMax));
+      const coordinator = new Coordinator<Value>(keys, {
         logger: this.#logger,
         platform,
         ...options.coordinator,
@@ -543,6 +549,7 @@ const nodePlatform = (clock: Clock): ServicePlatform => ({
   protectDirectory,
   channel: () => new MessageChannel(),
   dialChild,
+  heap: nodeHeap,
 });
 
 const healthOf = (problem: string | null): Health =>

@@ -94,6 +94,7 @@ function expectModel({ db }: LoneReplica, { rows, count }, ranges): void {
   for (const row of rows) expect(db.rows.get(row.key)).toEqual(row);
   for (const one of [{}, { index: 'tag' }, ...ranges]) {
     expect(db.rows.list(one)).toEqual(modelList(rows, one));
+    expect([...db.rows.scan(one)]).toEqual(modelList(rows, one));
     expect(db.rows.count(one)).toBe(modelList(rows, one).length);
   }
 }

@@ -147,6 +147,9 @@ const notes = defineStateMachine({
       db.notes.list({ index: 'day', prefix: ['ada', 'x'] });
       // @ts-expect-error There is no such index.
       db.notes.list({ index: 'typo' });
+      // @ts-expect-error: a scan takes the same indexes.
+      db.notes.scan({ index: 'typo' });
+      expectTypeOf([...db.notes.scan({ index: 'author' })]).toEqualTypeOf(db.notes.list());
       // @ts-expect-error There is no such timer.
       timers.set('typo', '', 1);
       // @ts-expect-error The event is no note.

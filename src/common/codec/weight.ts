@@ -68,7 +68,7 @@ export function weightWithoutParts(value: unknown): number {
   return ArrayBuffer.isView(value) ? Weight.bytes + value.byteLength : Weight.object;
 }
 
-const DATA_DEPTH_MAX = 100;
+export const DATA_DEPTH_MAX = 100;
 const AGGREGATE = Buffer.from('\xaeAggregateError', 'latin1');
 
 /** The prototype may be that of another realm. */

@@ -14,12 +14,14 @@ export interface MemberHeap {
 /** The limit of each node, for the parts of Kontiki that copy a call before the node sees it. */
 export const weightLimits = sharedByCopies('weightLimits', new WeakMap<object, WeightLimit>());
 
+const SPLIT_UP = 'Split it up, or send its many small values as one text or typed array';
+
 /** The summed weight of the queries that the groups of each thread hold decoded. */
 const threads = new WeakMap<object, { weight: number }>();
 
 /**
- * Limits the weight of a request to a fixed share of the heap. V8 ends the whole process when a heap is full, and a committed command
- * would end it again at every start.
+ * Limits the weight of a request, and of what it reads, to a fixed share of the heap. V8 ends the whole process when a heap is full. A
+ * committed command would end it again at every start, and a client would repeat its query on the next member.
  *
  * Heaps differ between replicas, so the limit may decide what is proposed, but never what is applied or restored.
  */
@@ -56,10 +58,21 @@ export class WeightLimit {
     if (refusal) throw refusal;
   }
 
+  /** @throws The error of `refusalOf`. A weight that is NaN passes. */
+  checkAnswer(weight: number, remedy = 'Let the query return less at a time'): void {
+    if (weight > this.maxOf('query'))
+      throw this.refusalOf('query', weight, 'the answer weighs at least', remedy);
+  }
+
   /** Returns null if the weight is within the limit. A client does not try a refused request on another member. */
-  refusalOf(kind: RequestKind, weight: number, subject = `the ${kind} weighs`): Error | null {
+  refusalOf(
+    kind: RequestKind,
+    weight: number,
+    subject = `the ${kind} weighs`,
+    remedy = SPLIT_UP,
+  ): Error | null {
     if (weight <= this.maxOf(kind)) return null;
-    const why = this.explain(kind, weight, subject);
+    const why = this.explain(kind, weight, subject, remedy);
     const options = { reason: 'too-large' } as const;
     const error = kind === 'command' ? new ProposalDropped(why, options) : new ReadFailed(why, options);
     refusalsOfWeight.add(error);
@@ -67,10 +80,9 @@ export class WeightLimit {
   }
 
   /** @param subject - Ends with its verb, such as "the row weighs". */
-  explain(kind: RequestKind, weight: number, subject: string): string {
+  explain(kind: RequestKind, weight: number, subject: string, remedy = SPLIT_UP): string {
     const owner = this.#peerBytes(kind) < this.#ownBytes ? this.smallestPeer()?.id : 'this member';
     const limit = `${subject} ${weight} bytes in memory, more than requestWeightMax (${this.maxOf(kind)})`;
-    const remedy = 'Split it up, or send its many small values as one text or typed array';
     return this.#option === undefined
       ? `${limit}, which is a quarter of the heap of ${owner}. ${remedy}, or give the members larger heaps`
       : `${limit}. ${remedy}`;

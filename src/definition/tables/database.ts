@@ -3,10 +3,11 @@ import { invalidValue } from '../refusals.ts';
 import { Cursors } from './cursor.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
 import type { Undo } from './indexes.ts';
-import { type AnyRange, count, list, page } from './ranges.ts';
+import { type AnyRange, count, list, page, scan } from './ranges.ts';
 import { Readers, ReadLog, ReadSet } from './readers.ts';
 import { asRow } from './row-limits.ts';
 import { decodeRow } from './row-reader.ts';
+import { Scans } from './scans.ts';
 import { PREFIX_END } from './sort-key.ts';
 import { CELL, type Keys, type Shared, Store } from './store.ts';
 import { parkedLoop, TrialLoops, type Waits } from './trial-loops.ts';
@@ -35,6 +36,7 @@ export class Database {
   onLateLoop = (_table: string): void => {};
   readonly shared: Shared;
   readonly cursors: Cursors;
+  readonly scans: Scans;
   readonly #stores = new Map<string, Store>();
   /** All watched queries. A restore or an activation can change any result. */
   readonly allReaders = new Readers();
@@ -52,12 +54,14 @@ export class Database {
       trustsLog: false,
       journal: null,
       weights: null,
+      query: null,
       rowsRead: 0,
       reads: null,
       writeFailure: null,
       isTorn: false,
       treeEntriesMax,
     };
+    this.scans = new Scans(this.shared);
     this.cursors = new Cursors(this.add('#cursors', CELL), () =>
       this.filled().some(({ isInternal }) => !isInternal),
     );
@@ -135,6 +139,22 @@ export class Database {
     return new ReadSet(log, onStale);
   }
 
+  /** Runs the handler of a query. If one of its lists was refused, this throws that refusal, whatever the handler has made of it. */
+  query(handler: () => unknown): unknown {
+    const run: Shared['query'] = { failure: null };
+    this.shared.query = run;
+    try {
+      const answer = handler();
+      if (run.failure === null) return answer;
+    } catch (error) {
+      if (run.failure === null) throw error;
+    } finally {
+      this.shared.query = null;
+      this.scans.end();
+    }
+    throw run.failure;
+  }
+
   /** Runs `work`, which may write. If it throws, its writes are undone, also those of nested calls that have succeeded. */
   atomically<Result>(work: () => Result): Result {
     const outer = this.#undo;
@@ -179,6 +199,7 @@ export class Database {
     } finally {
       this.shared.mode = 'reading';
       this.shared.deferredChecks.length = 0;
+      this.scans.end();
       run.isOver = true;
       if (!isKept) for (const [store, content] of copies) store.content = content;
       this.shared.isTorn = false;
@@ -263,6 +284,7 @@ export class Database {
         this.shared.rowsRead += rows.length;
         return rows;
       },
+      scan: (range?: AnyRange) => this.scans.open(store.name, scan(store, range ?? {})),
       page: (range?: AnyRange) => {
         const found = page(store, range ?? {}, this.cursors);
         this.shared.rowsRead += found.rows.length;

@@ -49,7 +49,8 @@ export interface ReadonlyTable<Row, RowKey, IndexKeys> {
   /** Returns the row with this key, or undefined if there is none. A change to it takes effect only through `put`. */
   get(key: RowKey): Row | undefined;
   /**
-   * Returns rows in the order of their keys. It reads them all in one go, so give a large table a `limit`.
+   * Returns rows in the order of their keys. It decodes them all in one go, and fails its call as `too-large` if they weigh more than
+   * `requestWeightMax`. So give a large table a `limit`, or use `scan`.
    */
   list<Given = unknown>(
     range?: WithoutUndefinedBounds<TableRange<RowKey> & { readonly index?: undefined }, Given>,
@@ -58,6 +59,16 @@ export interface ReadonlyTable<Row, RowKey, IndexKeys> {
   list<Name extends keyof IndexKeys, Given = unknown>(
     range: WithoutUndefinedBounds<{ readonly index: Name } & TableRange<IndexKeys[Name]>, Given>,
   ): Row[];
+  /**
+   * Yields the rows that `list` would return now, one at a time, so their number has no limit. The loop may change the table, and does
+   * not see those changes. The iterator works only while its handler runs.
+   */
+  scan<Given = unknown>(
+    range?: WithoutUndefinedBounds<TableRange<RowKey> & { readonly index?: undefined }, Given>,
+  ): IteratorObject<Row, undefined>;
+  scan<Name extends keyof IndexKeys, Given = unknown>(
+    range: WithoutUndefinedBounds<{ readonly index: Name } & TableRange<IndexKeys[Name]>, Given>,
+  ): IteratorObject<Row, undefined>;
   /**
    * Returns the next `limit` rows of a range. The cursor is safe in a URL, and null on the last page. It stays valid on every
    * member, also after its row has been deleted. It is encrypted, except with `replicate: 'commands'`.

@@ -3,7 +3,7 @@ import { fieldOf, invalidValue } from '../refusals.ts';
 import type { Cursors } from './cursor.ts';
 import type { TableRange } from './declarations.ts';
 import { textAsPrefix, undefinedBound } from './mistakes.ts';
-import { decodeRow } from './row-reader.ts';
+import type { Encoded } from './row-writer.ts';
 import { PREFIX_END } from './sort-key.ts';
 import type { Store } from './store.ts';
 
@@ -19,20 +19,38 @@ interface Bounds {
 }
 
 const RANGE_FIELDS = ['index', 'prefix', 'from', 'to', 'reverse', 'limit'];
-const FIELDS = { list: RANGE_FIELDS, count: RANGE_FIELDS, page: [...RANGE_FIELDS, 'cursor'] };
+const FIELDS = {
+  list: RANGE_FIELDS,
+  scan: RANGE_FIELDS,
+  count: RANGE_FIELDS,
+  page: [...RANGE_FIELDS, 'cursor'],
+};
 
 export function list(store: Store, range: AnyRange): unknown[] {
   checkFields(store, 'list', range);
   const limit = limitOf(store, range);
   const { low, high } = boundsOf(store, range);
   noteRead(store, range, { low, high }, limit);
-  const rows: unknown[] = [];
+  const found = store.newList();
+  const { rows } = found;
   for (const row of store.treeOf(range.index).values(low, high, range.reverse)) {
     if (rows.length === limit) break;
-    rows.push(decodeRow(row));
+    found.push(row);
   }
   if (rows.length === 0) checkEmpty(store, range);
   return rows;
+}
+
+/** Returns the encoded rows that `list` would decode now. Later writes do not affect them. */
+export function scan(store: Store, range: AnyRange): Iterator<Encoded, undefined> {
+  checkFields(store, 'scan', range);
+  const limit = limitOf(store, range);
+  const { low, high } = boundsOf(store, range);
+  noteRead(store, range, { low, high }, limit);
+  const tree = store.treeOf(range.index).clone();
+  if (limit === 0 || tree.first(low, high) === undefined) checkEmpty(store, range);
+  const rows = tree.values(low, high, range.reverse);
+  return limit === Infinity ? rows : rows.take(limit);
 }
 
 export function count(store: Store, range: AnyRange): number {
@@ -60,11 +78,12 @@ export function page(
   const { low, high } = cursor === null ? whole : after(whole, cursors.decode(order, cursor), reverse);
   // The row after the page decides whether there is a cursor.
   noteRead(store, range, { low, high }, limit + 1);
-  const rows: unknown[] = [];
+  const found = store.newList();
+  const { rows } = found;
   let lastKey = '';
   for (const [key, row] of store.treeOf(index).entries(low, high, reverse)) {
     if (rows.length === limit) return { rows, cursor: cursors.encode(order, lastKey) };
-    rows.push(decodeRow(row));
+    found.push(row);
     lastKey = key;
   }
   if (rows.length === 0) checkEmpty(store, range);

@@ -18,6 +18,9 @@ export function decodeRow(row: Encoded): unknown {
   return new RowReader(row).value();
 }
 
+/** Whether the ASCII texts of the decoded row refer to the encoded one. */
+export const hasSlices = (row: Encoded): boolean => row.length <= SLICED_ROW_MAX;
+
 /** Returns one item of a row that is a list. Of the items before it, the strings are skipped and not decoded. */
 export function decodeItemAt(row: Encoded, position: number): unknown {
   return new RowReader(row).itemAt(position);
@@ -120,7 +123,7 @@ class RowReader {
     const from = this.#at;
     this.#at += length;
     const bytes = row.slice(from, this.#at);
-    if (length < SLICE_LENGTH_MIN || row.length <= SLICED_ROW_MAX) {
+    if (length < SLICE_LENGTH_MIN || hasSlices(row)) {
       let bits = 0;
       for (let at = from; at < this.#at; at += 1) bits |= row.charCodeAt(at);
       if (bits < 0x80) return bytes;

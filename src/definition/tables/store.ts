@@ -15,6 +15,7 @@ import {
 import { type CheckContext, KeyChecks } from './key-checks.ts';
 import { MisplacedRows } from './misplaced-rows.ts';
 import { unreadableIndex } from './mistakes.ts';
+import { type ReadContext, RowList } from './read-limits.ts';
 import { Readers, type ReadLog } from './readers.ts';
 import { checkRowWeight } from './row-limits.ts';
 import { decodeRow } from './row-reader.ts';
@@ -63,10 +64,10 @@ export interface TableLoader {
 }
 
 /** The state that the tables of one database share. */
-export interface Shared extends IndexContext, CheckContext {
+export interface Shared extends IndexContext, CheckContext, ReadContext {
   /** Gets every write, while handlers or migrations run on the leader. */
   journal: { push(write: Write): void } | null;
-  /** Null without a node. It counts only while there is a journal. */
+  /** Null without a node. It counts only while there is a journal or a query. */
   weights: WeightLimit | null;
   rowsRead: number;
   /** Gets every read, while a watched query runs. */
@@ -171,6 +172,10 @@ export class Store {
     this.#shared.rowsRead += 1;
     if (row === undefined) this.checks.onMiss(key, text);
     return row === undefined ? undefined : decodeRow(row);
+  }
+
+  newList(): RowList {
+    return new RowList(this.name, this.#shared);
   }
 
   get isWatchedQueryRunning(): boolean {

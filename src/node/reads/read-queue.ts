@@ -1,6 +1,8 @@
+import { weightOfCopy } from '../../common/codec/answer-scale.ts';
 import { RenewedMap } from '../../common/collections/renewed-map.ts';
 import { RenewedSet } from '../../common/collections/renewed-set.ts';
 import { Overloaded, ReadFailed, TooStale } from '../../common/errors.ts';
+import type { copyPlain } from '../../common/plain-copy.ts';
 import { AwaitingCaller } from '../../common/requests/caller.ts';
 import {
   type ReadConsistency,
@@ -9,6 +11,7 @@ import {
 } from '../../common/requests/read-options.ts';
 import { type GiveUp, refusalOf } from '../../common/requests/request.ts';
 import { SharedTimer } from '../../common/requests/shared-timer.ts';
+import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import { Slices } from '../../platform/slices.ts';
@@ -30,7 +33,8 @@ interface ReadQueueParts {
   readonly clock: Clock;
   readonly instruments: Instruments;
   readonly plugin?: { readonly queries?: QueryHooks } | undefined;
-  readonly forCaller: <Value>(value: Value) => Value;
+  readonly forCaller: typeof copyPlain;
+  readonly weights?: WeightLimit;
   readonly settings?: { readonly observer: Observer | null };
   readonly replica: Pick<
     ReplicaHandle,
@@ -85,6 +89,7 @@ export class ReadQueue<Query, Answer> {
   readonly #stateMachine: Queried<Query, Answer>;
   readonly #passesContext: boolean;
   readonly #forCaller: ReadQueueParts['forCaller'];
+  readonly #weights: WeightLimit | undefined;
   readonly #hooks: QueryHooks | undefined;
   readonly #applier: ReadQueueParts['applier'];
   readonly #replica: ReadQueueParts['replica'];
@@ -137,6 +142,7 @@ export class ReadQueue<Query, Answer> {
     this.#passesContext = takesQueryContext(stateMachine);
     this.#hooks = parts.plugin?.queries;
     this.#forCaller = parts.forCaller;
+    this.#weights = parts.weights;
     this.#applier = parts.applier;
     this.#replica = parts.replica;
     this.#instruments = instruments;
@@ -519,7 +525,24 @@ export class ReadQueue<Query, Answer> {
   #succeed(read: QueuedRead<Query, Answer>, answer: Answer): void {
     read.recipient?.release();
     const isShared = read.recipient !== undefined || read.query instanceof Inspection;
-    read.request.succeed(isShared ? answer : this.#forCaller(answer));
+    let own: Answer;
+    try {
+      own = isShared ? answer : this.#copyOf(answer);
+    } catch (refusal) {
+      read.request.fail(refusal);
+      return;
+    }
+    read.request.succeed(own);
+  }
+
+  /** @throws ReadFailed once the copy exceeds the weight limit. */
+  #copyOf(answer: Answer): Answer {
+    let [weight, max] = [0, 0];
+    return this.#forCaller(answer, (object) => {
+      weight += weightOfCopy(object);
+      max ||= this.#weights?.maxOf('query') ?? Number.POSITIVE_INFINITY;
+      if (weight > max) this.#weights?.checkAnswer(weight);
+    });
   }
 
   /** Lets the plugin prepare the query. If that takes a while, the read is answered afterwards, from a later state. */

@@ -121,6 +121,7 @@ export class ReplicaState {
       path: this.#directory.currentPath,
       processesMax,
       limits: queryLimits(options),
+      resultWeightMax: () => this.host?.weights.maxOf('query'),
       whyUnopenable: () => this.#watch.findLoss(),
       clock,
       spawn,
@@ -188,7 +189,9 @@ export class ReplicaState {
       this.#options,
       timeoutMs ?? this.host?.requestTimeoutMs ?? Number.POSITIVE_INFINITY,
     );
-    return withRoom(limits, this.host?.room());
+    // Every member decodes the result of a write.
+    const resultWeightMax = this.host?.weights.maxOf('command');
+    return withRoom({ ...limits, resultWeightMax }, this.host?.room());
   }
 
   async open(): Promise<StoredState | null> {

@@ -1,5 +1,6 @@
 // The contract between `DatabasePlugin` and the writer, which runs the commands in a process that can be killed.
 
+import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { Emit } from '../../node/base/events.ts';
 import type { ApplyMeta } from '../../node/base/state-machine.ts';
 import type { CommandProcess } from '../../node/runtime/plugin.ts';
@@ -30,6 +31,7 @@ export interface WriterHooks extends CommandProcess {
 export interface WriterHost extends RoomSource {
   readonly emit: Emit;
   readonly requestTimeoutMs: number;
+  readonly weights: Pick<WeightLimit, 'maxOf'>;
   /** See `PluginNode.replica.lost`. */
   hasLostDirectory(): boolean;
   /** Makes a leader tell its followers at once what is committed, because a caller on one of them may be waiting. */

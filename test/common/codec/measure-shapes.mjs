@@ -7,29 +7,12 @@ import { copyPlain } from '../../../dist/src/common/plain-copy.js';
 import { copyData } from '../../../dist/src/definition/data.js';
 import { decodeRow } from '../../../dist/src/definition/tables/row-reader.js';
 import { encodeRow, itemOf } from '../../../dist/src/definition/tables/row-writer.js';
+import { memoryOf } from './memory-of.mjs';
 import { drawShape, extreme, ordinary } from './shapes.mjs';
 
 const TARGET_WEIGHT = 6 * 2 ** 20;
 const [seed, drawn] = process.argv.slice(2).map(Number);
 const codec = untrustedMsgpackCodec();
-const kept = [];
-
-function live() {
-  globalThis.gc();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
-}
-
-function memoryOf(build) {
-  // Hidden classes and buffers outlast their objects by a collection.
-  live();
-  const before = live();
-  kept.push(build());
-  live();
-  const bytes = live() - before;
-  kept.length = 0;
-  return bytes;
-}
 
 function measure(name, shape, isData) {
   const bytes = shape(Math.ceil((200 * TARGET_WEIGHT) / weightOfEncoded(shape(200))));

@@ -5,17 +5,19 @@ const { project, ...options } = JSON.parse(process.argv[2]);
 process.on('disconnect', () => process.exit());
 const service = await createRequire(`${project}/package.json`)('kontiki/service').start(options);
 
-process.on('message', async ({ id, count }) => {
+async function call({ count, sql, list }) {
+  if (sql !== undefined) return (await service.sql.execute(sql)).rows.length;
+  if (list !== undefined) return (await service.kv.list(list)).entries.length;
   // Each item weighs 472 bytes.
-  const call = [1, 'count', Array(count).fill({ 1023: 1 })];
-  const outcome = await service
-    .machine()
-    .propose(call, { timeoutMs: 120_000 })
-    .catch(({ name, reason, message, details }) => ({
-      name,
-      reason: reason ?? details?.reason,
-      message,
-    }));
+  return service.machine().propose([1, 'count', Array(count).fill({ 1023: 1 })], { timeoutMs: 120_000 });
+}
+
+process.on('message', async ({ id, ...given }) => {
+  const outcome = await call(given).catch(({ name, reason, message, details }) => ({
+    name,
+    reason: reason ?? details?.reason,
+    message,
+  }));
   process.send({ id, outcome });
 });
 process.send('ready');

@@ -28,15 +28,26 @@ const definitionOf = (project: string, replicate: string) => `
   const sizeOf = (input) => input.length ?? input.size ?? 0;
   exports.machine = defineStateMachine({
     replicate: '${replicate}',
-    tables: { calls: cell(0), rows: table((row) => row.id, { byId: (row) => row.id }) },
+    tables: { calls: cell(0), rows: table((row) => row.id, { byId: (row) => row.id }), tracks: table((row) => row.id) },
     events: { seen: stream() },
     commands: {
       ballast: (db, id) => void db.rows.put({ id: 2 + id, text: 'x'.repeat(1e6) }),
       relay: (db, input, { emit }) => emit('seen', input),
       count: (db, input) => (db.calls.set(db.calls.get() + 1), sizeOf(input)),
       store: (db, input) => void db.rows.put({ id: 1, input }),
+      addTracks(db, from) {
+        for (let id = from; id < from + 1000; id += 1) db.tracks.put({ id, points: Array(100).fill([id, 7]) });
+      },
+      listLater: (db, input, { timers }) => timers.set('list', '', 0),
     },
-    queries: { echo: (db, input) => input, size: (db, input) => sizeOf(input), calls: (db) => db.calls.get() },
+    timers: { list: (db) => void db.calls.set(db.tracks.list().length) },
+    queries: {
+      echo: (db, input) => input,
+      size: (db, input) => sizeOf(input),
+      calls: (db) => db.calls.get(),
+      tracks: (db, range) => db.tracks.list(range),
+      points: (db) => db.tracks.scan().reduce((sum, { points }) => sum + points.length, 0),
+    },
   });`;
 
 /** Starts services in processes with these heaps. The first leads every group. */
@@ -112,15 +123,17 @@ export async function realCluster(specs: readonly MemberSpec[], replicate = 'wri
     endpoints,
     rawClient,
     expectAllToRun,
-    callFrom: (at: number, count: number) => whileRunning(callFrom(children[at], count)),
+    callFrom: (at: number, count: number) => whileRunning(ask(children[at], { count })),
+    /** Makes a call on the application's thread of a member, and resolves with the number of rows or entries. */
+    readFrom: (at: number, read: { sql: string } | { list: object }) => whileRunning(ask(children[at], read)),
   };
 }
 
 let lastId = 0;
 
-function callFrom(child: ChildProcess, count: number): Promise<unknown> {
+function ask(child: ChildProcess, call: object): Promise<unknown> {
   const id = ++lastId;
-  child.send({ id, count });
+  child.send({ id, ...call });
   return new Promise((resolve) =>
     child.on(
       'message',

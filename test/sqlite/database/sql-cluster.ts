@@ -20,11 +20,18 @@ export type SqlNode = RaftNode<SqlCommand, unknown, SqlQuery, unknown>;
 
 interface Options extends Partial<SqlDatabaseOptions> {
   readonly size?: number;
+  /** The option of each member, by its position. */
+  readonly requestWeightMax?: readonly number[];
   readonly storage?: (id: string) => Storage;
 }
 
 /** Opens replicas of `sqlDatabase` in this process. They and their clients are closed after the test. */
-export async function sqlCluster({ size = 1, storage = () => memoryStorage(), ...options }: Options = {}) {
+export async function sqlCluster({
+  size = 1,
+  storage = () => memoryStorage(),
+  requestWeightMax,
+  ...options
+}: Options = {}) {
   const [network, folder] = [memoryNetwork(), temporaryFolder()];
   const members = membersOf(['n1', 'n2', 'n3'].slice(0, size));
   const storages = new Map(members.map(({ id }) => [id, storage(id)]));
@@ -35,6 +42,7 @@ export async function sqlCluster({ size = 1, storage = () => memoryStorage(), ..
       storage: storages.get(id) as Storage,
       transport: network.transport(id),
       serveClients: true,
+      requestWeightMax: requestWeightMax?.[members.findIndex((member) => member.id === id)],
       stateMachine: sqlDatabase({
         directory: join(folder, id),
         driver: sqliteDriverName,

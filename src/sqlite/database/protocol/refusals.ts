@@ -1,9 +1,10 @@
 // The refusals of trials and of limits. Those that a query throws travel as text, as all did before command format 3.
 
+import { SIZE_TO_WEIGHT, sizeOfText } from '../../../common/codec/answer-scale.ts';
 import type { ChildExit, WorkLimits } from '../../../platform/processes.ts';
 import { withRebuildAdvice } from '../../files/write-fit.ts';
 import type { SharedRoom } from '../../replica/disk-usage.ts';
-import type { Failure, WireResult } from './protocol.ts';
+import type { Failure, WireResult, WireValue } from './protocol.ts';
 
 const RAW_CODES = { ERROR: 1, BUSY: 5, INTERRUPT: 9, IOERR: 10, FULL: 13, TOOBIG: 18 } as const;
 export const PREFIX = 'refused before its commit';
@@ -17,6 +18,15 @@ export const MESSAGE_LENGTH_MAX = 500;
 /** The replica decodes and encodes a result in one piece, on its own thread. */
 const RESULT_BYTES_MAX = 16 * 1024 * 1024;
 const VALUE_BYTES = 16;
+/** The memory that the parts of a `ResultSet` take, which is more than they take on their way through the replica. */
+const Size = { row: 150, cell: 60, fraction: 32, blob: 110 } as const;
+/** No result weighs more than this multiple of its `sizeOf`. */
+const WEIGHT_PER_BYTE_MAX = 32;
+
+export interface StatementLimits extends WorkLimits {
+  /** The replica's `requestWeightMax`. Heaps differ, so no statement of a committed entry has this limit. */
+  readonly resultWeightMax?: number | undefined;
+}
 
 export function refusal(code: keyof typeof RAW_CODES, message: string): Failure {
   return { message, code: `SQLITE_${code}`, rawCode: RAW_CODES[code] };
@@ -56,10 +66,37 @@ export function sizeOf(results: readonly (WireResult | Failure)[]): number {
 }
 
 /** Returns the refusal of results that are too large, or null. */
-export function refusalOfSize(results: readonly (WireResult | Failure)[]): Failure | null {
-  return sizeOf(results) > RESULT_BYTES_MAX
-    ? refusal('TOOBIG', `the result is larger than ${RESULT_BYTES_MAX} bytes: read it in pages`)
-    : null;
+export function refusalOfSize(
+  results: readonly (WireResult | Failure)[],
+  weightMax = Number.POSITIVE_INFINITY,
+): Failure | null {
+  const bytes = sizeOf(results);
+  if (bytes > RESULT_BYTES_MAX)
+    return refusal('TOOBIG', `the result is larger than ${RESULT_BYTES_MAX} bytes: read it in pages`);
+  const weight = WEIGHT_PER_BYTE_MAX * bytes > weightMax ? weightOfResults(results) : 0;
+  if (weight <= weightMax) return null;
+  return refusal(
+    'TOOBIG',
+    `the result weighs ${weight} bytes in memory, more than requestWeightMax (${weightMax}): read it in pages, or give the members larger heaps`,
+  );
+}
+
+/** This weight has the bounds that answer-scale.ts describes. */
+export function weightOfResults(results: readonly (WireResult | Failure)[]): number {
+  let size = 0;
+  for (const result of results)
+    for (const row of 'code' in result ? [] : result[2]) {
+      size += Size.row + Size.cell * row.length;
+      for (const value of row) size += sizeOfValue(value);
+    }
+  return Math.ceil(SIZE_TO_WEIGHT * size);
+}
+
+function sizeOfValue(value: WireValue): number {
+  if (typeof value === 'string') return sizeOfText(value);
+  if (typeof value === 'number') return Size.fraction;
+  if (typeof value !== 'object' || value === null) return 0;
+  return ArrayBuffer.isView(value) ? Size.blob + value.length : sizeOfText(value[0]);
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../platform/clock.ts';
-import type { Parent, WorkLimits } from '../../../platform/processes.ts';
+import type { Parent } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { connectionOf, type SqlConnection } from '../../base/connection.ts';
@@ -12,7 +12,7 @@ import {
 } from '../../base/driver.ts';
 import { queryRunner, type SqlRunner } from '../../rules/sql-runner.ts';
 import type { Answer, WireStatement } from '../protocol/protocol.ts';
-import { refusalOfSize, sizeOf } from '../protocol/refusals.ts';
+import { refusalOfSize, type StatementLimits, sizeOf } from '../protocol/refusals.ts';
 import { failureOf, runStatements } from '../protocol/run-statements.ts';
 import type { DirectReply, DirectRequest, PoolReply, PoolRequest, Read } from './messages.ts';
 
@@ -31,7 +31,7 @@ const BUDGET = { ms: 25, bytes: 1024 * 1024 };
 /** The program of a query process. */
 export function serveQueries(parent: Parent, load: (driver: string) => Connect, clock: Stopwatch): void {
   let reader: Reader;
-  let limits: WorkLimits;
+  let limits: StatementLimits;
   const reply = (...message: PoolReply): void => void parent.send(message);
   const within = <Result>(timeMs: number, work: () => Result): Result => {
     const result = parent.limited({ timeMs, memoryBytes: limits.memoryBytes }, work);
@@ -57,8 +57,8 @@ export function serveQueries(parent: Parent, load: (driver: string) => Connect, 
       void parent.acceptDirect(onDirect).then((address) => reply('direct', address));
     else {
       const [, driver, path] = request;
-      reader = new Reader(load(driver)(path));
       limits = request[3];
+      reader = new Reader(load(driver)(path), limits.resultWeightMax);
       reply('start');
     }
   });
@@ -97,6 +97,7 @@ function answerAll(
 /** Takes over a connection, and answers reads from one read transaction until that is ended. */
 class Reader {
   readonly #connection: DriverConnection;
+  readonly #resultWeightMax: number | undefined;
   readonly #runner: SqlRunner;
   readonly #db: SqlConnection;
   readonly #control: Readonly<Record<'begin' | 'schemaVersion' | 'end', DriverStatement>>;
@@ -104,9 +105,10 @@ class Reader {
   #knownSchema: unknown;
   #isInTransaction = false;
 
-  constructor(connection: DriverConnection) {
+  constructor(connection: DriverConnection, resultWeightMax: number | undefined) {
     connection.exec('PRAGMA busy_timeout = 5000; PRAGMA query_only = ON');
     this.#connection = connection;
+    this.#resultWeightMax = resultWeightMax;
     this.#runner = queryRunner(connection, () => {});
     this.#db = connectionOf(() => this.#runner);
     this.#control = {
@@ -120,7 +122,7 @@ class Reader {
     try {
       if (!this.#isInTransaction) this.#begin();
       const results = runStatements(this.#db, read.map(pragmaAsSelect));
-      return refusalOfSize(results) ?? results;
+      return refusalOfSize(results, this.#resultWeightMax) ?? results;
     } catch (error) {
       this.#abandon();
       return describeFailure(error);

@@ -1,14 +1,14 @@
 // The messages of a query process. Both ends run the same build, and nothing here is stored.
-import type { WorkLimits } from '../../../platform/processes.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { EachAnswer, WireStatement } from '../protocol/protocol.ts';
+import type { StatementLimits } from '../protocol/refusals.ts';
 
 /** The statements of one caller, which see one state of the database. */
 export type Read = readonly WireStatement[];
 
 /** The first message is `start`. The process replies to each message with one of the same kind. */
 export type PoolRequest =
-  | readonly [kind: 'start', driver: string, path: string, limits: WorkLimits]
+  | readonly [kind: 'start', driver: string, path: string, limits: StatementLimits]
   | readonly [kind: 'run', reads: readonly Read[]]
   | readonly [kind: 'direct'];
 

@@ -13,6 +13,8 @@ export interface PoolSettings {
   readonly path: string;
   readonly processesMax: number;
   readonly limits: WorkLimits;
+  /** Each process gets the value that this returns at its start. */
+  readonly resultWeightMax?: () => number | undefined;
   readonly clock: Clock;
   readonly spawn: Spawn;
   /** Returns why a new process would not find the database that the writer has open, or null. */
@@ -228,7 +230,8 @@ export class QueryPool {
       );
       const started: Process = { child, isReady: false, job: null, changedAt: 0, reviews: 0, busyMs: 0 };
       this.#processes = [...this.#processes, started];
-      child.send(['start', driver, path, limits] satisfies PoolRequest);
+      const resultWeightMax = this.#settings.resultWeightMax?.();
+      child.send(['start', driver, path, { ...limits, resultWeightMax }] satisfies PoolRequest);
     });
     this.#exits.add(exit);
   }

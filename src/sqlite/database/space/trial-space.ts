@@ -1,20 +1,20 @@
-import type { WorkLimits } from '../../../platform/processes.ts';
 import { isOutOfSpace } from '../../base/driver.ts';
 import type { Footprint, Pages } from '../../files/database-size.ts';
 import { beyondBudget, type Demand, inKiB, whyNotFitting, withRebuildAdvice } from '../../files/write-fit.ts';
 import type { SharedRoom } from '../../replica/disk-usage.ts';
+import type { StatementLimits } from '../protocol/refusals.ts';
 import { isQuery } from '../protocol/statements.ts';
 import { NoRoom } from './no-room.ts';
 import type { OpenDatabase, OwnSpace } from './own-space.ts';
 import { peaksOf } from './trial-demand.ts';
 
-export interface WriteLimits extends WorkLimits {
+export interface WriteLimits extends StatementLimits {
   readonly room?: SharedRoom | undefined;
   /** How long the replay of a transaction's resent writes may take, if that is more than `timeMs`. */
   readonly rebuildMs?: number | undefined;
 }
 
-export function withRoom(limits: WorkLimits, room: SharedRoom | null | undefined): WriteLimits {
+export function withRoom(limits: StatementLimits, room: SharedRoom | null | undefined): WriteLimits {
   return room ? { ...limits, room, freeBytes: room.freeBytesMin } : limits;
 }
 

@@ -46,13 +46,16 @@ export class ServedTransaction {
   #speculation: Speculation | null = null;
   #predecessor: number | null = null;
   #reads = 0;
+  /** The limit of the current step. */
+  #resultWeightMax: number | undefined;
 
   constructor(engine: Engine, clock: Clock) {
     this.#engine = engine;
     this.#clock = clock;
   }
 
-  step(step: Step, grant: Grant): StepAnswer {
+  step(step: Step, grant: Grant, resultWeightMax?: number): StepAnswer {
+    this.#resultWeightMax = resultWeightMax;
     const resumed = this.resume(step, grant);
     if (resumed === null || resumed === 'unknown') return resumed;
     const [{ speculation, current }, { statement, following }] = [resumed, step];
@@ -116,7 +119,7 @@ export class ServedTransaction {
     } catch (error) {
       answer = failureOf(error);
     }
-    const tooLarge = 'code' in answer ? null : refusalOfSize(answer);
+    const tooLarge = 'code' in answer ? null : refusalOfSize(answer, this.#resultWeightMax);
     if (isRead) return tooLarge ?? answer;
     writes.push([statement, 'code' in answer]);
     // A `Failure` would not end the transaction, whose commit would then run this statement after all.

@@ -314,7 +314,9 @@ export class Writer {
       return this.step({ ...step, writes: null }, granted, limits);
     }
     const statements = step.statement === null ? [] : [step.statement, ...(step.following ?? [])];
-    return this.#speculating(statements, limits, () => this.#transaction.step(step, granted));
+    return this.#speculating(statements, limits, () =>
+      this.#transaction.step(step, granted, limits.resultWeightMax),
+    );
   }
 
   acceptDirect(): Promise<string | null> {
@@ -413,7 +415,7 @@ export class Writer {
   #whyHarmful(
     work: Work,
     texts: readonly string[],
-    { room }: WriteLimits,
+    { room, resultWeightMax }: WriteLimits,
     onError: (error: unknown) => void,
   ): Failure | null {
     try {
@@ -425,7 +427,7 @@ export class Writer {
       );
       // The rest of the trial would run the successors of a failed commit, which the replicas will not do.
       if (!Array.isArray(outcome) && keepsLock(work.sql)) return missing ?? failureOf(unpackError(outcome));
-      return missing ?? (Array.isArray(outcome) ? refusalOfSize(outcome) : null);
+      return missing ?? (Array.isArray(outcome) ? refusalOfSize(outcome, resultWeightMax) : null);
     } catch (error) {
       if (error instanceof NoRoom) return error.failure;
       onError(error);

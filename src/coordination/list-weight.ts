@@ -1,0 +1,38 @@
+import { AnswerScale } from '../common/codec/answer-scale.ts';
+import { type WeightLimit, weightLimits } from '../common/requests/weight-limit.ts';
+import type { Row } from './protocol.ts';
+import type { Entry } from './values.ts';
+
+/**
+ * Weighs the entries of one `list` or `range`. A replica sends the values as they are stored, in pages of a fixed size. Only their
+ * caller decodes them, so the limit concerns a caller in a member's process.
+ */
+export class ListWeight {
+  readonly #limit: WeightLimit | undefined;
+  #scale: AnswerScale | null = null;
+  #count = 0;
+
+  constructor(cluster: object) {
+    this.#limit = weightLimits.get(cluster);
+  }
+
+  /** Called when a list starts again. */
+  reset(): void {
+    this.#scale = null;
+    this.#count = 0;
+  }
+
+  /** @throws ReadFailed once the entries exceed the limit. The first always passes, as it does in `get`. */
+  add(entry: Entry<unknown>, [key, stored]: Row): void {
+    const limit = this.#limit;
+    if (limit === undefined) return;
+    this.#scale ??= new AnswerScale(limit.maxOf('query'));
+    this.#count += 1;
+    const length = key.length + (typeof stored === 'number' ? 1 : stored.length);
+    if (!this.#scale.addRow(entry, length).isOver || this.#count === 1) return;
+    const subject = `the first ${this.#count} entries of the list already weigh`;
+    const remedy = 'Read them in pages, with range() and its limit';
+    const refusal = limit.refusalOf('query', this.#scale.weight, subject, remedy);
+    if (refusal !== null) throw refusal;
+  }
+}
