@@ -1,4 +1,4 @@
-import { AnswerScale } from '../common/codec/answer-scale.ts';
+import { ListScale } from '../common/requests/list-scale.ts';
 import { type WeightLimit, weightLimits } from '../common/requests/weight-limit.ts';
 import type { Row } from './protocol.ts';
 import type { Entry } from './values.ts';
@@ -9,7 +9,7 @@ import type { Entry } from './values.ts';
  */
 export class ListWeight {
   readonly #limit: WeightLimit | undefined;
-  #scale: AnswerScale | null = null;
+  #scale: ListScale | null = null;
   #count = 0;
 
   constructor(cluster: object) {
@@ -26,13 +26,12 @@ export class ListWeight {
   add(entry: Entry<unknown>, [key, stored]: Row): void {
     const limit = this.#limit;
     if (limit === undefined) return;
-    this.#scale ??= new AnswerScale(limit.maxOf('query'));
+    this.#scale ??= new ListScale(limit);
     this.#count += 1;
     const length = key.length + (typeof stored === 'number' ? 1 : stored.length);
-    if (!this.#scale.addRow(entry, length).isOver || this.#count === 1) return;
+    if (this.#scale.takes(entry, length) || this.#count === 1) return;
     const subject = `the first ${this.#count} entries of the list already weigh`;
     const remedy = 'Read them in pages, with range() and its limit';
-    const refusal = limit.refusalOf('query', this.#scale.weight, subject, remedy);
-    if (refusal !== null) throw refusal;
+    throw limit.errorOf('query', this.#scale.weight, subject, remedy);
   }
 }

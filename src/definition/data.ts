@@ -30,6 +30,42 @@ export function copyData<Value>(value: Value, root: string): Value {
   return visit(value, root, 'defined') as Value;
 }
 
+/**
+ * Like `copyData`, but calls `onLarge` once before the copy exceeds about `partsMax` parts. Each item and field is a part, and so are 256
+ * characters or bytes. Counting them costs far less than a second pass over the value.
+ */
+export function copyWatching<Value>(
+  value: Value,
+  root: string,
+  partsMax: number,
+  onLarge: () => void,
+): Value {
+  watch.partsLeft = Math.min(Math.floor(partsMax), PARTS_MAX);
+  watch.onLarge = onLarge;
+  try {
+    return copyData(value, root);
+  } finally {
+    endWatch();
+  }
+}
+
+/** The count stays a small integer, which V8 need not box. */
+const PARTS_MAX = 2 ** 30;
+const watch = { partsLeft: PARTS_MAX, onLarge: null as (() => void) | null };
+
+function countParts(count: number): void {
+  watch.partsLeft -= count;
+  if (watch.partsLeft >= 0) return;
+  const { onLarge } = watch;
+  endWatch();
+  onLarge?.();
+}
+
+function endWatch(): void {
+  watch.partsLeft = PARTS_MAX;
+  watch.onLarge = null;
+}
+
 /** Like `copyData`, but keeps the fields that are `undefined`, because a schema can tell those from missing ones. */
 export function copyForSchema<Value>(value: Value, root: string): Value {
   return visit(value, root, 'all') as Value;
@@ -99,6 +135,7 @@ class NotData {
 function copy(value: unknown, depth: number, keeps: Kept): unknown {
   switch (typeof value) {
     case 'string':
+      if (value.length > 0xff) countParts(value.length >> 8);
       if (isPlainText(value)) return value;
       if (losesMark(value)) throw new NotData('begins with a byte order mark. Remove it, or use bytes');
       return value.toWellFormed();
@@ -126,13 +163,17 @@ function copyObject(value: object, depth: number, keeps: Kept): unknown {
     if (Array.isArray(prototype)) return copyArray(value, depth, keeps);
   } else if (prototype === Object.prototype || prototype === null || isRoot(prototype))
     return copyFields(value as Record<string, unknown>, depth, keeps);
-  else if (types.isUint8Array(value))
-    return Buffer.isBuffer(value) ? Buffer.from(new Uint8Array(value).buffer) : new Uint8Array(value);
+  else if (types.isUint8Array(value)) return copyBytes(value);
   else if (types.isDate(value) && isDatePrototype(prototype)) {
     if (Number.isNaN(value.getTime())) throw new NotData('is an invalid date');
     return new Date(value.getTime());
   }
   throw new NotData('is an instance of a class. Use a plain object, an array, a Date or bytes');
+}
+
+function copyBytes(bytes: Uint8Array): Uint8Array {
+  countParts(bytes.length >>> 8);
+  return Buffer.isBuffer(bytes) ? Buffer.from(new Uint8Array(bytes).buffer) : new Uint8Array(bytes);
 }
 
 /** The fake timers of a test runner replace `Date` with a subclass. */
@@ -147,6 +188,7 @@ function isRoot(prototype: object): boolean {
 }
 
 function copyArray(items: readonly unknown[], depth: number, keeps: Kept): unknown[] {
+  countParts(items.length);
   // An array that grows has room to spare. A sparse one, which may have any length, gets room only up to its first hole.
   let room = 0;
   while (keeps !== 'none' && room < items.length && room in items) room += 1;
@@ -177,6 +219,7 @@ function copyFields(fields: Readonly<Record<string, unknown>>, depth: number, ke
       const field = fields[name];
       if (field === undefined && keeps !== 'all') continue;
       if (!isFieldName(name)) throw new NotData('is not allowed as the name of a field');
+      countParts(1 + (name.length >> 8));
       const part = copy(field, depth + 1, keeps);
       if (keeps === 'none') continue;
       if (!takesAnyKey) takesAnyKey = prepareForKey(copied, name);

@@ -6,7 +6,7 @@
 // test/common/codec/answer-scale.long.test.ts checks them on the real heap.
 import { types } from 'node:util';
 import { isIndex } from '../../platform/index-keys.ts';
-import { DATA_DEPTH_MAX, WEIGHT_PER_BYTE_MAX } from './weight.ts';
+import { DATA_DEPTH_MAX } from './weight.ts';
 
 /** A weight is this multiple of the estimated size. */
 export const SIZE_TO_WEIGHT = 1.5;
@@ -38,13 +38,11 @@ const Size = {
   bytes: 200,
 } as const;
 
-/** The first rows of a list are not weighed while they are too short to take more than this share of the limit. Most lists end there. */
-const UNWEIGHED_SHARE = 1 / 16;
 const INLINE_FIELDS_MAX = 4;
 /** V8 turns an object into a hash table when it is assigned more fields than this. */
 const CLASS_FIELDS_MAX = 19;
-/** Shorter texts count as Latin-1, because the test would cost more than the rest of their weighing. */
-const TESTED_LENGTH_MIN = 16;
+/** Shorter texts count as Latin-1, and as no slices, because the test would cost more than the rest of their weighing. */
+const TESTED_LENGTH_MIN = 20;
 
 /** The field names that some object has begun with. Each further name leads to another hidden class. */
 class HiddenClass {
@@ -75,12 +73,10 @@ export class AnswerScale {
   readonly #emptyClass = new HiddenClass();
   #names: Set<string> | undefined;
   #hasSlices = false;
-  #unweighedBytes: number;
 
   /** @param weightMax - The scale stops reading a value once the sum has passed this. */
   constructor(weightMax: number) {
     this.#sizeMax = weightMax / SIZE_TO_WEIGHT;
-    this.#unweighedBytes = (UNWEIGHED_SHARE * weightMax) / WEIGHT_PER_BYTE_MAX;
   }
 
   /** It is NaN after a value that is circular, or otherwise deeper than a definition's data may be. */
@@ -92,23 +88,12 @@ export class AnswerScale {
     return this.#size > this.#sizeMax;
   }
 
-  add(value: unknown): this {
-    this.#value(value, 0);
-    return this;
-  }
-
-  /**
-   * Adds one row of a list.
-   *
-   * @param length - The length of the encoding from which the row was decoded.
-   * @param hasSlices - Whether its ASCII texts refer to that encoding, which is in memory anyway.
-   */
-  addRow(row: unknown, length: number, hasSlices = false): this {
-    this.#unweighedBytes -= length;
-    if (this.#unweighedBytes >= 0) return this;
+  /** @param hasSlices - Whether the value's ASCII texts refer to a string that is in memory anyway. */
+  add(value: unknown, hasSlices = false): this {
     this.#hasSlices = hasSlices;
     this.#size += Size.pointer;
-    return this.add(row);
+    this.#value(value, 0);
+    return this;
   }
 
   get #mayContinue(): boolean {
@@ -117,7 +102,6 @@ export class AnswerScale {
 
   #value(value: unknown, depth: number): void {
     if (typeof value === 'string') this.#size += this.#sizeOfText(value);
-    else if (typeof value === 'number') this.#size += isSmallInteger(value) ? 0 : Size.boxedNumber;
     else if (typeof value === 'bigint') this.#size += sizeOfBigint(value);
     else if (typeof value === 'object' && value !== null) this.#object(value, depth + 1);
   }
@@ -135,35 +119,38 @@ export class AnswerScale {
 
   #items(items: readonly unknown[], depth: number): void {
     this.#size += Size.array + Size.pointer * items.length;
-    for (let at = 0; at < items.length && this.#mayContinue; at += 1) {
-      const item = items[at];
-      if (typeof item !== 'number') this.#value(item, depth);
-      else if (!isSmallInteger(item)) this.#size += Size.numberItem;
-    }
+    for (let at = 0; at < items.length && this.#mayContinue; at += 1)
+      this.#part(items[at], depth, 0, Size.numberItem);
   }
 
   #fields(fields: object, depth: number): void {
-    const names = Object.keys(fields);
-    // An object lists its indexes first, and keeps them in a hash table (index-keys.ts).
-    let indexes = 0;
-    while (indexes < names.length && isIndex(names[indexes] as string)) indexes += 1;
-    const count = names.length - indexes;
-    this.#size += sizeOfObject(count) + sizeOfTable(indexes);
     let known = this.#emptyClass;
-    for (let at = 0; at < names.length && this.#mayContinue; at += 1) {
-      const name = names[at] as string;
-      if (at >= indexes && count > CLASS_FIELDS_MAX) this.#name(name);
-      else if (at >= indexes) known = known.after(name) ?? this.#addClass(known, name, at - indexes);
-      const field: unknown = fields[name as never];
-      if (typeof field === 'number' && isSmallInteger(field)) this.#size += Size.integerField;
-      else this.#value(field, depth);
+    let count = 0;
+    let indexes = 0;
+    let classesSize = 0;
+    for (const name in fields) {
+      const next = known.after(name);
+      if (next !== undefined) known = next;
+      else if (isIndex(name)) indexes += 1;
+      else {
+        this.#name(name);
+        if (count - indexes < CLASS_FIELDS_MAX) {
+          classesSize += Size.hiddenClass + Size.descriptor * (known.hasSuccessor ? 2 + count - indexes : 1);
+          known = known.add(name);
+        }
+      }
+      count += 1;
+      this.#part(fields[name as never], depth, Size.integerField, Size.boxedNumber);
+      if (!this.#mayContinue) return;
     }
+    // Fields whose keys are indexes lie in a hash table of their own (index-keys.ts).
+    this.#size += sizeOfObject(count - indexes) + sizeOfTable(indexes);
+    if (count - indexes <= CLASS_FIELDS_MAX) this.#size += classesSize;
   }
 
-  #addClass(parent: HiddenClass, name: string, earlierFields: number): HiddenClass {
-    this.#size += Size.hiddenClass + Size.descriptor * (parent.hasSuccessor ? 2 + earlierFields : 1);
-    this.#name(name);
-    return parent.add(name);
+  #part(part: unknown, depth: number, integerSize: number, fractionSize: number): void {
+    if (typeof part === 'number') this.#size += (part | 0) === part ? integerSize : fractionSize;
+    else this.#value(part, depth);
   }
 
   #name(name: string): void {
@@ -184,8 +171,8 @@ export class AnswerScale {
 
   #sizeOfText(text: string): number {
     if (text.length > this.#sizeMax) return text.length;
-    const size = sizeOfText(text);
-    return this.#hasSlices && size > Size.slice && !/[^\0-\x7f]/.test(text) ? Size.slice : size;
+    const isSlice = this.#hasSlices && text.length >= TESTED_LENGTH_MIN && !/[^\0-\x7f]/.test(text);
+    return isSlice ? Size.slice : sizeOfText(text);
   }
 }
 
@@ -215,7 +202,6 @@ export function sizeOfText(text: string): number {
   return Size.text + (isWide ? 2 : 1) * text.length;
 }
 
-const isSmallInteger = (value: number): boolean => (value | 0) === value;
 const sizeOfTable = (entries: number): number => entries && Size.hashTable + Size.hashEntry * entries;
 
 function sizeOfBigint(value: bigint): number {

@@ -33,6 +33,7 @@ export class WeightLimit {
   readonly heap: Heap | null;
   readonly #option: number | undefined;
   readonly #reserved: { weight: number };
+  #recentQueryMax: number | undefined;
 
   /** @param heap - Null in a simulation that has no heap. */
   constructor(heap: Heap | null, option: number | undefined) {
@@ -44,7 +45,14 @@ export class WeightLimit {
 
   /** Every member decodes a command, but only this one decodes a query. */
   maxOf(kind: RequestKind): number {
-    return this.#option ?? Math.floor(REQUEST_SHARE * Math.min(this.#ownBytes, this.#peerBytes(kind)));
+    const max = this.#option ?? Math.floor(REQUEST_SHARE * Math.min(this.#ownBytes, this.#peerBytes(kind)));
+    if (kind === 'query') this.#recentQueryMax = max;
+    return max;
+  }
+
+  /** Saves a small query the look at the heap, whose limit changes only with its container. Use it to decide what needs weighing. */
+  get recentQueryMax(): number {
+    return this.#recentQueryMax ?? this.maxOf('query');
   }
 
   /** Whether a request of this encoded length must be weighed. */
@@ -61,17 +69,16 @@ export class WeightLimit {
   /** @throws The error of `refusalOf`. A weight that is NaN passes. */
   checkAnswer(weight: number, remedy = 'Let the query return less at a time'): void {
     if (weight > this.maxOf('query'))
-      throw this.refusalOf('query', weight, 'the answer weighs at least', remedy);
+      throw this.errorOf('query', weight, 'the answer weighs at least', remedy);
   }
 
-  /** Returns null if the weight is within the limit. A client does not try a refused request on another member. */
-  refusalOf(
-    kind: RequestKind,
-    weight: number,
-    subject = `the ${kind} weighs`,
-    remedy = SPLIT_UP,
-  ): Error | null {
-    if (weight <= this.maxOf(kind)) return null;
+  /** Returns null if the weight is within the limit. */
+  refusalOf(kind: RequestKind, weight: number, subject = `the ${kind} weighs`): Error | null {
+    return weight <= this.maxOf(kind) ? null : this.errorOf(kind, weight, subject, SPLIT_UP);
+  }
+
+  /** A client does not try a request that fails with this error on another member. */
+  errorOf(kind: RequestKind, weight: number, subject: string, remedy: string): Error {
     const why = this.explain(kind, weight, subject, remedy);
     const options = { reason: 'too-large' } as const;
     const error = kind === 'command' ? new ProposalDropped(why, options) : new ReadFailed(why, options);

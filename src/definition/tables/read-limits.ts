@@ -1,8 +1,9 @@
 // Limits what a call reads. Heaps differ between replicas, so the limit applies only to code that one replica runs alone: a query, and
 // a handler or migration whose writes are replicated. A replayed handler must run as it first did.
 import { AnswerScale } from '../../common/codec/answer-scale.ts';
-import { weightOfData } from '../../common/codec/weight.ts';
+import { ListScale } from '../../common/requests/list-scale.ts';
 import type { WeightLimit } from '../../common/requests/weight-limit.ts';
+import { copyData, copyWatching } from '../data.ts';
 import { TooHeavy } from './row-limits.ts';
 import { decodeRow, hasSlices } from './row-reader.ts';
 import type { Encoded } from './row-writer.ts';
@@ -21,44 +22,45 @@ export class RowList {
   readonly rows: unknown[] = [];
   readonly #table: string;
   readonly #context: ReadContext;
-  readonly #scale: AnswerScale | null;
+  readonly #scale: ListScale | null;
 
   constructor(table: string, context: ReadContext) {
     const { weights, query, journal } = context;
     const isLimited = weights !== null && (query !== null || journal !== null);
     this.#table = table;
     this.#context = context;
-    this.#scale = isLimited ? new AnswerScale(weights.maxOf('query')) : null;
+    this.#scale = isLimited ? new ListScale(weights) : null;
   }
 
   /** @throws ReadFailed or TooHeavy once the rows exceed the limit. The call then fails, even if it catches the error. */
   push(encoded: Encoded): void {
     const row = decodeRow(encoded);
     this.rows.push(row);
-    if (this.#scale?.addRow(row, encoded.length, hasSlices(encoded)).isOver) this.#fail(this.#scale.weight);
+    if (this.#scale?.takes(row, encoded.length, hasSlices(encoded)) === false) this.#fail(this.#scale);
   }
 
-  #fail(weight: number): never {
-    const context = this.#context;
-    const [table, weights] = [this.#table, context.weights as WeightLimit];
+  #fail({ limit, weight }: ListScale): never {
+    const [table, context] = [this.#table, this.#context];
     const subject = `the first ${this.rows.length} rows of a list of ${table} already weigh`;
     const remedy = `Loop over db.${table}.scan(range), which holds one row at a time, or read fewer rows with page()`;
     if (context.query !== null) {
-      context.query.failure ??= weights.refusalOf('query', weight, subject, remedy);
+      context.query.failure ??= limit.errorOf('query', weight, subject, remedy);
       throw context.query.failure;
     }
-    const message = weights.explain('query', weight, subject, remedy);
+    const message = limit.explain('query', weight, subject, remedy);
     context.writeFailure ??= new TooHeavy(message, { reason: 'too-large' });
     throw context.writeFailure;
   }
 }
 
-/** Call it before the answer is copied. @throws ReadFailed if the answer exceeds the limit. */
-export function checkAnswer({ weights }: ReadContext, answer: unknown): void {
-  if (weights === null || typeof answer === 'number' || typeof answer === 'boolean') return;
-  const max = weights.maxOf('query');
-  // This bound is much higher than the answer's weight, but quicker to find.
-  if (!(weightOfData(answer, max) > max)) return;
-  const remedy = 'Return fewer rows with page(), or compute a smaller result in a loop over scan()';
-  weights.checkAnswer(new AnswerScale(max).add(answer).weight, remedy);
+/** No part of an answer weighs more than this, so most answers need not be weighed. See `copyWatching`. */
+const PART_WEIGHT_MAX = 2048;
+
+/** Like `copyData`, for what a query gives its caller. @throws ReadFailed if the answer exceeds the limit. */
+export function copyAnswer<Answer>({ weights }: ReadContext, answer: Answer, root: string): Answer {
+  if (weights === null) return copyData(answer, root);
+  return copyWatching(answer, root, weights.recentQueryMax / PART_WEIGHT_MAX, () => {
+    const remedy = 'Return fewer rows with page(), or compute a smaller result in a loop over scan()';
+    weights.checkAnswer(new AnswerScale(weights.maxOf('query')).add(answer).weight, remedy);
+  });
 }

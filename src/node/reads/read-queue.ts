@@ -537,11 +537,11 @@ export class ReadQueue<Query, Answer> {
 
   /** @throws ReadFailed once the copy exceeds the weight limit. */
   #copyOf(answer: Answer): Answer {
-    let [weight, max] = [0, 0];
+    const weights = this.#weights;
+    let weight = 0;
     return this.#forCaller(answer, (object) => {
       weight += weightOfCopy(object);
-      max ||= this.#weights?.maxOf('query') ?? Number.POSITIVE_INFINITY;
-      if (weight > max) this.#weights?.checkAnswer(weight);
+      if (weights !== undefined && weight > weights.recentQueryMax) weights.checkAnswer(weight);
     });
   }
 

@@ -16,9 +16,8 @@ const [seed, drawn] = process.argv.slice(2).map(Number);
 const codec = msgpackCodec();
 
 function weightOfList(rows) {
-  const scale = new AnswerScale(2 ** 40);
-  // With this length, the first rows are weighed too.
-  for (const row of rows) scale.addRow(decodeRow(row), Infinity, hasSlices(row));
+  const scale = new AnswerScale(Infinity);
+  for (const row of rows) scale.add(decodeRow(row), hasSlices(row));
   return scale.weight;
 }
 
