@@ -160,9 +160,13 @@ try {
   await tryOperations(join(checkout, 'docs'), project);
   compileAndLint();
   tryCommonJsAndBundle();
-  tryInstallation('npm-git', `npm install git+file://${checkout}`);
+  const url = `git+file://${checkout}`;
+  tryInstallation('npm-git', `npm install ${url}`);
   tryInstallation('pnpm-tarball', `${PNPM} add --ignore-scripts ../kontiki/kontiki-*.tgz zod`);
-  tryInstallation('pnpm-git', `${PNPM} add git+file://${checkout} zod`);
+  tryInstallation(
+    'pnpm-git',
+    `${PNPM} add --allow-build=kontiki@${url} --allow-build='!classic-level' ${url} zod`,
+  );
   console.log('all steps in the README and the guides work as documented');
 } finally {
   rmSync(work, { recursive: true, force: true });
