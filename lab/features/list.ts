@@ -7,6 +7,7 @@ import { coordinationFeature } from './coordination/feature.ts';
 import { modelFeature } from './coordination/model/feature.ts';
 import { newClientsFeature } from './definition/deploys/feature.ts';
 import { definitionFeature } from './definition/feature.ts';
+import { slowSchemasFeature } from './definition/schemas/feature.ts';
 import { watchesFeature } from './definition/watches/feature.ts';
 import { writesFeature } from './definition/writes/feature.ts';
 import { distanceFeature } from './distance/feature.ts';
@@ -86,4 +87,5 @@ export const features: readonly Feature[] = [
   newClientsFeature,
   storageFeature,
   connectionsFeature,
+  slowSchemasFeature,
 ];

@@ -72,6 +72,7 @@ export interface DefinitionSpec {
   readonly replicate?: 'commands' | 'writes' | 'changeover' | undefined;
   readonly watches?: boolean | undefined;
   readonly newClients?: boolean | undefined;
+  readonly schemaMsMax?: number | undefined;
 }
 
 /** How a migration and its trial behave. */

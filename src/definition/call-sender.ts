@@ -2,9 +2,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { weightOfData } from '../common/codec/weight.ts';
-import { CommandRefused } from '../common/errors.ts';
+import { CommandRefused, ProposalDropped } from '../common/errors.ts';
 import { weightLimits } from '../common/requests/weight-limit.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
+import { isInstance } from '../platform/thrown-value.ts';
 import { asData, copyData, copyForSchema } from './data.ts';
 import {
   type CallFormat,
@@ -25,8 +26,10 @@ export interface Call {
   readonly envelope: DefinedCall | Promise<DefinedCall>;
   readonly format: CallFormat;
   readonly name: string;
-  /** A copy of the caller's input, or its refusal if it is not data. */
+  /** A copy of the caller's input, unless that is not data. */
   readonly original: unknown;
+  /** Why the original cannot travel, if it cannot. The caller gets this error if the cluster does not take the output instead. */
+  readonly obstacle: Error | null;
   readonly key: string | undefined;
   readonly attempts: number;
 }
@@ -44,6 +47,9 @@ const askedFormats = new WeakMap<object, CallFormat>();
  * A call carries its original input, so that a conversion takes effect once, in the replica's schema. A cluster that replays
  * commands refuses that format as malformed. The call is then repeated with the output of the caller's
  * schema, and so are later calls, until a replica asks for the original again (input-checks.ts).
+ *
+ * An original that is not data, or is too large, is replaced by its output too. The cluster takes that if its own schema leaves it
+ * unchanged, as one does that only drops fields.
  *
  * **Why a repetition is safe.** Both refusals come before the handler runs, and use up no idempotency key. The caller learns of
  * a command's refusal from an applied entry, so that attempt can never take effect. The alternative would be to ask the
@@ -75,14 +81,28 @@ export class CallSender {
   }
 
   /** Returns the next attempt if the refusal concerns only the format of the call, and otherwise null. */
-  after({ format, name, original, key, attempts }: Call, { message, details }: Refusal): Call | null {
+  after(
+    { format, name, original, obstacle, key, attempts }: Call,
+    { message, details }: Refusal,
+  ): Call | null {
     const { reason } = Object(details);
     const isOtherAsked = format === FORMAT ? reason === 'outdated-caller' : message === MALFORMED;
     if (!isOtherAsked || attempts >= ATTEMPTS_MAX) return null;
-    if (original instanceof CommandRefused) throw original;
+    if (obstacle !== null) throw obstacle;
     const other = format === FORMAT ? ORIGINAL_FORMAT : FORMAT;
     askedFormats.set(this.#target, other);
     return { ...callOf(this.#plan, name, original, key, other), attempts: attempts + 1 };
+  }
+
+  /**
+   * Returns the next attempt at a command that has reached no log because of its size.
+   *
+   * @throws the error if it has another cause, or if no schema can shorten the command.
+   */
+  shortened({ format, name, original, key, attempts }: Call, error: unknown): Call {
+    const isTooLarge = isInstance(error, ProposalDropped) && error.reason === 'too-large';
+    if (!isTooLarge || format === FORMAT || !this.#plan.inputs.has(name)) throw error;
+    return { ...callOf(this.#plan, name, original, key, FORMAT), obstacle: error, attempts };
   }
 }
 
@@ -96,12 +116,14 @@ export function callOf(
   name: string,
   given: unknown,
   key?: string,
-  format: CallFormat = plan.replicate === 'writes' ? ORIGINAL_FORMAT : FORMAT,
+  asked: CallFormat = plan.replicate === 'writes' ? ORIGINAL_FORMAT : FORMAT,
 ): Call {
   const schema = plan.inputs.get(name)?.['~standard'];
   const copy = schema === undefined ? copyData : copyForSchema;
   const original = copyOrRefusal(given, copy);
-  const isData = !(original instanceof CommandRefused);
+  const obstacle = original instanceof CommandRefused ? original : null;
+  const isData = obstacle === null;
+  const format = isData ? asked : FORMAT;
   const seal = (input: unknown): DefinedCall => {
     if (key === undefined) return asCall([format, name, input]);
     checkIdempotencyKey(key);
@@ -112,7 +134,7 @@ export function callOf(
   const finish = (result: Validation | null): DefinedCall => {
     const output = result && outputOf(result);
     if (result !== null && format === FORMAT) return seal(copyData(output, 'input'));
-    if (!isData) throw original;
+    if (!isData) throw obstacle;
     return seal(original);
   };
   const result = schema === undefined ? null : schema.validate(given);
@@ -123,7 +145,7 @@ export function callOf(
         // The caller has changed its input meanwhile. A schema's output can share objects with its input, as Yup's does.
         return Promise.resolve(schema?.validate(copy(original, 'input')) ?? null).then(finish);
       });
-  return { envelope, format, name, original, key, attempts: 1 };
+  return { envelope, format, name, original, obstacle, key, attempts: 1 };
 }
 
 function copyOrRefusal(given: unknown, copy: typeof copyData): unknown {

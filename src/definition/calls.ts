@@ -93,7 +93,7 @@ export function bind(plan: Plan, target: CallTarget): object {
             )
           : target.propose(envelope, options);
       return Promise.resolve(result).catch((error: unknown) => {
-        if (!isInstance(error, CommandRefused)) throw error;
+        if (!isInstance(error, CommandRefused)) return propose(sender.shortened(call, error));
         const again = sender.after(call, error);
         if (again !== null) return propose(again);
         throw failureIn(error) ?? withAdvice(plan, name, error);

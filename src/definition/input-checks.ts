@@ -5,12 +5,13 @@ import { isPromiseLike } from '../platform/promise-like.ts';
 import { copyData } from './data.ts';
 import { type Envelope, ORIGINAL_FORMAT } from './envelope.ts';
 import type { Plan } from './plan.ts';
-import { malformedCall } from './refusals.ts';
 import { outputOf, type Validation } from './standard-schema.ts';
 import type { Waits } from './tables/trial-loops.ts';
 
 /** Returns the input for the handler. It throws the schema's refusal, or what the schema has thrown. */
 export type CheckedInput = () => unknown;
+
+export type Validated = Validation | PromiseLike<Validation>;
 
 /** The commands behind an asynchronous schema wait for it, so one that never settles must not stop them all. */
 const SCHEMA_TIMEOUT_MS = 5000;
@@ -20,11 +21,10 @@ export class InputChecks {
   trustsOutputs = (): boolean => false;
   /** Whether any schema has returned a promise so far. */
   isAsynchronous = false;
-  /**
-   * Null in the lab, which cannot simulate the waits of a replica's schema. An asynchronous one then refuses the original input, so
-   * the caller repeats its call with the output.
-   */
+  /** Null until the state machine has a node. A schema then has no time limit. */
   waits: Waits | null = null;
+  /** Makes each call of a schema. A service's worker and the lab replace it, to give the schema an async context of its own. */
+  surround = (_name: string, _input: unknown, validate: () => Validated): Validated => validate();
   readonly #schemas: Plan['inputs'];
 
   constructor(plan: Plan) {
@@ -40,12 +40,9 @@ export class InputChecks {
     const checked = (result: Validation): CheckedInput =>
       isOriginal ? () => copyData(outputOf(result), 'input') : () => unchanged(name, input, result);
     try {
-      const result = schema['~standard'].validate(isOriginal ? input : copyData(input, 'input'));
+      const given = isOriginal ? input : copyData(input, 'input');
+      const result = this.surround(name, given, () => schema['~standard'].validate(given));
       if (!isPromiseLike(result)) return checked(result);
-      if (this.waits === null) {
-        result.then(undefined, () => {});
-        return failing(malformedCall());
-      }
       this.isAsynchronous = true;
       return inTime(name, result, this.waits).then(checked, failing);
     } catch (error) {
@@ -54,11 +51,11 @@ export class InputChecks {
   }
 }
 
-function inTime(name: string, result: PromiseLike<Validation>, waits: Waits): Promise<Validation> {
+function inTime(name: string, result: PromiseLike<Validation>, waits: Waits | null): Promise<Validation> {
   const ended = new AbortController();
   return new Promise<Validation>((resolve, reject) => {
     result.then(resolve, reject);
-    void waits.sleep(SCHEMA_TIMEOUT_MS, ended.signal).then(() => {
+    void waits?.sleep(SCHEMA_TIMEOUT_MS, ended.signal).then(() => {
       if (!ended.signal.aborted)
         reject(new Error(`the schema of ${name} did not finish within ${SCHEMA_TIMEOUT_MS} ms`));
     });

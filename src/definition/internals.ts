@@ -3,6 +3,7 @@
 import type { StateMachineHooks } from '../node/base/state-machine.ts';
 import { definitionMark } from '../node/runtime/plugin.ts';
 import type { Index } from '../raft/log/entry.ts';
+import type { InputChecks } from './input-checks.ts';
 import type { Plan } from './plan.ts';
 import type { Slips } from './slips.ts';
 import type { Database } from './tables/database.ts';
@@ -26,8 +27,7 @@ export interface DefinedHooks {
   /** See `TimerHooks.check`. */
   readonly checkTimer: (name: string) => void;
   attach(waits: Waits): void;
-  /** Lets calls with the output of a caller's schema pass as they are. The lab sends those, because it cannot await a replica's schema. */
-  trustOutputs(): void;
+  readonly inputs: InputChecks;
   /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */
   prepareQuery(call: unknown): Promise<void> | undefined;
   /** Describes slips in this code, and where it disagrees with the applied state. A text stays the same while its cause lasts. */

@@ -96,9 +96,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
           database.waits = waits;
           handlers.inputs.waits = waits;
         },
-        trustOutputs() {
-          handlers.inputs.trustsOutputs = () => true;
-        },
+        inputs: handlers.inputs,
         prepareQuery: (call) => handlers.prepareQuery(call),
       }),
     };

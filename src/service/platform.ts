@@ -13,6 +13,7 @@ import type { protectDirectory } from './inputs/data-directory.ts';
 import type { deleteStandaloneFile, writeStandaloneFile } from './inputs/standalone-file.ts';
 import type { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { DirectoryWaiter } from './replicas/directory-wait.ts';
+import type { containSchemaRejections } from './replicas/schema-rejections.ts';
 import type { MemberSettings } from './settings.ts';
 
 /** As much of a `MessagePort` as a service uses. */
@@ -56,6 +57,8 @@ export interface MemberPlatform {
   readonly host?: { readonly clock: Clock; readonly random: Random };
   /** Absent unless the member has a thread of its own. */
   readonly logProcessWarnings?: typeof logProcessWarnings | undefined;
+  /** Absent unless Kontiki has started the member's thread. */
+  readonly containSchemaRejections?: typeof containSchemaRejections;
   /** Absent in a simulation, where a machine runs one process. */
   waitForDirectory?(settings: MemberSettings, waiter: DirectoryWaiter): Promise<void>;
   /** Returns the function that ends the warnings. Absent in a simulation, because they are meant for an operator. */

@@ -41,7 +41,7 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
     'typescript',
     {
       tests: 'random commands, crashes and partitions, for up to a minute',
-      packages: { zod: '^4.0.0' },
+      packages: { zod: '^4.7.4' },
       compiled: {
         scripts: {
           dev: 'node --watch --watch-preserve-output server.ts',

@@ -1,11 +1,13 @@
 import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
+import { parseSessionRecord } from '../../../src/common/sessions/session-record.ts';
+import { WITHOUT_INPUT } from '../../../src/definition/envelope.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import { parseContentRecord } from '../../../src/storage/library-format.ts';
 import { describeOperation } from '../../workload/describe-operation.ts';
 import type { History } from '../../workload/history.ts';
 import { isForeignCommand, isKvCommand } from '../../workload/kv.ts';
-import { type Applied, commandIn } from '../applied-command.ts';
+import type { Applied } from '../applied-command.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 import type { StateDigest } from '../raft/replica-equality.ts';
 
@@ -41,6 +43,8 @@ export class ExactlyOnce implements Checker {
     'A command in a session takes effect at most once, exactly once if acknowledged, and every response repeats its first result (dissertation 6.3).';
   readonly watches = ['applied'] as const;
   readonly #options: ExactlyOnceOptions;
+  /** The executed command of each session and sequence. */
+  readonly #executed = new Map<string, Uint8Array>();
   /**
    * The first execution of each command, keyed by the value that the command writes, which is unique in the
    * workload.
@@ -109,7 +113,7 @@ export class ExactlyOnce implements Checker {
       return `${at} reports the outcome ${outcome.kind}, but its state machine ${tookEffect ? 'received a' : 'received no'} command`;
     }
     if (outcome.kind !== 'executed' && outcome.kind !== 'repeated') return null;
-    const payload = commandIn(entry.payload);
+    const payload = this.#commandOf(entry.payload, outcome.kind === 'executed');
     const command = payload === null ? null : this.#options.decodeCommand(payload);
     if (isForeignCommand(command)) return null;
     if (!isKvCommand(command)) return `${at} applied something that is not a command of the workload`;
@@ -130,6 +134,16 @@ export class ExactlyOnce implements Checker {
       return `${at} answered ${description} with ${answer}, but no replica ever applied it`;
     if (effect.result === answer) return null;
     return `${at} answered ${description} with ${answer}; its first result was ${effect.result}, from entry ${effect.index}`;
+  }
+
+  /** The leader of a definition removes the input of a duplicate, so only the session and the sequence identify that. */
+  #commandOf(payload: Uint8Array, isExecuted: boolean): Uint8Array | null {
+    const record = parseSessionRecord(payload);
+    if (record.kind !== 'command') return null;
+    const attempt = `${record.id.salt} ${record.id.index} ${record.sequence}`;
+    if (isExecuted) this.#executed.set(attempt, record.command);
+    const isWithoutInput = Buffer.compare(record.command, WITHOUT_INPUT) === 0;
+    return (isWithoutInput && this.#executed.get(attempt)) || record.command;
   }
 
   #compareOutcome(replica: NodeId, index: Index, outcome: SessionOutcome): string | null {

@@ -34,6 +34,7 @@ export class LedgerChecker implements Checker {
   hasExamined = false;
   readonly idempotencyMs: number;
   readonly treeEntriesMax: number | undefined;
+  readonly schemaMsMax: number | undefined;
   readonly report: (message: string) => void;
   /** See the constructor of `PlainModel`. */
   readonly retries = new Map<string, number>();
@@ -42,11 +43,12 @@ export class LedgerChecker implements Checker {
   readonly #indexes = new Map<number, Index>();
 
   constructor(
-    { idempotencyMs, treeEntriesMax }: DefinitionSpec,
+    { idempotencyMs, treeEntriesMax, schemaMsMax }: DefinitionSpec,
     report: (checker: string, message: string) => void,
   ) {
     this.idempotencyMs = idempotencyMs;
     this.treeEntriesMax = treeEntriesMax;
+    this.schemaMsMax = schemaMsMax;
     this.report = (message) => report(this.name, message);
   }
 

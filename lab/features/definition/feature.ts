@@ -24,6 +24,9 @@ const definition = section({
   watches: flag()
     .optional()
     .describe('Whether members and clients watch queries of the ledger. Default: false.'),
+  'schemas-take': duration({ positive: true })
+    .optional()
+    .describe('The longest time that an asynchronous schema takes on a leader. Default: no time.'),
   'new-clients': flag()
     .optional()
     .describe(
@@ -31,10 +34,17 @@ const definition = section({
     ),
 })
   .transform(
-    ({ 'keys-last': idempotencyMs, 'tree-entries': treeEntriesMax, 'new-clients': newClients, ...rest }) => ({
+    ({
+      'keys-last': idempotencyMs,
+      'tree-entries': treeEntriesMax,
+      'new-clients': newClients,
+      'schemas-take': schemaMsMax,
+      ...rest
+    }) => ({
       idempotencyMs,
       treeEntriesMax,
       ...(newClients && { newClients }),
+      ...(schemaMsMax !== undefined && { schemaMsMax }),
       ...rest,
     }),
   )

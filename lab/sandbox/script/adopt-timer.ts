@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { Timer } from '../../../src/platform/timer.ts';
+import { lineOf, ownLineOf } from '../call-site.ts';
 import type { TimerClock } from '../environment.ts';
 import { IMMEDIATE_MS } from '../timers.ts';
 
@@ -12,6 +13,17 @@ interface NodeTimer {
   refresh(): unknown;
   ref(): unknown;
   unref(): unknown;
+}
+
+/**
+ * Whether the timer that is being constructed at `site` should be simulated. A package that saves `setTimeout` means to avoid fake
+ * timers, as a test runner does for its own timeouts, so its timers stay real.
+ */
+export function isUsersTimer(site: object): boolean {
+  const frames = String(Object(site).stack).split('\n');
+  const caller = frames.find((stack) => lineOf({ stack }) !== null);
+  const isAwaited = frames.some((frame) => /node:(timers\/promises|internal\/blob)/.test(frame));
+  return isAwaited || ownLineOf({ stack: caller }) !== null;
 }
 
 /**

@@ -2,7 +2,7 @@ import { type AsyncHook, createHook } from 'node:async_hooks';
 import type { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { advancingClocks, forwardOnly } from '../advancing-clock.ts';
-import { captureStack, lineOf, ownLineOf } from '../call-site.ts';
+import { captureStack } from '../call-site.ts';
 import { adoptCryptoJob, continueAfter, REAL_COMPRESSION } from '../computation.ts';
 import {
   type Computer,
@@ -14,7 +14,7 @@ import {
 } from '../environment.ts';
 import { randomFraction } from '../randomness.ts';
 import { seededSources } from '../seeded-sources.ts';
-import { adoptTimer } from './adopt-timer.ts';
+import { adoptTimer, isUsersTimer } from './adopt-timer.ts';
 
 const IO = /^(FSREQ|FILEHANDLE|TCP|UDP|PIPECONNECT|PROCESS|GET\w+INFO|QUERYWRAP$|WORKER$|[A-Z\d]+REQUEST$)/;
 /** Code that waits for the clock in a loop would otherwise never end. */
@@ -96,17 +96,10 @@ export class ScriptEnvironment {
     }
   }
 
-  /**
-   * Handles a timer from a function that was saved before the test. A package that saves `setTimeout` means to
-   * avoid fake timers, as a test runner does for its own timeouts, so its timers stay real.
-   */
+  /** Handles a timer from a function that was saved before the test. */
   #onRealTimer(timer: object): void {
     const site = captureStack();
-    const frames = String(Object(site).stack).split('\n');
-    const caller = frames.find((stack) => lineOf({ stack }) !== null);
-    const isAwaited = frames.some((frame) => /node:(timers\/promises|internal\/blob)/.test(frame));
-    if (this.#listeners.isAnswered() && (isAwaited || ownLineOf({ stack: caller }) !== null))
-      adoptTimer(timer, this.#listeners.timerClock());
+    if (this.#listeners.isAnswered() && isUsersTimer(site)) adoptTimer(timer, this.#listeners.timerClock());
     else this.latest = { what: 'a timer of a package that has saved the real function', site };
   }
 }

@@ -71,7 +71,7 @@ export class CallGenerators {
     const callFor = (given: unknown, isOldCaller: boolean): unknown => {
       const [current, previous] = plans.map((one) => callOrRefusal(one, name, given, FORMAT));
       const isAwaited = current instanceof Promise || previous instanceof Promise;
-      // The lab cannot simulate the waits of an asynchronous schema, so the call then carries that schema's output.
+      // An instance without a node cannot await an asynchronous schema, so the call then carries that schema's output.
       if (leadersConvert && !isAwaited)
         return callOrRefusal(
           current instanceof CommandRefused ? (plans[1] ?? plan) : plan,

@@ -1,8 +1,12 @@
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { captureStack } from '../../sandbox/call-site.ts';
+import { type TimerClock, withEnvironment } from '../../sandbox/environment.ts';
 import { RealWork } from '../../sandbox/real-work.ts';
+import { adoptTimer, isUsersTimer } from '../../sandbox/script/adopt-timer.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin } from '../instance/settle.ts';
+import type { SchemaWaits } from '../instance/simulated-schemas.ts';
 
 /** The process that made a call, and so receives its outcome. */
 export interface Caller {
@@ -62,6 +66,35 @@ export class RealCalls {
   inLaterTurn(caller: Caller, callback: () => void): void {
     const delayUs = this.#random.duration(LATENCY);
     this.#simulation.schedule(delayUs, 'a query continues', () => this.#runIn(caller, callback));
+  }
+
+  /** Simulates the timers and computations of a process's schemas. They pause and end with that process. */
+  waitsOf(caller: Caller): SchemaWaits {
+    const pending = new WeakSet<object>();
+    const clock: TimerClock = {
+      now: () => this.#simulation.nowUs / 1000,
+      setTimer: (delayMs, callback) => {
+        const timer = {};
+        pending.add(timer);
+        this.#simulation.schedule(Math.max(0, Math.round(delayMs * 1000)), 'a timer of a schema', () =>
+          this.#runIn(caller, () => pending.has(timer) && callback()),
+        );
+        return { timer };
+      },
+      clearTimer: ({ timer }) => void pending.delete(timer as object),
+    };
+    return {
+      timerClock: (isImported) => (isImported ? null : clock),
+      computer: () => (work, next) =>
+        withEnvironment(
+          undefined,
+          () => void Promise.resolve(this.deliver(caller, 'a schema', work)).then(next),
+        ),
+      onResource(type, resource) {
+        if ((type === 'Timeout' || type === 'Immediate') && isUsersTimer(captureStack()))
+          adoptTimer(resource, clock);
+      },
+    };
   }
 
   #runIn(caller: Caller, callback: () => void): void {

@@ -29,6 +29,8 @@ export interface Surroundings {
   readonly environment: Environment;
   /** Null unless the state machine is a definition with `replicate: 'writes'`. */
   readonly leader: LeaderSurroundings | null;
+  /** Makes a call in which a definition's schemas may begin. */
+  readonly withSchemas: <T>(call: () => T) => T;
   /** Returns the outcome of a call as the replica receives it. */
   readonly deliver: <T>(name: () => string, outcome: T, mayWait?: boolean) => T;
   /** Makes a query of a state machine in memory, which may yield or wait. */
@@ -115,7 +117,10 @@ export class ReplicaMachine {
         },
       }),
       ...(given !== undefined && {
-        [hooks]: withoutNodeServices(this.#wrapHooks(leader === null ? given : leaderHooks(given, leader))),
+        [hooks]: withoutNodeServices(
+          this.#wrapHooks(leader === null ? given : leaderHooks(given, leader)),
+          this.#around,
+        ),
       }),
     };
   }
@@ -246,17 +251,24 @@ export class ReplicaMachine {
 }
 
 /**
- * Keeps the node from pausing a definition's migration between slices, which would look like a wait of the user's code. The node
- * also prints no warnings of the definition, because the test reports them once.
+ * Keeps the node from pausing a definition's migration between slices, which would look like a wait of the user's code. Only
+ * its schemas may wait. The node also prints no warnings of the definition, because the test reports them once.
  */
-function withoutNodeServices(given: StateMachineHooks): StateMachineHooks {
+function withoutNodeServices(
+  given: StateMachineHooks,
+  { environment, withSchemas }: Surroundings,
+): StateMachineHooks {
   const defined = definedHooksOf(given);
   return {
     ...given,
     ...(defined &&
       internalHooks({
         ...defined,
-        attach: (): void => {},
+        attach(waits) {
+          defined.inputs.waits = waits;
+        },
+        prepareQuery: (call) =>
+          withEnvironment(environment, () => withSchemas(() => defined.prepareQuery(call))),
         warnings: () => [],
       })),
   };

@@ -71,6 +71,7 @@ export class ReplicaMachines {
     this.#witness = witness;
     this.#clocks = clocks;
     this.#recordFault = recordFault;
+    for (const schemas of Object.values(subject.schemas)) schemas.clear();
   }
 
   /** Creates the state machine for a replica that is starting. */
@@ -81,9 +82,15 @@ export class ReplicaMachines {
     const environment = this.#environmentOf(host);
     const created = this.#subject.make(environment, code, files.surviving);
     const caller = { isAlive: () => replica.isAlive, isPaused: () => !host.running };
+    const waits = this.#realCalls.waitsOf(caller);
+    const withSchemas = <T>(call: () => T): T => this.#subject.schemas[code].ofNode(waits, call);
     const replica: ReplicaMachine = new ReplicaMachine(created, code, {
       environment,
-      leader: internalsOf(created.machine)?.evaluation === undefined ? null : this.#asLeader(host, code),
+      withSchemas,
+      leader:
+        internalsOf(created.machine)?.evaluation === undefined
+          ? null
+          : { ...this.#asLeader(host, code), withSchemas },
       deliver: (call, outcome, mayWait) => {
         if (!isPromiseLike(outcome)) return outcome;
         if (created.isPersistent)
@@ -193,8 +200,9 @@ export class ReplicaMachines {
     return files;
   }
 
-  #asLeader({ name, clock }: Host, code: Code): LeaderSurroundings {
+  #asLeader({ name, clock }: Host, code: Code): Omit<LeaderSurroundings, 'withSchemas'> {
     const random = this.#simulation.random.stream(`handlers of ${name} at ${this.#simulation.nowUs}`);
+    const schemaRandom = this.#simulation.random.stream(`schemas of ${name} at ${this.#simulation.nowUs}`);
     const { dates } = this.#witness;
     let onDateOfStep: OnDate = () => {};
     let chance: Chance = { index: 0 };
@@ -205,10 +213,17 @@ export class ReplicaMachines {
     return {
       code,
       environment: handlerEnvironment(random, clock, onDate),
-      onStep: (step, index) => {
-        onDateOfStep = dates.begin(step, index, clock.wallMs);
-        chance = { index, random: random.copy() };
-        this.#witness.noteChance(step, chance);
+      schemaEnvironment: handlerEnvironment(schemaRandom, clock, () => this.#clocks.onRead(name, clock)),
+      beginStep: (step) => {
+        const before = random.copy();
+        const datesOfSchema: Parameters<OnDate>[] = [];
+        onDateOfStep = (...date) => void datesOfSchema.push(date);
+        return (index) => {
+          onDateOfStep = dates.begin(step, index, clock.wallMs);
+          for (const date of datesOfSchema) onDateOfStep(...date);
+          chance = { index, random: before };
+          this.#witness.noteChance(step, chance);
+        };
       },
       onStamp: (stamp) => {
         chance.stamp = stamp;

@@ -26,6 +26,7 @@ import { atDate, type DatedMachine, describeInvariantDate } from './handler-date
 import { PreviousTables } from './previous-tables.ts';
 import { print, printedAsCall, printField } from './print.ts';
 import { settled } from './settle.ts';
+import { SimulatedSchemas } from './simulated-schemas.ts';
 import { failUnreadable, type UnreadableResult } from './unreadable-result.ts';
 import { hasTimers, internalsOf, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 import { UseLog } from './uses.ts';
@@ -107,6 +108,10 @@ export class Subject {
   readonly #answerTexts = new AnswerTexts();
   readonly #directories = new Directories();
   /** The state machines that have files. */
+  readonly schemas: Record<Code, SimulatedSchemas> = {
+    new: new SimulatedSchemas(),
+    previous: new SimulatedSchemas(),
+  };
   readonly #unreleased = new Set<CreatedMachine>();
   #versions: { readonly before: number; readonly after: number } | null = null;
   readonly #options: UnderFaultsOptions<AnyStateMachine>;
@@ -146,7 +151,7 @@ export class Subject {
     if (directory !== null) this.#unreleased.add(created);
     if (created.isPersistent) this.startIndex = 1;
     this.#watchForSlips(created.machine, code);
-    internalsOf(created.machine)?.trustOutputs();
+    this.#prepareSchemas(created.machine, code);
     if (code === 'new') [this.isPersistent, this.hasFiles] = [created.isPersistent, directory !== null];
     if (code === 'new') this.isDefined = internalsOf(created.machine) !== undefined;
     const problems = validateVersioning({ stateMachine: machine });
@@ -159,6 +164,14 @@ export class Subject {
       problems.push('model: a model receives only commands, so it cannot follow a state machine with timers');
     if (problems.length === 0) return created;
     throw new InvalidOptions(problems.map((problem) => problem.replace(/^stateMachine/, option)));
+  }
+
+  /** A generated call carries the output of an asynchronous schema, because an instance without a node cannot await one. */
+  #prepareSchemas(machine: UntypedStateMachine, code: Code): void {
+    const inputs = internalsOf(machine)?.inputs;
+    if (inputs === undefined) return;
+    inputs.trustsOutputs = () => true;
+    inputs.surround = this.schemas[code].surround;
   }
 
   #watchForSlips(machine: UntypedStateMachine, code: Code): void {

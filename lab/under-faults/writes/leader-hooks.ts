@@ -2,12 +2,7 @@ import type { DefinedHooks } from '../../../src/definition/internals.ts';
 import { definedHooksOf, type definedKey } from '../../../src/definition/internals.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
 import { internalHooks } from '../../../src/definition/replica/plugin.ts';
-import type {
-  Draft,
-  Evaluated,
-  EvaluationHooks,
-  OpenedCall,
-} from '../../../src/definition/writes/evaluation.ts';
+import type { Draft, Evaluated, EvaluationHooks } from '../../../src/definition/writes/evaluation.ts';
 import type { Migration, StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';
@@ -28,10 +23,14 @@ import { handlerFault, migrationFault, timerFault } from './faults.ts';
 export interface LeaderSurroundings {
   readonly code: Code;
   readonly environment: Environment;
+  /** The environment of the schemas that run ahead of their calls, and so belong to no step. */
+  readonly schemaEnvironment: Environment;
   /** `step` has failed, and so is not in the log. */
   readonly onFault: (fault: Fault, step: HandlerStep) => void;
-  /** Called before a handler runs. */
-  readonly onStep: (step: HandlerStep, index: Index) => void;
+  /** Called before a schema or a handler runs. The step counts once the returned function is called, which a skipped call never does. */
+  readonly beginStep: (step: HandlerStep) => (index: Index) => void;
+  /** Makes a call in which schemas may begin. */
+  readonly withSchemas: <T>(call: () => T) => T;
   /** Called when a handler reads its stamp. */
   readonly onStamp: (stamp: Stamp) => void;
 }
@@ -60,7 +59,7 @@ export function leaderHooks(
       inner.isEntryOf((entry as SentCommand).command, (call as SentCommand).command),
   };
   const tryMigrate = async (migration: Migration): Promise<void> => {
-    around.onStep({ activation: migration.to }, migration.index);
+    around.beginStep({ activation: migration.to })(migration.index);
     try {
       await withEnvironment(around.environment, () => given.tryMigrate?.(migration));
     } catch (error) {
@@ -75,7 +74,7 @@ export function leaderHooks(
 function wrapDraft(
   draft: Draft,
   plan: Plan,
-  { code, environment, onFault, onStep }: LeaderSurroundings,
+  { code, environment, schemaEnvironment, onFault, beginStep, withSchemas }: LeaderSurroundings,
 ): Draft {
   return {
     dates: draft.dates,
@@ -83,31 +82,36 @@ function wrapDraft(
     digest: () => draft.digest(),
     cleanupTimer: () => draft.cleanupTimer(),
     correct: (call, index) => forNode(draft.correct(call, index), TIMER_OPERATION),
-    // In the lab, only callers await a schema (`InputChecks.waits`).
-    mayAwaitSchemas: false,
-    prepare: () => null,
-    open: (sent, isInSession) => (index) => {
+    get mayAwaitSchemas() {
+      return draft.mayAwaitSchemas;
+    },
+    prepare: (member, calls) =>
+      withEnvironment(schemaEnvironment, () =>
+        withSchemas(() => draft.prepare(member, calls.map(userBytes))),
+      ),
+    open(member, sent, isInSession) {
       const step = { operation: operationOf(sent) };
-      onStep(step, index);
-      const evaluated = withEnvironment(environment, () =>
-        runCall(draft, userBytes(sent), index, isInSession),
+      const onStep = beginStep(step);
+      const run = withEnvironment(environment, () =>
+        withSchemas(() => draft.open(member, userBytes(sent), isInSession)),
       );
-      const fault = handlerFault(evaluated, code);
-      if (fault !== null) onFault(fault, step);
-      return forNode(evaluated, step.operation);
+      if (run === null) return null;
+      return (index) => {
+        onStep(index);
+        const evaluated = withEnvironment(environment, () => run(index));
+        const fault = handlerFault(evaluated, code);
+        if (fault !== null) onFault(fault, step);
+        return forNode(evaluated, step.operation);
+      };
     },
     fire(timer, index) {
-      onStep({ timer }, index);
+      beginStep({ timer })(index);
       const evaluated = withEnvironment(environment, () => draft.fire(timer, index));
       const fault = timerFault(evaluated, code, plan);
       if (fault !== null) onFault(fault, { timer });
       return forNode(evaluated, TIMER_OPERATION);
     },
   };
-}
-
-export function runCall(draft: Draft, call: Uint8Array, index: Index, isInSession: boolean): Evaluated {
-  return (draft.open(call, isInSession) as OpenedCall)(index);
 }
 
 function forNode(evaluated: Evaluated, operation: number): Evaluated {

@@ -1,5 +1,10 @@
 import type { DefinedHooks } from '../../../src/definition/internals.ts';
-import type { Draft, Evaluated, EvaluationHooks } from '../../../src/definition/writes/evaluation.ts';
+import type {
+  Draft,
+  Evaluated,
+  EvaluationHooks,
+  OpenedCall,
+} from '../../../src/definition/writes/evaluation.ts';
 import { hooks, type Migration } from '../../../src/node/base/state-machine.ts';
 import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
 import { deriveStamp } from '../../../src/node/time/stamp-table.ts';
@@ -11,7 +16,6 @@ import type { Instance } from '../instance/instance.ts';
 import { settled } from '../instance/settle.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 import { handlerFault, migrationFault, timerFault } from './faults.ts';
-import { runCall } from './leader-hooks.ts';
 
 export interface RepeatedChance {
   readonly environment: Environment;
@@ -86,7 +90,10 @@ export class StandaloneLeader {
   run(call: Uint8Array, index: Index, repeated?: RepeatedChance): Promise<Uint8Array> {
     const environment = repeated && this.#capturing(repeated.environment);
     this.#seed = repeated?.seed;
-    const evaluated = this.#evaluate(() => runCall(this.#draft, call, index, false), environment);
+    const evaluated = this.#evaluate(
+      () => (this.#draft.open('', call, false) as OpenedCall)(index),
+      environment,
+    );
     this.#seed = undefined;
     return this.#entryOf(evaluated, handlerFault(evaluated, this.instance.code));
   }

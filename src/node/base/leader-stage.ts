@@ -10,6 +10,8 @@ import type { ProposeResult, Raft } from '../../raft/raft.ts';
 export interface LeaderStage {
   /** Makes the stage ready if it can. Returns false while this replica leads, and all commands must wait. */
   makeReady?(): boolean;
+  /** Whether the leader's own commands wait in its queue, until the stage wakes the replica. */
+  readonly holdsOwnCommands?: boolean;
   /** Whether a trial relies on the end of the log, so that the sessions' time must not be appended. */
   readonly isTrying?: boolean;
   /** A member offers a `paused` batch again. For one that is `waiting`, the stage calls `batch.release` later. */
@@ -58,6 +60,6 @@ export interface WaitingBatch {
 export interface Extension {
   /** Appends one more slice. Returns false if there is nothing more to append. */
   append(): boolean;
-  /** Answers the member, which offers again what was not appended. */
-  end(): void;
+  /** Answers the member, which offers again what was not appended, in a batch of up to `wanted` proposals if that is given. */
+  end(wanted?: number): void;
 }

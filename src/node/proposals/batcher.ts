@@ -52,11 +52,12 @@ export class Batcher {
     this.#backlog.onTurnEnded(this.#clock.now(), hasLeftCalls);
   }
 
-  onAdmitted(admitted: number, offered: number): void {
+  /** @param wanted - See `PartialAnswer.wanted`. */
+  onAdmitted(admitted: number, offered: number, wanted = 0): void {
     const answerMs = Math.max(0, this.#clock.now() - this.#latest.takenAt);
     [this.answerMs, this.#latest.answerMs] = [Math.min(answerMs, this.#latest.answerMs), answerMs];
     const isCut = admitted < offered;
     this.#backlog.onTurnEnded(this.#clock.now(), isCut || offered >= this.#lengthMax);
-    this.#lengthMax = 2 * (isCut ? Math.max(admitted, LENGTH_MIN) : this.#lengthMax);
+    this.#lengthMax = Math.max(wanted, 2 * (isCut ? Math.max(admitted, LENGTH_MIN) : this.#lengthMax));
   }
 }

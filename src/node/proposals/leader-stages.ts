@@ -77,9 +77,9 @@ export class LeaderStages {
     ];
   }
 
-  /** See `LeaderStage.makeReady`. */
+  /** See `LeaderStage.makeReady`. Also returns false while a stage holds the leader's own commands, so that the replica can idle. */
   makeReady(): boolean {
-    return this.#stages.every((stage) => stage.makeReady?.() ?? true);
+    return this.#stages.every((stage) => (stage.makeReady?.() ?? true) && stage.holdsOwnCommands !== true);
   }
 
   /** See `LeaderStage.offer`. */

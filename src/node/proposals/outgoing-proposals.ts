@@ -65,8 +65,9 @@ export class OutgoingProposals {
     batch: readonly QueuedProposal[],
     { index: from, term }: { readonly index: Index; readonly term: Term },
     count = batch.length,
+    wanted?: number,
   ): void {
-    this.#batcher.onAdmitted(count, batch.length);
+    this.#batcher.onAdmitted(count, batch.length, wanted);
     if (count < batch.length) this.waiting.addFirst(batch.slice(count));
     for (const [position, proposal] of batch.slice(0, count).entries()) {
       const { message, request } = proposal;

@@ -29,7 +29,7 @@ async function replicaWith(first: string | null) {
       ...(secret !== null && { newSecret: () => secret }),
     });
     draft.reset();
-    const { entry } = draft.open(replica.encode(name, input), false)(1);
+    const { entry } = draft.open('n1', replica.encode(name, input), false)(1);
     replica.apply(entry);
     return entry;
   };

@@ -64,7 +64,7 @@ async function record() {
     ['later', ['bug', 'b', 5]],
   ];
   const entries = [
-    ...calls.map((call, at) => draft.open(replica.encode(...call), at % 2 === 0)(at).entry),
+    ...calls.map((call, at) => draft.open('n1', replica.encode(...call), at % 2 === 0)(at).entry),
     ...['bump:a', 'bug:b'].map((timer) => draft.fire(timer, 0).entry),
   ];
   const outcomes = entries.map((entry) => outcomeOf(replica, entry));
@@ -132,7 +132,7 @@ it('a timer with a date is written as in its golden file, and comes back from th
     shortage: () => null,
   });
   draft.reset();
-  const { entry } = draft.open(replica.encode('later', ['bump', 'é', new Date(2e12)]), false)(1);
+  const { entry } = draft.open('n1', replica.encode('later', ['bump', 'é', new Date(2e12)]), false)(1);
   replica.apply(entry);
   const written = { entry: hex(entry), snapshot: hex(Buffer.concat([...replica.machine.snapshot()])) };
   const file = await goldenFile(

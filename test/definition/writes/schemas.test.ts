@@ -146,14 +146,114 @@ it.each(['commands', 'writes'])(
   },
 );
 
-it('an input that cannot travel is refused at the caller, although its schema would convert it', () => {
-  const definition = bank(z.instanceof(URL).transform(String));
-  return withCluster(definition, async ({ leader }) => {
-    const { lastIndex } = leader.status();
-    const refusal = { details: { reason: 'invalid-value', field: 'input' } };
-    await expect(definition.bind(leader).add(new URL('https://example.com'))).rejects.toMatchObject(refusal);
-    expect(leader.status().lastIndex).toBe(lastIndex);
+it('a repeated command leaves no input in the log, and is still told from another command', () => {
+  const definition = bank(z.object({ password: z.string().transform((text) => text.length) }));
+  return withCluster(definition, async (cluster) => {
+    const session = await cluster.followers[0].session();
+    const call = [3, 'add', { password: 'hunter2', card: 'visa' }];
+    const first = session.propose(call);
+    const { token, lastSequence: sequence } = session;
+    const retry = async (command) =>
+      (await cluster.followers[1].session({ resume: token })).retry(command, { sequence });
+    expect([await first, await retry(call)]).toEqual([{ password: 7 }, { password: 7 }]);
+    for (const other of [call.with(2, { password: 'hunter23' }), call.with(0, 1)])
+      await expect(retry(other)).rejects.toMatchObject({ reason: 'other-command' });
+    const late = await cluster.leader.session();
+    const lateTwin = await cluster.leader.session({ resume: late.token });
+    await late.close();
+    await expect(lateTwin.propose(call)).rejects.toMatchObject({ name: 'SessionExpired' });
+    const entries = cluster.ofKind('AppendEntries').flatMap((message) => message.entries);
+    const logged = Buffer.concat(entries.flatMap((entry) => entry.payload ?? []));
+    expect(['password', 'hunter2', 'visa'].filter((text) => logged.includes(text))).toEqual(['password']);
   });
+});
+
+describe.each(kinds)('an input that cannot travel, with a schema that is %s', (_, kind) => {
+  class Request {
+    name = 'Ada';
+  }
+  const tooLarge = () => ({ name: 'Ada', photo: new Uint8Array(17 * 2 ** 20) });
+
+  it("is replaced by the output, if the cluster's schema leaves that unchanged", () => {
+    const definition = bank(kind(z.object({ name: z.string() })));
+    return withCluster(definition, async (cluster) => {
+      const client = clientOf(cluster);
+      const inputs = [new Request(), { name: 'Ada', photo: new File([], 'a'), at: Temporal.Now.instant() }];
+      for (const target of [cluster.leader, cluster.followers[0], client]) {
+        const calls = definition.bind(target);
+        for (const input of inputs) {
+          expect(await calls.add(input, { idempotencyKey: 'a' })).toEqual({ name: 'Ada' });
+          expect((await calls.echo(input))[0]).toEqual({ name: 'Ada' });
+          await using watch = calls.echo.watch(input);
+          expect((await watch.next()).value[0]).toEqual({ name: 'Ada' });
+        }
+        expect(await calls.add(tooLarge())).toEqual({ name: 'Ada' });
+      }
+      expect(await definition.bind(client).amounts()).toHaveLength(4);
+      await client.close();
+    });
+  });
+
+  it('is refused with the reason if that schema would convert it again, and uses up no key', () => {
+    const definition = bank(kind(z.object({ name: z.string().transform((name) => `${name}!`) })));
+    return withCluster(definition, async ({ leader }) => {
+      const [calls, options] = [definition.bind(leader), { idempotencyKey: 'a' }];
+      const refusal = { details: { reason: 'invalid-value', field: 'input' } };
+      await expect(calls.add(new Request(), options)).rejects.toMatchObject(refusal);
+      await expect(calls.echo(new Request())).rejects.toMatchObject(refusal);
+      await expect(calls.echo.watch(new Request()).next()).rejects.toMatchObject(refusal);
+      await expect(calls.add(tooLarge(), options)).rejects.toMatchObject({ reason: 'too-large' });
+      expect(await calls.add({ name: 'Ada' }, options)).toEqual({ name: 'Ada!' });
+    });
+  });
+});
+
+describe.each(['leader', 'follower'])('a call on the %s', (role) => {
+  /** The input is the time that the cluster's schema takes. `mark` has no schema. */
+  function withSlowSchema(script) {
+    const runs = [];
+    let sleep = null;
+    const validate = (ms) =>
+      runs.push(ms) && (ms === 0 ? { value: ms } : sleep(ms).then(() => ({ value: ms })));
+    const commands = { add: (_db, ms) => ms, mark: () => null };
+    return withCluster(bank({ '~standard': { validate } }, { commands }), async (cluster) => {
+      sleep = (ms) => cluster.sleep(ms);
+      const calls = bank(null, { commands }).bind(cluster[role]);
+      const timed = (call, begunAt = cluster.clock.now()) => call.then(() => cluster.clock.now() - begunAt);
+      await calls.add(1);
+      runs.length = 0;
+      await script({ cluster, calls, timed, runs });
+    });
+  }
+
+  it('waits only for the schemas before it, and each asynchronous one runs once', () =>
+    withSlowSchema(async ({ calls, timed, runs }) => {
+      const times = await Promise.all(
+        [calls.mark(), ...[200, 0, 100, 900].map((ms) => calls.add(ms))].map((call) => timed(call)),
+      );
+      expect(times.map((ms) => 100 * Math.floor(ms / 100))).toEqual([0, 200, 200, 200, 900]);
+      expect(runs).toEqual([200, 0, 100, 900, 0]);
+    }));
+
+  it('is one of hundreds whose schemas run at the same time, although they finish one by one', () =>
+    withSlowSchema(async ({ cluster, calls, timed }) => {
+      const times = [];
+      for (let count = 0; count < 600; count += 1) {
+        times.push(timed(calls.add(150 + ((19 * count) % 300))));
+        if (count % 4 === 0) await cluster.sleep(10);
+      }
+      expect(Math.max(...(await Promise.all(times)))).toBeLessThan(1000);
+    }));
+
+  it('is served while one slow schema overlaps the next', () =>
+    withSlowSchema(async ({ cluster, calls, timed }) => {
+      const times = [];
+      for (let count = 0; count < 30; count += 1) {
+        times.push(timed(calls.add(300)), timed(calls.mark()));
+        await cluster.sleep(200);
+      }
+      expect(Math.max(...(await Promise.all(times)))).toBeLessThan(650);
+    }));
 });
 
 it('equal calls each get their own run of an asynchronous schema', () => {

@@ -1,4 +1,6 @@
+import { pbkdf2 } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { OutcomeUnknown } from 'kontiki';
 import { parseScenario, simulate } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
@@ -121,6 +123,31 @@ describe.each(['writes', 'commands'])('with replicated %s', (replicate) => {
         outcomeKnown: true,
       });
       expect(await calls.total(1)).toBe(2);
+    });
+  });
+
+  it('an asynchronous schema converts a call with an idempotency key once', async () => {
+    const hash = promisify(pbkdf2);
+    const doubled = z.number().transform(async (amount) => {
+      await Promise.all([
+        delay(100),
+        hash('a', 'b', 1, 8, 'sha256'),
+        new Promise((end) => setTimeout(end, 50)),
+      ]);
+      return 2 * amount;
+    });
+    const checked = shop({ replicate, inputs: { add: doubled, total: doubled } });
+    await simulate({ ...options, stateMachine: checked, faults: undefined, runs: 3 }, async (cluster) => {
+      const calls = checked.bind(cluster.client());
+      const begunAt = Date.now();
+      for (let count = 0; count < 2; count += 1)
+        await calls.add(2, { idempotencyKey: 'a', timeoutMs: 60_000 });
+      // The leader runs the schema too, unless the cluster replays commands.
+      expect(Date.now() - begunAt).toBeGreaterThan(replicate === 'writes' ? 400 : 200);
+      expect(await calls.total(1, { timeoutMs: 60_000 })).toBe(4);
+      const watch = calls.total.watch(3);
+      expect((await watch.next()).value).toBe(4);
+      await watch.return();
     });
   });
 

@@ -8,6 +8,7 @@ import { mutatedBuild } from './mutated-build.ts';
 it.each([
   ['activation-drops-time', 'definition', 'time-is-recorded'],
   ['old-follower-refuses-a-query', 'new-clients', 'new-query-is-answered'],
+  ['call-waits-for-later-schemas', 'slow-schemas', 'definition'],
 ])('%s fails a generated scenario of %s, which passes without it', async (mutant, focus, checker) => {
   const mutated = await mutatedBuild(mutant);
   const schedule = new RunSchedule(

@@ -2,11 +2,11 @@ import type { VersionRange } from '../../../../src/common/status/node-status.ts'
 import { type DefinedCall, type Envelope, FORMAT } from '../../../../src/definition/envelope.ts';
 import { EXPIRY_TIMER } from '../../../../src/definition/idempotency.ts';
 import { internalHooks } from '../../../../src/definition/replica/plugin.ts';
-import type { EvaluationHooks } from '../../../../src/definition/writes/evaluation.ts';
 import { type ApplyMeta, hooks, type TimedMeta } from '../../../../src/node/base/state-machine.ts';
 import { CheckedLedger, type LedgerChecker, whenSettled } from '../checked-ledger.ts';
 import { commandsOf, ledgerOptions, type Transfer } from '../ledger.ts';
 import { type Emitted, type Outcome, outcomeOf } from '../plain-model.ts';
+import { withSlowSchemas } from '../schemas/slow-schemas.ts';
 import { bonusIn, type DrawSource, type ErraticDb, erraticOptions, NEW_COMMAND } from './erratic-ledger.ts';
 import { type HandlerRun, type HandlerRuns, isNumbered, type NumberedEntry } from './handler-runs.ts';
 import { CONVERTING_COMMANDS, converted } from './ledger-schema.ts';
@@ -42,7 +42,7 @@ export class CheckedWrites extends CheckedLedger {
     this.#runs = runs;
     this.#since = since;
     this.#ofModel = ofModel;
-    const evaluation = runs.recording(this.internals.evaluation as EvaluationHooks, isEdited, ofMachine);
+    const evaluation = runs.recording(withSlowSchemas(this.internals, checker), isEdited, ofMachine);
     Object.assign(this[hooks], internalHooks({ ...this.internals, evaluation }));
   }
 

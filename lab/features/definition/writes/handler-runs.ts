@@ -151,10 +151,10 @@ export class HandlerRuns {
             return call === undefined ? [] : [codec.encode(call)];
           }),
         ),
-      open(bytes, isInSession) {
+      open(member, bytes, isInSession) {
         const call = callIn(bytes);
         if (call === undefined) return () => ({ entry: bytes, handler: 'kv', rowsRead: 0, rowsWritten: 0 });
-        const run = draft.open(codec.encode(call), isInSession);
+        const run = draft.open(member, codec.encode(call), isInSession);
         return run && ((index) => record(call, index, () => run(index)));
       },
     };

@@ -9,13 +9,15 @@ export function converted(transfer: Transfer): Transfer {
   return transfer.request % 3 === 0 ? { ...transfer, amount: (transfer.amount % 8) + 1 } : transfer;
 }
 
-/** Is asynchronous for every fifth request. */
+/** The schema is asynchronous for the requests whose numbers are multiples of this. */
+export const ASYNCHRONOUS_EVERY = 5;
+
 export const transferSchema: Schema = {
   '~standard': {
     validate(input): Validation | Promise<Validation> {
       const transfer = input as Transfer;
       const result = { value: converted(transfer) };
-      return transfer.request % 5 === 0 ? Promise.resolve(result) : result;
+      return transfer.request % ASYNCHRONOUS_EVERY === 0 ? Promise.resolve(result) : result;
     },
   },
 };

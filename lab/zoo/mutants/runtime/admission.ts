@@ -61,6 +61,6 @@ export const admissionMutants: readonly Mutant[] = [
     source: DECISION,
     testOnly: true,
     file: 'src/node/proposals/forwarding/forwarding.js',
-    edits: [{ find: 'answer, answer.count)', plant: 'answer)' }],
+    edits: [{ find: 'answer, answer.count, answer.wanted)', plant: 'answer)' }],
   },
 ];

@@ -193,6 +193,13 @@ export const writesMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'call-waits-for-later-schemas',
+    description: "A member's first call waits for every schema of its batch.",
+    file: 'src/definition/writes/awaited-inputs.js',
+    edits: [{ find: 'first ??= run;', plant: 'if (isPending(run)) first = run;' }],
+  },
+  {
+    ...common,
     name: 'tree-changes-a-shared-child',
     description: 'A write copies only the root of a tree that shares its nodes.',
     file: 'src/definition/tables/tree.js',

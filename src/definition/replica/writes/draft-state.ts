@@ -3,6 +3,7 @@ import {
   encodeSessionRecord,
   isTimestampOnly,
   parseSessionRecord,
+  withCommand,
 } from '../../../common/sessions/session-record.ts';
 import type { OperatorCall } from '../../../node/base/operator.ts';
 import type { Timer } from '../../../node/base/timed-hooks.ts';
@@ -17,6 +18,7 @@ import { commandMemoryBytes } from '../../../raft/log/entry-size.ts';
 import { cachedEntry } from '../../../raft/log/log.ts';
 import type { CommandProposal } from '../../../raft/log/proposal.ts';
 import type { RaftState } from '../../../raft/state.ts';
+import { WITHOUT_INPUT } from '../../envelope.ts';
 import type { Draft, DraftContext, Evaluated, EvaluationHooks, OpenedCall } from '../../writes/evaluation.ts';
 import { correctionFor } from './correction-tokens.ts';
 import type { HandlerReports } from './handler-reports.ts';
@@ -29,7 +31,7 @@ export interface DraftSource extends Pick<PluginNode, 'sessions' | 'timed'> {
 }
 
 /** The schemas of so many calls of one member run at the same time. */
-const PREPARED_MAX = 256;
+export const PREPARED_MAX = 256;
 /** Whether a command runs never depends on the bytes of a result, so the draft keeps none. */
 const NO_ANSWER = { bytes: null, isRefusal: false };
 
@@ -142,22 +144,25 @@ export class DraftState {
   }
 
   /**
-   * Returns null, and changes nothing, if the call must wait for its schema. A duplicate, or a command of a session that is
-   * gone, stays as it is. Every replica then skips it (6.3).
+   * Returns null, and changes nothing, if the call must wait for its schema. Every replica skips a duplicate, and a command of a
+   * session that is gone (6.3). Such an entry loses its input, which may hold what the schema or the handler would not store.
    */
-  run({ kind, payload }: CommandProposal): CommandProposal | null {
+  run(member: NodeId, { kind, payload }: CommandProposal): CommandProposal | null {
     const correction = correctionFor(payload);
     if (correction !== undefined) return this.#entry(kind, this.#correct(correction));
     if (kind === 'command') {
-      const call = this.#draft.open(payload, false);
+      const call = this.#draft.open(member, payload, false);
       return call && this.#entry(kind, this.#evaluate(call));
     }
     const record = parseSessionRecord(payload);
-    const call = record.kind === 'command' ? this.#draft.open(record.command, true) : undefined;
+    const call = record.kind === 'command' ? this.#draft.open(member, record.command, true) : undefined;
     if (call === null) return null;
     const verdict = this.#sessions.apply(this.index + 1, record);
     if (verdict.kind !== 'execute' || record.kind !== 'command' || call === undefined)
-      return this.#entry(kind, payload);
+      return this.#entry(
+        kind,
+        withCommand(payload, () => WITHOUT_INPUT),
+      );
     verdict.keep(NO_ANSWER);
     const command = this.#evaluate(call);
     return this.#entry(kind, encodeSessionRecord({ ...record, command }, record.stampMs, this.#allocate));

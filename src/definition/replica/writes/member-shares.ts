@@ -8,6 +8,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { RaftState } from '../../../raft/state.ts';
+import { PREPARED_MAX } from './draft-state.ts';
 import type { Evaluator } from './evaluator.ts';
 
 type ShareParts = Pick<PluginBoot & PluginNode, 'agreement' | 'queue'> & { readonly evaluator: Evaluator };
@@ -53,6 +54,10 @@ export class MemberShares implements BootService, Appender {
 
   makeReady(): boolean {
     return this.#parts.evaluator.catchUp() && !this.#isFollowersShare;
+  }
+
+  get holdsOwnCommands(): boolean {
+    return this.#state.role === 'leader' && this.#validating.has(this.#state.self.id);
   }
 
   offer(member: NodeId, proposals: readonly Proposed[], batch: WaitingBatch): 'waiting' | 'passed' {
@@ -147,7 +152,8 @@ export class MemberShares implements BootService, Appender {
       this.isExtending = false;
       if (hasMore) return this.#extendLater(share, extension);
       this.#share = null;
-      extension.end();
+      // A follower shortens its batches when few of their calls are taken. That would leave few schemas to run at the same time.
+      extension.end(evaluator.hasEndedAtSchema ? PREPARED_MAX : undefined);
       this.#actions.schedule(this);
       this.#actions.wake();
       this.#serveWaiting();

@@ -162,8 +162,8 @@ export class ForwardedProposals {
         count = proposals.length - (result.left ?? 0);
         return count < proposals.length;
       },
-      end: () => {
-        const answer = { ...begun, count };
+      end: (wanted) => {
+        const answer = { ...begun, count, wanted };
         this.#extended = null;
         if (begun.first.term === this.#term) this.#lastAnswers.set(keyOf(from), answer);
         this.#actions.send(from, answer);

@@ -133,7 +133,7 @@ export class Forwarder {
   }
 
   /** @param count - How many of the proposals the leader has accepted, if not all. */
-  onAnswer(from: ReplicaId, answer: ProposeAnswer, count?: number): void {
+  onAnswer(from: ReplicaId, answer: ProposeAnswer, count?: number, wanted?: number): void {
     const inFlight = this.#answeredBy(from, answer.requestId);
     if (inFlight === null) return;
     if (!answer.accepted && answer.reason === 'not-received') {
@@ -141,7 +141,7 @@ export class Forwarder {
       return;
     }
     this.#settle(() => {
-      if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first, count);
+      if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first, count, wanted);
       else this.#onRefused(inFlight, answer);
     });
   }

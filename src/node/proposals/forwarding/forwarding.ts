@@ -77,7 +77,7 @@ export class Forwarding implements BootService {
     });
     negotiation.handle(PARTIAL_TOPIC, (from, body) => {
       const answer = parsePartialAnswer(body);
-      if (answer !== null) this.#forwarder.onAnswer(from, answer, answer.count);
+      if (answer !== null) this.#forwarder.onAnswer(from, answer, answer.count, answer.wanted);
     });
     negotiation.handle(FIRST_REFUSED_TOPIC, (from, body) => {
       const answer = parseFirstRefused(body);
