@@ -1,5 +1,5 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
+import { isSameValue } from '../../common/codec/same-value.ts';
 import { weightOfEncoded } from '../../common/codec/weight.ts';
 import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import { parseSessionRecord } from '../../common/sessions/session-record.ts';
@@ -50,7 +50,7 @@ export class FirstAttempts {
       // differently.
       const first = this.#codec.decode(record.command);
       const retry = this.#codec.decode(command);
-      return !this.#parts.plugin?.isSubstitute?.(first, retry) && !isDeepStrictEqual(first, retry);
+      return !this.#parts.plugin?.isSubstitute?.(first, retry) && !isSameValue(this.#codec, first, retry);
     } catch {
       return true;
     }

@@ -37,6 +37,42 @@ const otherCommandRefusal = {
 };
 
 describe('two clients that use the same session', () => {
+  class Account {
+    #name: string;
+    isOpen = true;
+    constructor(name: string) {
+      this.#name = name;
+    }
+    static nameOf = (account: Account) => account.#name;
+  }
+
+  it.each([
+    ['Temporal', Temporal.PlainDate.from, String],
+    ['a private field', (text) => new Account(text), Account.nameOf],
+    [
+      'a map of Temporal',
+      (text) => new Map([[0, Temporal.PlainDate.from(text)]]),
+      (map) => String(map.get(0)),
+    ],
+  ])('are detected if their commands differ only in %s', async (_, parse, print) => {
+    const codec = {
+      encode: (command) => Buffer.from(JSON.stringify({ ...command, on: print(command.on) })),
+      decode(bytes) {
+        const command = JSON.parse(Buffer.from(bytes).toString());
+        return { ...command, on: parse(command.on) };
+      },
+    };
+    const { node } = await bank({ codec });
+    const session = await node.session();
+    const resume = { ...session.token, unanswered: [1], nextSequence: 2 };
+    const retry = async (command) => (await node.session({ resume })).retry(command);
+    await session.propose({ pay: 'ann', on: parse('2027-01-01') });
+    await expect(retry({ pay: 'ann', on: parse('2027-01-02') })).rejects.toMatchObject({
+      reason: 'other-command',
+    });
+    expect(await retry({ on: parse('2027-01-01'), pay: 'ann' })).toBe('paid ann');
+  });
+
   it('are detected: the second to use a sequence number is refused, and its command is not applied', async () => {
     const { node, paid } = await bank();
     const old = await node.session();
