@@ -9,7 +9,7 @@ import type { CheckedDatabase } from './checked-database.ts';
 import type { KeySpan } from './layout.ts';
 import type { Overlay } from './level-store.ts';
 
-/** Selects keys in the byte order of their encoded form. All given bounds apply. */
+/** Selects keys in the byte order of their encoded form. All given bounds apply. In a query, one that is `undefined` is refused. */
 export interface LevelRange<Key> {
   readonly gt?: Key | undefined;
   readonly gte?: Key | undefined;
@@ -96,6 +96,8 @@ export class Transaction<Key, Value> implements LevelTransaction<Key, Value> {
   iterator(range: LevelRange<Key> = {}): AsyncIterable<[Key, Value]> {
     this.#requireRunning();
     if (range === null) throw blameValue(new TypeError('a range cannot be null'));
+    // The log may hold commands with such a bound, which must replay as they first did.
+    if (this.#base.uncommitted === undefined) checkBounds(range);
     const { reverse = false, limit = -1 } = range;
     const { from, to } = this.#boundsOf(range);
     const changed = new Map<string, Buffer | null>();
@@ -217,6 +219,16 @@ function encode<T>(encoding: Encoding<T>, value: T, what: string): Buffer {
     const encoded = encoding.encode(value);
     return typeof encoded === 'string' ? Buffer.from(encoded) : bufferOf(encoded as Uint8Array);
   });
+}
+
+function checkBounds(range: LevelRange<unknown>): void {
+  for (const bound of ['gt', 'gte', 'lt', 'lte'] as const)
+    if (bound in Object(range) && range[bound] === undefined)
+      throw blameValue(
+        new TypeError(
+          `${bound} is undefined, so it would exclude no key. If the bound is optional, leave it out`,
+        ),
+      );
 }
 
 /**

@@ -1,9 +1,11 @@
 import { CommandRefused, cell, defineStateMachine, hooks, InvalidOptions, RaftNode, table } from 'kontiki';
+import { connect } from 'kontiki/client';
 import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withCluster } from './cluster.ts';
 import { LoneReplica, refusalOf } from './lone-replica.ts';
+import { shop } from './writes/shop.ts';
 
 const store = defineStateMachine({
   replicate: 'commands',
@@ -137,3 +139,21 @@ it("a date is data while a test runner fakes `Date`, and an application's subcla
 it('a cell whose initial value is not data is an invalid option', () => {
   expect(() => cell({ byId: new Map() })).toThrow(InvalidOptions);
 });
+
+it('a subscription refuses a filter that is undefined, and takes one that is left out', () =>
+  withCluster(shop(), async (cluster) => {
+    const client = connect({ members: cluster.members, platform: cluster.clientPlatform });
+    await shop().bind(cluster.leader).announce('for all');
+    for (const target of [cluster.leader, client]) {
+      const first = async (options) => {
+        await using events = shop()
+          .bind(target)
+          .news.subscribe({ after: 0, ...options });
+        return (await events.next()).value.event;
+      };
+      await expect(first({ keys: undefined })).rejects.toThrow('keys: found undefined');
+      await expect(first({ keys: { from: 'a', to: undefined } })).rejects.toThrow('keys.to: found undefined');
+      expect(await first({ signal: undefined, timeoutMs: undefined })).toBe('for all');
+    }
+    await client.close();
+  }));

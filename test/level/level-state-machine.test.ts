@@ -125,6 +125,18 @@ describe('commands', () => {
     }
   });
 
+  test('a query refuses a bound that is undefined, but a command replays as it first did', async () => {
+    const { apply, commit, machine } = await opened();
+    await apply((db) => db.put('a', '1'));
+    await commit();
+    const all = (range: object) => (db: LevelReader<string, string>) => itemsOf(db.iterator(range));
+    for (const bound of ['gt', 'gte', 'lt', 'lte']) {
+      await expect(machine.query(all({ [bound]: undefined }))).rejects.toThrow(`${bound} is undefined`);
+      expect(await apply(all({ [bound]: undefined }))).toEqual([['a', '1']]);
+    }
+    expect(await machine.query(all({ limit: undefined, reverse: undefined }))).toEqual([['a', '1']]);
+  });
+
   test('a refusal drops its own changes, and keeps those of earlier uncommitted commands', async () => {
     const { apply, commit, content } = await opened();
     await apply((db) => db.put('a', '1'));

@@ -227,7 +227,7 @@ function readSubscription(reader: HeaderReader): SubscriptionRequest {
   const from = reader.skipNull() ? null : text('keys.from');
   const to = reader.skipNull() ? undefined : text('keys.to');
   if (from === null && to !== undefined) throw new MalformedFrame('a key range has an end, but no start');
-  return { stream, credit, after, keys: from === null ? null : { from, to } };
+  return { stream, credit, after, keys: from === null ? null : { from, ...(to !== undefined && { to }) } };
 }
 
 function writeSession(writer: HeaderWriter, { index, salt }: SessionId): HeaderWriter {

@@ -131,7 +131,8 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
     this.#source = source;
     this.#stream = stream;
     this.#sharesEvents = sharesEvents in options;
-    this.#keys = keys === undefined ? null : { from: keys.from, to: keys.to };
+    this.#keys =
+      keys === undefined ? null : { from: keys.from, ...(keys.to !== undefined && { to: keys.to }) };
     this.#cluster = typeof after === 'object' ? after.cluster : null;
     this.#received = typeof after === 'object' ? after.sequence : (after ?? null);
     this.#timeoutMs = timeoutMs;

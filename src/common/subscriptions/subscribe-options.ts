@@ -15,7 +15,11 @@ const subscribeOptions: OptionTable<SubscribeOptions> = {
   after: expecting('a cursor or a non-negative integer', (after) => isIntegerIn(after, 0) || isCursor(after)),
   keys: (name, keys) => {
     const { from, to = '' } = (keys ?? {}) as Partial<KeyRange>;
-    return [...validateText(`${name}.from`, from), ...validateText(`${name}.to`, to)];
+    return [
+      ...validateText(`${name}.from`, from),
+      ...validateText(`${name}.to`, to),
+      ...validateDefined(keys, 'to', `${name}.to`, 'every later key'),
+    ];
   },
   signal: unchecked,
   timeoutMs: unchecked,
@@ -23,7 +27,18 @@ const subscribeOptions: OptionTable<SubscribeOptions> = {
 
 /** Returns the problems in the arguments of `subscribe`, except for those in `signal` and `timeoutMs`. */
 export function validateSubscription(stream: unknown, options: unknown): string[] {
-  return [...validateText('stream', stream), ...validateOptions(options, subscribeOptions)];
+  return [
+    ...validateText('stream', stream),
+    ...validateOptions(options, subscribeOptions),
+    ...validateDefined(options, 'keys', 'keys', 'every event'),
+  ];
+}
+
+/** A filter that is computed for a user, and comes out as undefined, must not deliver the events of all users. */
+function validateDefined(holder: unknown, field: string, name: string, selected: string): string[] {
+  return field in Object(holder) && Object(holder)[field] === undefined
+    ? [`${name}: found undefined, which would select ${selected}. If you mean that, leave \`${field}\` out`]
+    : [];
 }
 
 function isCursor(value: unknown): boolean {

@@ -9,7 +9,7 @@ export interface Cursor {
 export interface KeyRange {
   readonly from: string;
   /** Default: no upper bound. To select only the key `from`, use `from + '\0'`. */
-  readonly to?: string | undefined;
+  readonly to?: string;
 }
 
 /** The options of `subscribe`. */
@@ -19,8 +19,8 @@ export interface SubscribeOptions {
    * future. Default: the stream's last sequence, found by a linearizable read (see `Subscription.ready`).
    */
   readonly after?: Cursor | number | undefined;
-  /** Delivers only events that were emitted with a key in this range. The replica does the filtering. */
-  readonly keys?: KeyRange | undefined;
+  /** Delivers only events that were emitted with a key in this range. The replica does the filtering. `undefined` is refused. */
+  readonly keys?: KeyRange;
   /** Ends the subscription with `ReadFailed`, whose reason is `aborted`. */
   readonly signal?: AbortSignal | undefined;
   /**

@@ -124,7 +124,7 @@ export class JobRequests {
 
   async #subscribe(signal: AbortSignal): Promise<void> {
     const bounds = boundsOf({ prefix: JOB_REQUEST_PREFIX });
-    const keys = { from: bounds[0], to: bounds[1] ?? undefined };
+    const keys = { from: bounds[0], ...(bounds[1] !== null && { to: bounds[1] }) };
     const events = this.#connection.cluster.subscribe<KeyEvent>(KEY_STREAM, { keys, signal });
     await events.ready();
     for (const wake of this.#listeners.values()) wake();

@@ -179,7 +179,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     const [from, to] = this.#bounds;
     const options = {
       after: after === undefined ? undefined : cursorOf(this.#pin, after),
-      keys: { from, to: to ?? undefined },
+      keys: to === null ? { from } : { from, to },
       signal: this.#open.signal,
       timeoutMs: this.#timeoutMs,
       [sharesEvents]: true,
