@@ -48,7 +48,8 @@ stop = () => app.stop().then(() => node.close());
 
 /** Returns the status and body of the response. There is no authentication, so keep this port private. */
 async function respondTo(request) {
-  const { method, url } = request;
+  const { method } = request;
+  const [url] = request.url.split('?');
   if (method === 'GET' && url === '/config')
     return app.config === null ? [503, 'the configuration is not loaded yet'] : [200, app.config];
   if (method === 'GET' && url === '/report') {

@@ -85,12 +85,12 @@ setInterval(() => {
 // GET /apples reads the counter "apples", and POST /apples?by=5 adds 5 to it. Every server handles both.
 const server = createServer(async (request, response) => {
   if (!request.url.startsWith('/')) return response.writeHead(400).end('expected a path, such as /apples\n');
+  const { pathname, searchParams } = new URL(`http://localhost${request.url}`);
   // The readiness check, for load balancers and supervisors: 200 means that this server has caught up.
-  if (request.method === 'GET' && request.url === '/ready') {
+  if (request.method === 'GET' && pathname === '/ready') {
     const { notReady } = node.status();
     return response.writeHead(notReady === null ? 200 : 503).end(`${notReady ?? 'ready'}\n`);
   }
-  const { pathname, searchParams } = new URL(`http://localhost${request.url}`);
   const name = pathname.slice(1);
   try {
     const command = { name, by: Number(searchParams.get('by') ?? 1) };

@@ -28,11 +28,11 @@ const stopping = new AbortController();
 void deliverOutbox(cluster, mailer, stopping.signal);
 
 /** Returns the result of a request, or undefined if it has no route. */
-async function answer(request: IncomingMessage): Promise<object | undefined> {
-  const [, id] = /^\/bookings\/(\d+)/.exec(request.url ?? '') ?? [];
+async function answer(request: IncomingMessage, path: string): Promise<object | undefined> {
+  const [, id] = /^\/bookings\/(\d+)/.exec(path) ?? [];
   // A client that repeats a request with the same key, on any server, gets the first outcome.
   const options = { idempotencyKey: request.headersDistinct['idempotency-key']?.[0] };
-  switch (`${request.method} ${request.url?.replace(/\d+/, ':id')}`) {
+  switch (`${request.method} ${path.replace(/\d+/, ':id')}`) {
     case 'POST /bookings':
       return desk.hold(await bodyOf(request), options);
     case 'POST /bookings/:id/confirm':
@@ -82,17 +82,18 @@ const server = createServer(async (request, response) => {
     send(status, { error: STATUS_CODES[status] });
   };
   const sendHealth = ({ ok, status, reason }: Health): void => (ok ? send(status, {}) : fail(status, reason));
+  const [path = ''] = (request.url ?? '').split('?');
   try {
-    if (request.url === '/ready') return sendHealth(await cluster.readiness());
-    if (request.url === '/live') return sendHealth(await cluster.liveness());
-    if (request.url === '/') return void response.writeHead(200, { 'content-type': 'text/html' }).end(page);
-    if (request.url === '/live-value.js')
+    if (path === '/ready') return sendHealth(await cluster.readiness());
+    if (path === '/live') return sendHealth(await cluster.liveness());
+    if (path === '/') return void response.writeHead(200, { 'content-type': 'text/html' }).end(page);
+    if (path === '/live-value.js')
       return void response.writeHead(200, { 'content-type': 'text/javascript' }).end(liveValueScript);
     // The page can watch only these values, and all browsers share one run of each query. An open stream would keep the server
     // from closing, so the signal ends it.
-    if (request.url?.split('?')[0] === '/values')
+    if (path === '/values')
       return await sendLiveEndpoint(response, { latest: () => [desk.latest] }, { signal: stopping.signal });
-    const result = await answer(request);
+    const result = await answer(request, path);
     send(result === undefined ? 404 : 200, result ?? { error: 'no such route' });
   } catch (error) {
     if (error instanceof CommandRefused) send(statusOf(error), { error: error.message });

@@ -146,6 +146,10 @@ class Servers {
     for (const wanted = this.booked.size + more; this.booked.size < wanted;) await sleep(20);
   }
 
+  async statusOf(path: string): Promise<number> {
+    return (await fetch(`http://127.0.0.1:${this.#httpPorts[0]}${path}`)).status;
+  }
+
   async #send(server: number, method: string, path: string, key?: string, body?: object) {
     const init = { method, headers: key ? { 'idempotency-key': key } : {}, body: JSON.stringify(body) };
     try {
@@ -194,6 +198,8 @@ it('three servers keep each booking as it was answered through kills, a faulty d
   const servers = new Servers(cwd, await freePorts(6));
   const cluster = ['--endpoints', servers.endpoints];
   await servers.start(IDS, 'v1');
+  for (const path of ['/', '/live-value.js', '/ready', '/totals'])
+    expect(await servers.statusOf(`${path}?x=1`), path).toBe(200);
   for (const body of [null, { room: 7 }, 'x'.repeat(20_000)])
     expect((await servers.request('POST', '/bookings', undefined, body)).status).toBe(400);
 
