@@ -42,6 +42,11 @@ export function duplicateKey(table: string, index: string): CommandRefused {
   });
 }
 
+/** Whether Kontiki has raised this refusal in a handler, for a use of a table or of `meta`. */
+export function isRefusalOfTables({ details }: CommandRefused): boolean {
+  return ['invalid-value', 'duplicate-key'].includes(Object(details).reason);
+}
+
 /** With replayed commands, this is also the refusal of a date. */
 export function invalidDelay(timer: string): CommandRefused {
   return invalidValue(`${timer}.delayMs`, 'must be a number of milliseconds');

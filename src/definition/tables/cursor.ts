@@ -21,7 +21,7 @@ interface Order {
 
 /**
  * Anyone can compute a plain cursor, and so search for the hidden key of a row by bisection. A cluster therefore reads that form
- * only if it may have issued it. The last of these forms is stored where 0.12.0 has seen a member go back to its predecessor.
+ * only if it may have issued it, and once it encrypts, only in commands and timers, which may have stored one. The last of these forms is stored where 0.12.0 has seen a member go back to its predecessor.
  */
 type Forms = 'encrypted' | 'encrypted, reads plain' | 'plain, reads encrypted';
 type SecretRow = readonly [secret: string, forms: Forms];
@@ -45,10 +45,15 @@ const PADDED_BYTES_MIN = 64;
 export class Cursors {
   readonly #store: Store;
   readonly #hasRows: () => boolean;
+  readonly #isQuery: () => boolean;
   #cached: Secret | null = null;
 
-  /** @param hasRows - Whether any table of the user has a row. */
-  constructor(store: Store, hasRows: () => boolean) {
+  /**
+   * @param hasRows - Whether any table of the user has a row.
+   * @param isQuery - Whether the tables are being read outside a command, timer or migration.
+   */
+  constructor(store: Store, hasRows: () => boolean, isQuery: () => boolean) {
+    this.#isQuery = isQuery;
     this.#store = store;
     this.#hasRows = hasRows;
   }
@@ -76,14 +81,15 @@ export class Cursors {
     if (padded && bytes.toString('base64url') === cursor)
       return padded.toString('latin1', HEAD_BYTES, HEAD_BYTES + padded.readUInt32BE());
     const key = bytes.toString('latin1', HEAD_BYTES);
-    if (current?.forms !== 'encrypted' && plainCursor(order, key) === cursor) return key;
+    const readsPlain = !encrypts(current) || (current.forms !== 'encrypted' && !this.#isQuery());
+    if (readsPlain && plainCursor(order, key) === cursor) return key;
     const source = order.index === undefined ? 'table' : 'index';
     throw invalidValue(`${order.table}.cursor`, `is not the cursor of a page of this ${source}`);
   }
 
-  /** Whether `encrypt` should not wait for the next command. Empty tables have no cursors, so they can wait. */
+  /** Whether `encrypt` has work to do. That must not wait for a command, because a migration may write the first rows. */
   get isBehind(): boolean {
-    return !encrypts(this.#current()) && this.#hasRows();
+    return !encrypts(this.#current());
   }
 
   /** Makes cursors encrypted, unless they are. A secret that is stored already stays, because rows may hold its cursors. */

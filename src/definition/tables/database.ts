@@ -62,8 +62,10 @@ export class Database {
       treeEntriesMax,
     };
     this.scans = new Scans(this.shared);
-    this.cursors = new Cursors(this.add('#cursors', CELL), () =>
-      this.filled().some(({ isInternal }) => !isInternal),
+    this.cursors = new Cursors(
+      this.add('#cursors', CELL),
+      () => this.filled().some(({ isInternal }) => !isInternal),
+      () => this.shared.mode === 'reading',
     );
     const handles = [...declared].map(([name, one]) => [
       name,

@@ -39,6 +39,8 @@ async function replicaWith(first: string | null) {
     run,
     entry,
     cursor: () => page(replica.db).cursor,
+    /** Like `next`, in a command. */
+    turn: (cursor) => replica.internals.database.atomically(() => page(replica.db, { cursor }).rows),
     next: (cursor) => page(replica.db, { cursor }).rows,
   };
 }
@@ -91,26 +93,27 @@ it('an encrypted cursor is refused if it is changed, or belongs to another order
 
 it('a cluster that has never issued a plain cursor refuses one, because a caller could forge it', async () => {
   const plain = (await replicaWith(null)).cursor();
-  const { next } = await replicaWith(SECRET);
-  expect(refusalOf(() => next(plain)).field).toBe('items.cursor');
+  const { next, turn } = await replicaWith(SECRET);
+  for (const read of [next, turn]) expect(refusalOf(() => read(plain)).field).toBe('items.cursor');
 });
 
-it('plain cursors become encrypted with the next entry, and stay valid', async () => {
-  const { run, cursor, next } = await replicaWith(null);
+it('plain cursors become encrypted with the next entry, and stay valid only in commands', async () => {
+  const { run, cursor, next, turn } = await replicaWith(null);
   const plain = cursor();
   run(SECRET);
   expect([plain, cursor()].map(isPlain)).toEqual([true, false]);
-  for (const one of [plain, cursor()]) expect(next(one)).toEqual([ITEMS[1]]);
+  for (const one of [plain, cursor()]) expect(turn(one)).toEqual([ITEMS[1]]);
+  expect([next(cursor()), refusalOf(() => next(plain)).field]).toEqual([[ITEMS[1]], 'items.cursor']);
 });
 
-it('cursors that 0.12.0 has made plain again get their old secret back, and every issued one stays valid', async () => {
-  const { replica, run, cursor, next } = await replicaWith(SECRET);
+it('cursors that 0.12.0 has made plain again get their old secret back, and every stored one stays valid', async () => {
+  const { replica, run, cursor, next, turn } = await replicaWith(SECRET);
   const encrypted = cursor();
   replica.internals.database.store('#cursors').put([SECRET, 'plain, reads encrypted'], null);
   const plain = cursor();
   expect([isPlain(plain), next(encrypted)]).toEqual([true, [ITEMS[1]]]);
   run('another secret');
-  expect([cursor(), next(plain)]).toEqual([encrypted, [ITEMS[1]]]);
+  expect([cursor(), turn(plain)]).toEqual([encrypted, [ITEMS[1]]]);
 });
 
 it("the secret does not count toward the size of the handler's writes", async () => {
@@ -139,6 +142,18 @@ it('a new cluster issues no plain cursor while one of its members is down', () =
     expect(isPlain((await api.page()).cursor)).toBe(false);
   }));
 
+it('a new cluster never reads a plain cursor, also if a migration writes its first rows', async () => {
+  const plain = (await replicaWith(null)).cursor();
+  const migrate = (db) => ITEMS.map((item) => db.items.put(item));
+  await withCluster(define(), async (cluster) => {
+    await deploy(cluster, define({ versions: { 2: { migrate } } }));
+    await cluster.leader.activateVersion(2);
+    const api = define().bind(cluster.leader);
+    expect(isPlain((await api.page()).cursor)).toBe(false);
+    await expect(api.turn({ cursor: plain })).rejects.toMatchObject({ details: { field: 'items.cursor' } });
+  });
+});
+
 it('an idle cluster encrypts its cursors after a changeover, and a watch gets the new one', () =>
   withCluster(define({ replicate: 'commands' }), async (cluster) => {
     for (const item of ITEMS) await define().bind(cluster.leader).put(item);
@@ -149,7 +164,10 @@ it('an idle cluster encrypts its cursors after a changeover, and a watch gets th
     await cluster.leader.activateVersion(2);
     expect([plain, (await watch.next()).value.cursor].map(isPlain)).toEqual([true, false]);
     await watch.return();
-    expect((await api.page({ cursor: plain })).rows).toEqual([ITEMS[1]]);
+    expect((await api.turn({ cursor: plain })).rows).toEqual([ITEMS[1]]);
+    const refusal = { details: { field: 'items.cursor' } };
+    await expect(api.page({ cursor: plain })).rejects.toMatchObject(refusal);
+    await expect(api.page.watch({ cursor: plain }).next()).rejects.toMatchObject(refusal);
     await expectAgreement(cluster);
     const { commitIndex } = cluster.leader.status();
     await cluster.sleep(10_000);

@@ -1,4 +1,4 @@
-import { CommandRefused, table } from 'kontiki';
+import { CommandRefused, table, unique } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { describe, expect, it } from 'vitest';
 import { deploy, withCluster } from '../cluster.ts';
@@ -152,6 +152,23 @@ describe('a timer', () => {
         message: expect.stringContaining('items.key'),
       });
     }));
+
+  it('that meets a unique index is retried, and fires once the other row is gone', () => {
+    const tables = { items: table((item) => item.id, { seat: unique((item) => item.seat) }) };
+    const definition = shop({ tables, timers: { seat: (db, id) => db.items.put({ id, seat: 1 }) } });
+    return withCluster(definition, async (cluster) => {
+      eventsOf(cluster, 'handler-failed');
+      const api = definition.bind(cluster.leader);
+      await api.put({ id: 'a', seat: 1 });
+      await api.later(['seat', 'b', 0]);
+      await cluster.sleep(1500);
+      const example = { name: 'seat:b', attempts: 2, message: expect.stringContaining('unique index') };
+      expect(failingOn(cluster.follower)).toEqual({ count: 1, example });
+      await api.remove('a');
+      await cluster.sleep(3000);
+      expect([await api.items(), failingOn(cluster.follower)]).toEqual([[{ id: 'b', seat: 1 }], undefined]);
+    });
+  });
 
   it('that refuses ends', () => {
     const charge = (db) => {
