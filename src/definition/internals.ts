@@ -21,6 +21,8 @@ export interface DefinedHooks {
   readonly idempotent: { readonly memoryBytes: number };
   /** Called before a node with these options opens. @throws InvalidOptions if they do not suit the state machine. */
   checkOptions(options: { readonly stateMachine: object }): void;
+  /** See `NodePlugin.sharesNoState`. */
+  readonly isOwnMachine: (stateMachine: object) => boolean;
   manifestOf(version: number): string;
   /** See `ManifestHooks.accept`. */
   prepare(version: number, manifest: string | undefined, index: Index): () => void;

@@ -9,6 +9,7 @@ import {
   type StateMachineHooks,
   type TimedMeta,
 } from '../node/base/state-machine.ts';
+import { whileUnwrapped } from '../node/runtime/plugin.ts';
 import type { Index } from '../raft/log/entry.ts';
 import { readRows } from './admin/read-rows.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
@@ -82,6 +83,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         database,
         idempotent: handlers.idempotent,
         checkOptions: (options) => this.#checkOptions(options),
+        isOwnMachine: whileUnwrapped(this),
         manifestOf: (version) => (writes === null ? manifestOf(plan, version) : WRITES_MANIFEST),
         prepare: (version, manifest, index) => this.#prepare(version, manifest, index),
         checkTimer: (name) => this.#replayed?.checkTimer(name),

@@ -117,8 +117,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.plugin = plugin;
     // A service has a check of its own, which also covers members that ran standalone for long.
     this.lone = new LoneVoter(hosting?.isOwned === true ? [] : (entry.bootstrap ?? entry.join ?? []));
-    const sharesNoState = plugin?.sharesNoState === true || plugin?.sharesNoState === stateMachine;
-    this.forCaller = sharesNoState ? (value) => value : copyPlain;
+    this.forCaller = plugin?.sharesNoState?.(stateMachine) ? (value) => value : copyPlain;
     this.pending.forCaller = this.forCaller;
     this.weights = new WeightLimit(heap, options.requestWeightMax);
     this.commandWeights = options.codec === undefined ? this.weights : null;

@@ -121,7 +121,7 @@ export class Sqlite<Command, Result, Query, Answer>
     const { timers, events, timedSince } = options;
     const stampMode = (): StampHooks['mode'] => this.#stampMode();
     this[hooks] = {
-      ...{ [pluginHook]: migrationPlugin(migrator) },
+      ...{ [pluginHook]: migrationPlugin(migrator, this) },
       get versions() {
         return { min: versionMin, max: migrator.versionMax };
       },

@@ -1,7 +1,12 @@
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { copyPlain } from '../../../src/common/plain-copy.ts';
 import { CoordinationMachine } from '../../../src/coordination/index.ts';
 import { CommandRefused, hooks } from '../../../src/index.ts';
+import { pluginOf } from '../../../src/node/runtime/plugin.ts';
+import { sqlDatabase, sqliteStateMachine } from '../../../src/sqlite/index.ts';
+import { shop } from '../../definition/writes/shop.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 function seats() {
@@ -96,20 +101,94 @@ it('a subclass of CoordinationMachine still has its answers copied', () => {
   });
 });
 
-it('a wrapper that takes the hooks of a CoordinationMachine still has its answers copied', () => {
-  const cluster = new VirtualCluster(() => {
-    const inner = new CoordinationMachine();
-    const state = { prices: [1] };
-    return {
-      [hooks]: inner[hooks],
-      apply: (command, meta) => inner.apply(command, meta),
-      query: () => state,
-    };
-  });
-  return cluster.play(async () => {
-    await cluster.startAll();
-    (await cluster.leader.read(['status'])).prices.push(99);
-    expect(await cluster.leader.read(['status'])).toEqual({ prices: [1] });
-    await cluster.close();
-  });
+const builtIn = [
+  ['CoordinationMachine', () => new CoordinationMachine()],
+  ['a definition', () => shop().create()],
+  ['sqlDatabase', () => sqlDatabase({ directory: temporaryFolder() })],
+  [
+    'sqliteStateMachine',
+    () =>
+      sqliteStateMachine({
+        directory: temporaryFolder(),
+        connect: (path) => new DatabaseSync(path),
+        apply() {},
+        query() {},
+      }),
+  ],
+] as const;
+
+it.each(builtIn)('only the unchanged state machine of %s needs no copies', (_, create) => {
+  const machine = create();
+  const { sharesNoState } = pluginOf(machine[hooks]);
+  expect([machine, { ...machine }, Object.create(machine)].map(sharesNoState)).toEqual([true, false, false]);
+  machine.query = () => null;
+  expect(sharesNoState(machine)).toBe(false);
+});
+
+it.each(builtIn.slice(0, 2))(
+  'a wrapper that takes the hooks of %s still has its answers copied',
+  (_, create) => {
+    const cluster = new VirtualCluster(() => {
+      const inner = create();
+      const state = { prices: [1] };
+      return {
+        [hooks]: inner[hooks],
+        apply: (command, meta) => inner.apply(command, meta),
+        query: () => state,
+      };
+    });
+    return cluster.play(async () => {
+      await cluster.startAll();
+      (await cluster.leader.read(['status'])).prices.push(99);
+      expect(await cluster.leader.read(['status'])).toEqual({ prices: [1] });
+      await cluster.close();
+    });
+  },
+);
+
+it('a deeply frozen value is shared, also as a part of one that is copied', () => {
+  const { freeze } = Object;
+  const state = freeze({ rows: freeze([freeze({ id: 1, due: Temporal.PlainDate.from('2027-01-01') })]) });
+  const answer = { state };
+  expect([copyPlain(state) === state, copyPlain(answer) === answer]).toEqual([true, false]);
+  expect(copyPlain(answer).state).toBe(state);
+});
+
+it.each([
+  ['an object', {}],
+  ['a date', Object.freeze(new Date(1))],
+  ['a map', Object.freeze(new Map())],
+  ['a set', Object.freeze(new Set())],
+  ['bytes', Buffer.of(1)],
+])('a frozen value is copied if it holds %s that can still change', (_, part) => {
+  const { freeze } = Object;
+  const shared = freeze({ id: 1 });
+  const copy = copyPlain(freeze({ shared, list: freeze([part]) }));
+  expect([copy.shared === shared, copy.list[0] === part, copy.list[0]]).toEqual([true, false, part]);
+  const withGetter = freeze(Object.defineProperty({}, 'part', { get: () => part, enumerable: true }));
+  expect(copyPlain(withGetter).part).not.toBe(part);
+});
+
+it('a frozen cycle and a frozen list of 100,000 links share nothing that can change', () => {
+  const end = { count: 0 };
+  const ring = { end };
+  ring.next = Object.freeze({ next: ring });
+  let list = end;
+  for (let left = 100_000; left > 0; left -= 1) list = Object.freeze({ next: list });
+  let copy = copyPlain(list);
+  while (copy.next) copy = copy.next;
+  expect([copy === end, copyPlain(Object.freeze(ring)).next.next.end === end]).toEqual([false, false]);
+});
+
+it("a copy keeps an array's own fields", () => {
+  const rows = Object.assign(Array(100).fill(1), { count: 100 });
+  expect(copyPlain(rows)).toStrictEqual(rows);
+  const match = /(?<year>\d+)/.exec('in 2027');
+  const copy = copyPlain(match);
+  expect([[...copy], copy.index, copy.groups.year, copy.groups === match.groups]).toEqual([
+    ['2027', '2027'],
+    3,
+    '2027',
+    false,
+  ]);
 });

@@ -1,10 +1,12 @@
 import { table } from 'kontiki';
 import { expect, it } from 'vitest';
+import { rowsCommand } from '../../../../cli/operate/rows/rows.ts';
 import { ACK_WITHIN_MS } from '../../../../src/node/admin/admin-call.ts';
 import { deploy } from '../../../definition/cluster.ts';
 import { shop } from '../../../definition/writes/shop.ts';
 import { Total } from '../../../node/nodes.ts';
-import { linesOf, withRows } from './shop-operator.ts';
+import { Operator, served } from '../cluster/operator.ts';
+import { items, linesOf, pipe, textOf, withRows } from './shop-operator.ts';
 
 const TEXT = 'x'.repeat(4000);
 
@@ -153,6 +155,26 @@ it('says what is missing while the cluster replicates commands', () =>
     },
     () => ({ stateMachine: shop({ replicate: 'commands' }).create() }),
   ));
+
+it("waits for a new cluster's activation, and names the cause if that does not come", () => {
+  const operator = new Operator();
+  const { cluster } = operator;
+  const rows = (words, flags, env) => operator.run(rowsCommand, { words, ...flags }, env);
+  cluster.ids = ['a', 'b', 'c'];
+  const start = (id, version) => cluster.start(id, { ...served, stateMachine: shop(version).create() });
+  return cluster.play(async () => {
+    // The leader activates nothing while a member has another mode.
+    await Promise.all([start('a'), start('b'), start('c', { replicate: 'commands' })]);
+    await cluster.until(() => cluster.nodes.some((node) => node.status().role === 'leader'));
+    expect((await rows(['total'])).err).toMatch(/not active.*kontiki status/);
+    const imported = pipe({ rows, operator }, 'items', textOf(items(3)));
+    await cluster.sleep(300);
+    await start('c');
+    expect(await imported).toMatchObject({ code: 0 });
+    expect(await shop().bind(cluster.leader).items()).toEqual(items(3));
+    await cluster.close();
+  });
+});
 
 it('refuses a state machine without tables', () =>
   withRows(
