@@ -8,6 +8,7 @@
 // Users keep cursors in links and rows, so later releases must read both.
 import { Siv } from '../../platform/bytes/siv.ts';
 import { invalidValue } from '../refusals.ts';
+import { CursorSources } from './cursor-sources.ts';
 import { finish, hashKey } from './hash.ts';
 import { decodeRow } from './row-reader.ts';
 import type { Encoded } from './row-writer.ts';
@@ -21,7 +22,7 @@ interface Order {
 
 /**
  * Anyone can compute a plain cursor, and so search for the hidden key of a row by bisection. A cluster therefore reads that form
- * only if it may have issued it, and once it encrypts, only in commands and timers, which may have stored one. The last of these forms is stored where 0.12.0 has seen a member go back to its predecessor.
+ * only if it may have issued it, and once it encrypts, a query reads it only from a row. The last of these forms is stored where 0.12.0 has seen a member go back to its predecessor.
  */
 type Forms = 'encrypted' | 'encrypted, reads plain' | 'plain, reads encrypted';
 type SecretRow = readonly [secret: string, forms: Forms];
@@ -45,15 +46,15 @@ const PADDED_BYTES_MIN = 64;
 export class Cursors {
   readonly #store: Store;
   readonly #hasRows: () => boolean;
-  readonly #isQuery: () => boolean;
+  readonly #sources: () => CursorSources | null;
   #cached: Secret | null = null;
 
   /**
    * @param hasRows - Whether any table of the user has a row.
-   * @param isQuery - Whether the tables are being read outside a command, timer or migration.
+   * @param sources - Returns the result of `sourcesFor` while its query runs, and otherwise null.
    */
-  constructor(store: Store, hasRows: () => boolean, isQuery: () => boolean) {
-    this.#isQuery = isQuery;
+  constructor(store: Store, hasRows: () => boolean, sources: () => CursorSources | null) {
+    this.#sources = sources;
     this.#store = store;
     this.#hasRows = hasRows;
   }
@@ -81,10 +82,15 @@ export class Cursors {
     if (padded && bytes.toString('base64url') === cursor)
       return padded.toString('latin1', HEAD_BYTES, HEAD_BYTES + padded.readUInt32BE());
     const key = bytes.toString('latin1', HEAD_BYTES);
-    const readsPlain = !encrypts(current) || (current.forms !== 'encrypted' && !this.#isQuery());
-    if (readsPlain && plainCursor(order, key) === cursor) return key;
+    const isPlain = current?.forms !== 'encrypted' && plainCursor(order, key) === cursor;
+    if (isPlain && (this.#sources()?.isStored(cursor) ?? true)) return key;
     const source = order.index === undefined ? 'table' : 'index';
     throw invalidValue(`${order.table}.cursor`, `is not the cursor of a page of this ${source}`);
+  }
+
+  /** Returns null unless a query with this input must tell stored plain cursors from those of its caller. */
+  sourcesFor(input: unknown): CursorSources | null {
+    return this.#current()?.forms === 'encrypted, reads plain' ? new CursorSources(input) : null;
   }
 
   /** Whether `encrypt` has work to do. That must not wait for a command, because a migration may write the first rows. */

@@ -65,7 +65,7 @@ export class Database {
     this.cursors = new Cursors(
       this.add('#cursors', CELL),
       () => this.filled().some(({ isInternal }) => !isInternal),
-      () => this.shared.mode === 'reading',
+      () => this.shared.query?.sources ?? null,
     );
     const handles = [...declared].map(([name, one]) => [
       name,
@@ -142,8 +142,8 @@ export class Database {
   }
 
   /** Runs the handler of a query. If one of its lists was refused, this throws that refusal, whatever the handler has made of it. */
-  query(handler: () => unknown): unknown {
-    const run: Shared['query'] = { failure: null };
+  query(input: unknown, handler: () => unknown): unknown {
+    const run: Shared['query'] = { failure: null, sources: this.cursors.sourcesFor(input) };
     this.shared.query = run;
     try {
       const answer = handler();

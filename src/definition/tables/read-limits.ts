@@ -4,6 +4,7 @@ import { AnswerScale } from '../../common/codec/answer-scale.ts';
 import { ListScale } from '../../common/requests/list-scale.ts';
 import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import { copyData, copyWatching } from '../data.ts';
+import type { CursorSources } from './cursor-sources.ts';
 import { TooHeavy } from './row-limits.ts';
 import { decodeRow, hasSlices } from './row-reader.ts';
 import type { Encoded } from './row-writer.ts';
@@ -14,7 +15,7 @@ export interface ReadContext {
   readonly journal: object | null;
   writeFailure: Error | null;
   /** Present while a query runs. Its failure is kept apart from `writeFailure`, which the next replayed command would throw. */
-  query: { failure: Error | null } | null;
+  query: { failure: Error | null; readonly sources: CursorSources | null } | null;
 }
 
 /** Decodes the rows of one `list` or `page`. */
@@ -36,6 +37,7 @@ export class RowList {
   push(encoded: Encoded): void {
     const row = decodeRow(encoded);
     this.rows.push(row);
+    this.#context.query?.sources?.rows.push(encoded);
     if (this.#scale?.takes(row, encoded.length, hasSlices(encoded)) === false) this.#fail(this.#scale);
   }
 

@@ -171,6 +171,7 @@ export class Store {
     this.#shared.reads?.addKey(this.#readers, text);
     this.#shared.rowsRead += 1;
     if (row === undefined) this.checks.onMiss(key, text);
+    else this.#shared.query?.sources?.rows.push(row);
     return row === undefined ? undefined : decodeRow(row);
   }
 

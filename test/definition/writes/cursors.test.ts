@@ -1,5 +1,6 @@
 import { table } from 'kontiki';
 import { expect, it } from 'vitest';
+import { settle } from '../../../src/definition/envelope.ts';
 import { TimerTable } from '../../../src/node/time/timer-table.ts';
 import { goldenFile } from '../../golden-file.ts';
 import { deploy, withCluster } from '../cluster.ts';
@@ -41,7 +42,7 @@ async function replicaWith(first: string | null) {
     cursor: () => page(replica.db).cursor,
     /** Like `next`, in a command. */
     turn: (cursor) => replica.internals.database.atomically(() => page(replica.db, { cursor }).rows),
-    next: (cursor) => page(replica.db, { cursor }).rows,
+    next: (cursor) => settle(replica.machine.query([3, 'page', { cursor }])).rows,
   };
 }
 
@@ -97,7 +98,7 @@ it('a cluster that has never issued a plain cursor refuses one, because a caller
   for (const read of [next, turn]) expect(refusalOf(() => read(plain)).field).toBe('items.cursor');
 });
 
-it('plain cursors become encrypted with the next entry, and stay valid only in commands', async () => {
+it('plain cursors become encrypted with the next entry, and stay valid in commands', async () => {
   const { run, cursor, next, turn } = await replicaWith(null);
   const plain = cursor();
   run(SECRET);
@@ -114,6 +115,34 @@ it('cursors that 0.12.0 has made plain again get their old secret back, and ever
   expect([isPlain(plain), next(encrypted)]).toEqual([true, [ITEMS[1]]]);
   run('another secret');
   expect([cursor(), turn(plain)]).toEqual([encrypted, [ITEMS[1]]]);
+});
+
+it('a query continues from a plain cursor that it has read in a row, unless its caller has passed that too', () => {
+  const queries = {
+    page,
+    resume: (db, id) => page(db, { cursor: db.marks.get(id).cursor }),
+    resumeAll: (db) => db.marks.list().map(({ cursor }) => page(db, { cursor })),
+    pageAs: (db, { id, cursor }) => db.marks.get(id) && page(db, { cursor }),
+  };
+  const more = {
+    tables: { ...tables, marks: table((mark) => mark.id) },
+    commands: { mark: (db, mark) => db.marks.put(mark) },
+    queries,
+  };
+  return withCluster(define({ ...more, replicate: 'commands' }), async (cluster) => {
+    const api = () => define(more).bind(cluster.leader);
+    for (const item of ITEMS) await api().put(item);
+    const { cursor } = await api().page();
+    await api().mark({ id: 'ada', cursor });
+    await deploy(cluster, define({ ...more, versions: { 2: {} } }));
+    await cluster.leader.activateVersion(2);
+    await cluster.settle();
+    const pages = [await api().resume('ada'), ...(await api().resumeAll())];
+    expect(pages.map(({ rows }) => rows)).toEqual([[ITEMS[1]], [ITEMS[1]]]);
+    await expect(api().pageAs({ id: 'ada', cursor })).rejects.toMatchObject({
+      details: { field: 'items.cursor' },
+    });
+  });
 });
 
 it("the secret does not count toward the size of the handler's writes", async () => {

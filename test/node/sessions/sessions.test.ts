@@ -74,10 +74,8 @@ describe('a client session, which deduplicates retried commands,', () => {
       await node.waitForLeader();
       const session = await node.session();
       for (const [which, result] of results.entries()) {
-        // The copy of an array has only its items.
-        const copy = Array.isArray(result) ? [...result] : result;
-        expect(await node.propose(which)).toStrictEqual(copy);
-        expect(await session.propose(which)).toStrictEqual(copy);
+        expect(await node.propose(which)).toStrictEqual(result);
+        expect(await session.propose(which)).toStrictEqual(result);
         const resume = { ...session.token, unanswered: [session.lastSequence] };
         const again = (await node.session({ resume })).retry(which);
         if (which < kept.length) expect(await again).toStrictEqual(result);

@@ -31,6 +31,8 @@ it("`inspect --entries` shows a definition's handlers and writes, and the date o
   const { out } = await inspect();
   expect(out).toMatch(/activates state machine version 1.* at the leader's date \d{4}-\d\d-\d\dT/);
   expect(out.match(/handler .*|^ {2}.*/gm)).toEqual([
+    // This entry stores the secret of the cursors, which is not shown.
+    'handler #expiry',
     'handler put',
     `  put items ["oslo",7] {"id":["oslo",7],"at":{"$date":"1970-01-01T00:00:00.000Z"},"name":"\\u001b[2J","text":"${text}"}`,
     'handler add',
@@ -45,7 +47,7 @@ it("`inspect --entries` shows a definition's handlers and writes, and the date o
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-  expect(entries.filter(({ handler }) => handler).slice(0, 3)).toMatchObject([
+  expect(entries.filter(({ handler }) => handler).slice(1, 4)).toMatchObject([
     {
       handler: 'put',
       writes: [
