@@ -46,6 +46,8 @@ const DROP_MARGINS_PER_TIMEOUT = 3;
  * and for the commit. Fitted, because the first of these varies from none to a whole round trip.
  */
 const FOLLOWER_ROUND_TRIPS = 2;
+/** Below this urgency, a command has time to spare. It is the share of its timeout before which no call is dropped. Fitted. */
+const UNHURRIED_URGENCY_MAX = 1 / 2;
 /**
  * The held list is swept once it has this many commands for each unsettled call. Derived: a sweep then removes
  * at least half of the list, so its cost per command is constant.
@@ -224,15 +226,19 @@ export class ProposalGate implements BootService {
     return this.#state.log.lastIndex + queued.length + outgoing.unanswered;
   }
 
-  /** The index at which the backlog begins, for which the members compete. It is the leader's applied index, as far as that is known. */
-  get #appliedIndex(): Index {
-    return Math.min(this.pace.appliedIndex + this.#lag.entries, this.#lastIndex);
+  /**
+   * Returns the index after which the backlog begins. A follower leaves out its lag only while its commands have time to spare,
+   * because their callers do wait for that lag.
+   */
+  #backlogStart({ urgency }: Demand): Index {
+    const ignored = urgency < UNHURRIED_URGENCY_MAX ? this.#lag.entries : 0;
+    return Math.min(this.pace.appliedIndex + ignored, this.#lastIndex);
   }
 
-  get #load(): LogLoad {
+  #loadAfter(start: Index): LogLoad {
     const { msPerEntry, entriesMin } = this.pace;
     return {
-      backlog: this.#lastIndex - this.#appliedIndex,
+      backlog: this.#lastIndex - start,
       msPerEntry,
       entriesMin,
       linksMs: this.#linksMs,
@@ -299,9 +305,10 @@ export class ProposalGate implements BootService {
 
   /** Returns how many more of a member's commands may enter the log. Call `#forgetApplied` first. */
   #roomOf(source: NodeId, demand: Demand): number {
-    const batches = this.#passed.filter((batch) => batch.source === source);
-    const pending = pendingEntries(batches, this.#appliedIndex, this.#parts.versions.active);
-    return roomInLog(this.#load, demand, pending);
+    const start = this.#backlogStart(demand);
+    const batches = this.#passed.filter((batch) => batch.source === source && batch.lastIndex > start);
+    const pending = pendingEntries(batches, start, this.#parts.versions.active);
+    return roomInLog(this.#loadAfter(start), demand, pending);
   }
 
   /**
@@ -309,7 +316,7 @@ export class ProposalGate implements BootService {
    * nothing is applied, but batches keep passing in place of those whose callers have left.
    */
   #forgetApplied(): void {
-    const appliedIndex = this.#appliedIndex;
+    const { appliedIndex } = this.pace;
     const backlog = this.#lastIndex - appliedIndex;
     this.#passed = this.#passed.filter(({ lastIndex }) => lastIndex > appliedIndex).slice(-1 - backlog);
   }

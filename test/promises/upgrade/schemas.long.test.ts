@@ -34,3 +34,37 @@ it.for(directions)(
     });
   },
 );
+
+it.for(directions)(
+  'a follower of $from gets one result for each call from a leader of $to whose schemas finish one by one',
+  async (direction, context) => {
+    const [follower, leader] = await loadBoth(direction, context);
+    await play([follower, leader], async (cluster) => {
+      const buildOf = (id: string): Library => (id === 'a' ? leader : follower);
+      const counter = ({ defineStateMachine, cell }: Library, inputs = {}) =>
+        defineStateMachine({
+          tables: { count: cell(0) },
+          inputs,
+          commands: { add: (db) => db.count.set(db.count.get() + 1) },
+          queries: {},
+        });
+      const slow = { add: z.number().refine((ms) => cluster.sleep(ms).then(() => true)) };
+      await Promise.all(
+        members.map(({ id }) => deploy(cluster, id, buildOf(id), counter(buildOf(id), slow))),
+      );
+      await lead(cluster, 'a');
+      const node = cluster.nodes.find(({ id }) => id === 'b');
+      const calls = counter(follower).bind(node);
+      const delays = Array.from({ length: 40 }, (_, at) => 5 * (at + 1));
+      const counts = await Promise.all(delays.map((ms) => calls.add(ms, { forward: true })));
+      expect(counts).toEqual(delays.map((_, at) => at + 1));
+
+      const session = await node.session({ forward: true });
+      const first = session.propose([3, 'add', 1], { forward: true });
+      const twin = await node.session({ resume: session.token });
+      const repeated = twin.retry([3, 'add', 1], { forward: true });
+      expect([await first, await repeated, await calls.add(1, { forward: true })]).toEqual([41, 41, 42]);
+      await cluster.close();
+    });
+  },
+);
